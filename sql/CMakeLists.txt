@@ -6,7 +6,7 @@ pessoa_library(pessoa_sql_text
   LINK pessoa_schema
   PRIVATE_LINK fmt::fmt)
 # A library of its own, so that a node does not link cctz.
-pessoa_library(pessoa_sql_zones SOURCES text/time_zone.cpp LINK pessoa_sql_text PRIVATE_LINK pessoa_cctz)
+pessoa_library(pessoa_sql_zones SOURCES text/time_zone.cpp text/local_days.cpp LINK pessoa_sql_text PRIVATE_LINK pessoa_cctz)
 
 # The language: parser, planner and operators, without I/O.
 find_package(Boost 1.81 REQUIRED CONFIG)
@@ -44,5 +44,11 @@ pessoa_library(pessoa_sql
     values/decimal.cpp
     values/value.cpp
     values/value_codec.cpp
+    evaluator/similar_names.cpp
+    execution/empty_cells.cpp
+    execution/member_survey.cpp
+    parser/duckdb_command.cpp
+    planner/comma_joins.cpp
+    planner/group_aliases.cpp
   LINK pessoa_sql_zones pessoa_client
   PRIVATE_LINK pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

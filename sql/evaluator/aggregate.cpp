@@ -4,6 +4,7 @@
 #include "sql/values/comparison.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 namespace pessoa::sql {
 
@@ -17,13 +18,26 @@ void add_distinct(accumulator& state, const std::string& key) {
     state.seen_bytes += set_node_bytes + heap_bytes(*at);
 }
 
+// Whether PostgreSQL would give one of our bigint expressions at most 32 bits. It sums those as bigint, and others as numeric.
+bool is_small_integer(const syntax& node) {
+  if (node.reads_record()) return false;
+  if (node.of == syntax::kind::cast) return node.name != "int8";
+  if (int32_t parsed = 0; node.of == syntax::kind::number)
+    return std::from_chars(node.name.data(), node.name.data() + node.name.size(), parsed).ec == std::errc{};
+  if (node.name == "length") return true;
+  const auto count = node.of == syntax::kind::call && node.name == "nullif" ? 1 : node.arguments.size();
+  for (size_t i = 0; i < count; ++i)
+    if (!chooses_case(node, i) && !is_small_integer(node.arguments[i])) return false;
+  return true;
+}
+
 } // namespace
 
 bool is_aggregate(const syntax& node) {
   return node.of == syntax::kind::call && std::ranges::count(aggregate_names, node.name) > 0;
 }
 
-aggregate::aggregate(const syntax& node, const expression_compiler& compiler)
+aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bool has_integer_sums)
     : function_(
         static_cast<function>(std::ranges::find(aggregate_names, node.name) - aggregate_names.begin())),
       is_distinct_(node.is_distinct), zone_(compiler.zone()) {
@@ -33,6 +47,8 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler)
   if (is_distinct_ && function_ != function::count)
     throw refusal{node.position, "only count has DISTINCT", "leave it out"};
   argument_ = count == 0 ? make_constant(type::boolean, true) : compiler.compile(node.arguments[0]);
+  sums_integers_ = has_integer_sums && function_ == function::sum && argument_.of == type::bigint
+                   && is_small_integer(node.arguments[0]);
   if ((function_ == function::sum || function_ == function::avg) && argument_.of != type::interval)
     argument_ = compiler.coerce(std::move(argument_), type::numeric);
   else if (argument_.of == type::literal)
@@ -91,6 +107,7 @@ bool aggregate::is_better(const value& candidate, const value& best) const {
 
 value aggregate::result_of(const accumulator& state) const {
   if (function_ == function::count) return is_distinct_ ? std::ssize(state.seen) : state.count;
+  if (sums_integers_) return convert(state.total, type::bigint, zone_);
   if (function_ != function::avg || is_null(state.total)) return state.total;
   const auto* sum = std::get_if<decimal>(&state.total);
   return sum != nullptr ? *sum / decimal{state.count} : divide_interval(state.total, decimal{state.count});

@@ -20,8 +20,8 @@ bool is_aggregate(const syntax& node);
 
 class aggregate {
 public:
-  // Requires: is_aggregate(node). Throws refusal.
-  aggregate(const syntax& node, const expression_compiler& compiler);
+  // Requires: is_aggregate(node). Without `has_integer_sums`, every sum of numbers is numeric. Throws refusal.
+  aggregate(const syntax& node, const expression_compiler& compiler, bool has_integer_sums);
 
   // NULL if the row does not count.
   [[nodiscard]] value input_of(const row& in) const;
@@ -30,7 +30,11 @@ public:
   [[nodiscard]] value result_of(const accumulator& state) const;
 
   [[nodiscard]] type result_type() const {
-    return function_ == function::count ? type::bigint : argument_.of;
+    return function_ == function::count || sums_integers_ ? type::bigint : argument_.of;
+  }
+  // The members whose value the result may be.
+  [[nodiscard]] member_uses members() const {
+    return function_ == function::count ? member_uses{} : argument_.members;
   }
 
 private:
@@ -40,7 +44,7 @@ private:
   [[nodiscard]] bool is_better(const value& candidate, const value& best) const;
 
   function function_;
-  bool is_distinct_;
+  bool is_distinct_, sums_integers_ = false;
   expression argument_;
   std::optional<expression> filter_;
   time_zone zone_;

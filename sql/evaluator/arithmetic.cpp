@@ -72,6 +72,20 @@ value scale_interval(char sign, const value& a, const value& b) {
                        scaled(decimal{span.days} * decimal{micros_per_day}) / micros_per_day);
 }
 
+int64_t midnight_of(const value& date) {
+  return parse_calendar_time(std::get<std::string>(date)).value().micros;
+}
+
+value subtract_dates(char /*sign*/, const value& a, const value& b) {
+  return (midnight_of(a) - midnight_of(b)) / micros_per_day;
+}
+
+value move_date(char sign, const value& a, const value& b) {
+  if (std::holds_alternative<int64_t>(a)) return move_date(sign, b, a);
+  return make_date(
+      compute<__int128_t>(sign, midnight_of(a), __int128_t{std::get<int64_t>(b)} * micros_per_day));
+}
+
 struct signature {
   std::string_view signs;
   type left, right, result;
@@ -82,6 +96,9 @@ struct signature {
 // interval after a plus behind a time.
 constexpr signature signatures[] = {{"+-*/%", type::bigint, type::bigint, type::bigint, compute_integers},
                                     {"+-*/%", type::numeric, type::numeric, type::numeric, compute_decimals},
+                                    {"+-", type::date, type::bigint, type::date, move_date},
+                                    {"+", type::bigint, type::date, type::date, move_date},
+                                    {"-", type::date, type::date, type::bigint, subtract_dates},
                                     {"-", type::timestamp, type::timestamp, type::interval, subtract_times},
                                     {"+-", type::timestamp, type::interval, type::timestamp, nullptr},
                                     {"+", type::interval, type::timestamp, type::timestamp, nullptr},
@@ -90,7 +107,8 @@ constexpr signature signatures[] = {{"+-*/%", type::bigint, type::bigint, type::
                                     {"*", type::numeric, type::interval, type::interval, scale_interval}};
 
 bool fits(const expression& operand, type wanted) {
-  if (operand.of == type::member) return wanted != type::bigint;
+  if (operand.of == type::member) return wanted != type::bigint && wanted != type::date;
+  if (operand.of == type::date && wanted == type::timestamp) return true;
   if (operand.of != type::literal)
     return operand.of == wanted || operand.of == type::null
            || (operand.of == type::bigint && wanted == type::numeric);
@@ -117,7 +135,9 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
                                             ? make_constant(type::interval, interval_value{})
                                             : make_constant(type::bigint, int64_t{0}));
   const char sign = node.name.front();
+  const bool has_date = arguments[0].of == type::date || arguments[1].of == type::date;
   for (const auto& each : signatures) {
+    if (!has_date && (each.left == type::date || each.right == type::date)) continue;
     if (each.signs.find(sign) == std::string_view::npos || !fits(arguments[0], each.left)
         || !fits(arguments[1], each.right))
       continue;

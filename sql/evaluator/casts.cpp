@@ -12,25 +12,27 @@ struct cast_target {
   int64_t max = INT64_MAX; // of an integer type
 };
 
-constexpr cast_target cast_targets[] = {
-    {"bool", type::boolean},           {"int8", type::bigint},           {"int4", type::bigint, INT32_MAX},
-    {"int2", type::bigint, INT16_MAX}, {"numeric", type::numeric},       {"text", type::text},
-    {"varchar", type::text},           {"timestamptz", type::timestamp}, {"interval", type::interval}};
+constexpr cast_target cast_targets[] = {{"bool", type::boolean},           {"int8", type::bigint},
+                                        {"int4", type::bigint, INT32_MAX}, {"int2", type::bigint, INT16_MAX},
+                                        {"numeric", type::numeric},        {"text", type::text},
+                                        {"varchar", type::text},           {"timestamptz", type::timestamp},
+                                        {"interval", type::interval},      {"date", type::date}};
 
 const cast_target& find_target(const syntax& node) {
   for (const auto& each : cast_targets)
     if (each.name == node.name) return each;
   throw refusal{
       node.position, "the type " + node.name + " is not supported",
-      node.name == "date"              ? "write date_trunc('day', x), or '2026-01-05' for a constant"
-      : node.name.starts_with("time")  ? "use timestamptz; --time-zone is the zone of times without one"
+      node.name.starts_with("time")    ? "use timestamptz; --time-zone is the zone of times without one"
       : node.name.starts_with("float") ? "use numeric, which is exact"
-                                       : "use boolean, bigint, numeric, text, timestamptz or interval"};
+                                       : "use boolean, bigint, numeric, text, date, timestamptz or interval"};
 }
 
 bool can_cast(type from, type to) {
   if (!is_typed(from) || from == to || from == type::text || to == type::text) return true;
   if (is_number(from) && (is_number(to) || to == type::timestamp)) return true;
+  if ((from == type::date && to == type::timestamp) || (from == type::timestamp && to == type::date))
+    return true;
   return (from == type::bigint && to == type::boolean) || (from == type::boolean && to == type::bigint);
 }
 
@@ -79,6 +81,9 @@ expression compile_cast(const syntax& node, expressions arguments, const express
   std::optional<numeric_limits> limits;
   if (arguments.size() > 1) limits.emplace(node, arguments);
   arguments.resize(1);
+  arguments[0].note_conversion(target.of);
+  // A member is a moment, whose day depends on the zone; text has the day that it spells, as in PostgreSQL.
+  const bool spells_day = target.of == type::date && from != type::member;
   // A member is a number however it is written; text must spell an integer, as in PostgreSQL.
   const bool needs_digits = target.of == type::bigint && (from == type::text || from == type::literal);
   const converter to_type{target.of, compiler.zone(), arguments[0].label};
@@ -89,6 +94,8 @@ expression compile_cast(const syntax& node, expressions arguments, const express
         return int64_t{word == "true"};
     if (auto* text = std::get_if<std::string>(&operand); text != nullptr && to_type.to != type::text) {
       *text = trimmed(*text, " \t\r\n", true, true);
+      if (spells_day && parse_calendar_time(*text))
+        text->resize(std::min(text->size(), text->find_first_of("Tt ")));
       if (needs_digits && text->find_first_of(".eE") != std::string::npos)
         throw data_error{describe(operand) + " is not a whole number"};
     }

@@ -9,13 +9,14 @@ namespace pessoa::sql {
 namespace {
 
 // An error in a constant is the statement's, and would otherwise make every record bad.
-expression folded(expression of) {
+expression folded(expression of, bool is_unreachable = false) {
   if (!of.is_constant) return of;
   try {
     auto out = make_constant(of.of, of.evaluate({}));
     out.position = of.position;
     return out;
   } catch (const data_error& e) {
+    if (is_unreachable) return make_constant(of.of, {});
     throw refusal{of.position, e.what(), "correct the constant"};
   }
 }
@@ -47,15 +48,34 @@ expression compile_node(const syntax& node, expressions arguments, const express
   }
 }
 
+// Whether the condition at that index of a CASE holds. None if that depends on the record.
+std::optional<bool> constant_choice(const syntax& node, const expressions& arguments, size_t index,
+                                    const expression_compiler& compiler) {
+  const bool has_operand = node.name == "case of";
+  if (!arguments[index].is_constant || (has_operand && !arguments[0].is_constant)) return std::nullopt;
+  auto test = has_operand ? compile_operation({syntax::kind::operation, "=", {}, arguments[index].position},
+                                              {arguments[0], arguments[index]}, compiler)
+                          : compiler.coerce(arguments[index], type::boolean);
+  test.is_constant = true;
+  return folded(std::move(test)).holds({});
+}
+
+// Whether an argument of coalesce, AND or OR makes the later ones irrelevant.
+bool decides_result(const syntax& node, const expression& argument) {
+  if (!argument.is_constant || is_null(argument.evaluate({}))) return false;
+  if (node.of == syntax::kind::call) return node.name == "coalesce";
+  return argument.of == type::boolean && node.is_operation(argument.holds({}) ? "or" : "and");
+}
+
 } // namespace
 
 expression make_constant(type of, value constant) {
   return {of, [constant = std::move(constant)](const row&) { return constant; }, true};
 }
 
-expression make_column(type of, size_t source, size_t slot, std::string label) {
+expression make_column(type of, size_t source, size_t slot, std::string label, member_uses members) {
   auto read = [source, slot](const row& in) { return in[source] != nullptr ? in[source][slot] : value{}; };
-  return {.of = of, .evaluate = read, .label = std::move(label)};
+  return {.of = of, .evaluate = read, .label = std::move(label), .members = std::move(members)};
 }
 
 bool all_hold(const expressions& conditions, const row& in) {
@@ -71,23 +91,39 @@ value converter::operator()(const value& from) const {
   }
 }
 
+expressions expression_compiler::compile_arguments(const syntax& node) const {
+  auto inner = *this;
+  expressions out;
+  bool is_decided = is_unreachable_;
+  for (size_t i = 0; i < node.arguments.size(); ++i) {
+    const bool follows_condition = i > 0 && chooses_case(node, i - 1) && !chooses_case(node, i);
+    const auto is_chosen =
+        follows_condition && !is_decided ? constant_choice(node, out, i - 1, *this) : std::nullopt;
+    inner.is_unreachable_ = is_decided || !is_chosen.value_or(true);
+    out.push_back(inner.compile(node.arguments[i]));
+    is_decided = is_decided || is_chosen.value_or(false) || decides_result(node, out.back());
+  }
+  return out;
+}
+
 expression expression_compiler::compile(const syntax& node) const {
   auto out = resolve_(node);
   if (!out) {
-    expressions arguments;
-    for (const auto& each : node.arguments)
-      arguments.push_back(compile(each));
+    if (node.of == syntax::kind::call) check_function_exists(node);
+    auto arguments = compile_arguments(node);
     const bool is_constant = std::ranges::all_of(arguments, &expression::is_constant);
     out = compile_node(node, std::move(arguments), *this);
     out->is_constant = is_constant;
   }
   out->position = node.position;
-  return folded(std::move(*out));
+  return folded(std::move(*out), is_unreachable_);
 }
 
 expression expression_compiler::coerce(expression from, type to) const {
   if (from.of == to || !is_typed(to)) return from;
-  if (is_typed(from.of) && !(is_number(from.of) && is_number(to)))
+  from.note_conversion(to);
+  if (is_typed(from.of) && !(is_number(from.of) && is_number(to))
+      && !(from.of == type::date && to == type::timestamp))
     throw refusal{from.position, "this is " + name_of(from.of) + ", where " + name_of(to) + " is needed",
                   to == type::boolean ? "compare it with something, as in amount > 0"
                                       : "cast it, as in (x)::" + name_of(to)};

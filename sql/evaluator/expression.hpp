@@ -8,18 +8,31 @@
 
 #include <array>
 #include <functional>
+#include <memory>
 
 namespace pessoa::sql {
 
 // The values of each source. A null pointer gives NULL in all columns, as a left join without a match does.
 using row = std::array<const value*, sources_max>;
 
+// The compiler's findings about one member of a source.
+struct member_use {
+  bool is_converted = false; // to a type other than text
+};
+using member_uses = std::vector<std::shared_ptr<member_use>>;
+
 struct expression {
   type of = type::null;
   std::function<value(const row&)> evaluate;
   bool is_constant = false;
   size_t position = 0;
-  std::string label = {}; // of a column, for messages
+  std::string label = {};   // of a column, for messages
+  member_uses members = {}; // those whose value it may pass on unconverted
+
+  void note_conversion(type to) const {
+    for (const auto& each : members)
+      each->is_converted = each->is_converted || (is_typed(to) && to != type::text);
+  }
 
   [[nodiscard]] bool holds(const row& in) const {
     const auto result = evaluate(in);
@@ -29,7 +42,7 @@ struct expression {
 using expressions = std::vector<expression>;
 
 expression make_constant(type of, value constant);
-expression make_column(type of, size_t source, size_t slot, std::string label = {});
+expression make_column(type of, size_t source, size_t slot, std::string label = {}, member_uses members = {});
 // Stops at the first condition that is false or NULL, so that one can guard the next.
 bool all_hold(const expressions& conditions, const row& in);
 
@@ -61,9 +74,12 @@ public:
   [[nodiscard]] const std::optional<int64_t>& now_micros() const { return now_micros_; }
 
 private:
+  [[nodiscard]] expressions compile_arguments(const syntax& node) const;
+
   time_zone zone_;
   std::optional<int64_t> now_micros_;
   resolver resolve_;
+  bool is_unreachable_ = false; // it compiles a branch that constants rule out
 };
 
 // The type in which two operands are compared; type::member if their values decide, and type::literal if a member

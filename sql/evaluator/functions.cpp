@@ -6,6 +6,9 @@
 #include "sql/evaluator/text_functions.hpp"
 #include "sql/evaluator/time_functions.hpp"
 #include "sql/text/time_text.hpp"
+#include "sql/values/comparison.hpp"
+
+#include <algorithm>
 
 namespace pessoa::sql {
 
@@ -145,16 +148,26 @@ expression compile_time_field(const syntax& node, expressions arguments,
       return decimal{std::get<interval_value>(given[1]).micros, 6};
     });
   }
-  auto apply = (truncates ? find_truncation : find_extraction)(field, compiler.zone());
+  // The fields of a date, also its epoch, do not depend on the zone.
+  const auto in_zone =
+      !truncates && arguments[1].of == type::date ? expression_compiler{{}, {}, {}} : compiler;
+  auto apply = (truncates ? find_truncation : find_extraction)(field, in_zone.zone());
   if (!apply)
     throw refusal{
         arguments[0].position, node.name + " has no field " + describe(field),
         "use microsecond, millisecond, second, minute, hour, day, week, month, quarter or year; extract "
         "also has dow, isodow, doy and epoch"};
-  arguments[1] = compiler.coerce(std::move(arguments[1]), type::timestamp);
+  arguments[1] = in_zone.coerce(std::move(arguments[1]), type::timestamp);
   return make_strict(
       truncates ? type::timestamp : type::numeric, std::move(arguments),
       [apply = std::move(apply)](auto& given) { return apply(std::get<time_value>(given[1]).micros); });
+}
+
+// PostgreSQL's result is a floating-point number, which has no trailing zeros.
+expression compile_date_part(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  return make_strict(
+      type::numeric, {compile_time_field(node, std::move(arguments), compiler)},
+      [zone = compiler.zone()](auto& given) { return convert(normalized(given[0]), type::numeric, zone); });
 }
 
 expression compile_now(const syntax& node, const expression_compiler& compiler) {
@@ -173,22 +186,38 @@ expression compile_now(const syntax& node, const expression_compiler& compiler) 
     throw refusal{node.position, "AT TIME ZONE is not supported", "give --time-zone"};
   if (node.name == "like_escape")
     throw refusal{node.position, "ESCAPE is not supported", "escape with a backslash, as in LIKE '100\\%'"};
-  throw refusal{
-      node.position, "there is no function " + describe(node.name),
-      "use coalesce, nullif, abs, round, floor, ceil, lower, upper, length, trim, replace, split_part, "
-      "substring, date_trunc, extract, to_timestamp, now, header, count, sum, avg, min or max"};
+  throw refusal{node.position, "there is no function " + describe(node.name),
+                "use coalesce, nullif, greatest, least, abs, mod, round, floor, ceil, lower, upper, length, "
+                "trim, replace, split_part, substring, date_trunc, extract, date_part, to_timestamp, now, "
+                "header, count, sum, avg, min or max",
+                true};
 }
 
 } // namespace
 
+void check_function_exists(const syntax& call) {
+  const auto lists = [name = "," + call.name + ","](std::string_view names) {
+    return names.find(name) != std::string_view::npos;
+  };
+  const bool exists = lists(",coalesce,nullif,greatest,least,mod,now,date_trunc,extract,date_part,")
+                      || std::ranges::any_of(plain_functions, lists, &plain_function::names);
+  if (!exists || call.name.find(',') != std::string::npos) refuse_function(call);
+}
+
 expression compile_call(const syntax& node, expressions arguments, const expression_compiler& compiler) {
   const auto& name = node.name;
-  if (name.find(',') != std::string::npos) refuse_function(node);
   if (node.is_distinct || node.has_filter)
     throw refusal{node.position, name + " is no aggregate, so it has neither DISTINCT nor FILTER",
                   "use count, sum, avg, min or max"};
   if (name == "coalesce" && !arguments.empty()) return compile_coalesce(node, std::move(arguments), compiler);
   if (name == "nullif" && arguments.size() == 2) return compile_nullif(node, std::move(arguments), compiler);
+  if (name == "greatest" || name == "least") return compile_extreme(node, std::move(arguments), compiler);
+  if (name == "mod") {
+    if (arguments.size() != 2) refuse_arguments(node, "mod(x, 10)");
+    return compile_arithmetic({syntax::kind::operation, "%", {}, node.position}, std::move(arguments),
+                              compiler);
+  }
+  if (name == "date_part") return compile_date_part(node, std::move(arguments), compiler);
   if (name == "now") return compile_now(node, compiler);
   if (name == "date_trunc" || name == "extract")
     return compile_time_field(node, std::move(arguments), compiler);

@@ -1,5 +1,8 @@
 #include "sql/evaluator/json_paths.hpp"
 
+#include "schema/base/json_string.hpp"
+#include "sql/evaluator/similar_names.hpp"
+
 #include <rapidjson/error/en.h>
 #include <rapidjson/reader.h>
 
@@ -115,17 +118,40 @@ private:
   container open_[json_depth_max];
 };
 
-struct slot_filler {
-  using place = const json_paths::node*;
+bool is_similar_to(json_paths::node& wanted, std::string_view name) {
+  constexpr size_t verdicts_max = 200, cached_name_bytes_max = 100;
+  if (const auto known = wanted.verdicts.find(name); known != wanted.verdicts.end()) return known->second;
+  const bool verdict = !wanted.step.index && are_similar(wanted.step.name, name);
+  if (wanted.verdicts.size() < verdicts_max && name.size() <= cached_name_bytes_max)
+    wanted.verdicts.emplace(name, verdict);
+  return verdict;
+}
 
-  static place member(place parent, std::string_view name) {
-    for (const auto& each : parent->children)
-      if (each.step.name == name && !each.step.index) return &each;
+bool update_completeness(json_paths::node& of) {
+  if (of.is_complete || !of.is_met) return of.is_complete;
+  of.is_complete = std::ranges::count_if(of.children, update_completeness) == std::ssize(of.children);
+  return of.is_complete;
+}
+
+struct slot_filler {
+  using place = json_paths::node*;
+
+  static place enter(json_paths::node& child) {
+    child.is_met = true;
+    return &child;
+  }
+  place member(place parent, std::string_view name) {
+    if (!parent->is_complete)
+      for (auto& each : parent->children)
+        has_similar_name =
+            has_similar_name || (!each.is_complete && each.step.name != name && is_similar_to(each, name));
+    for (auto& each : parent->children)
+      if (each.step.name == name && !each.step.index) return enter(each);
     return nullptr;
   }
   static place element(place parent, int32_t index) {
-    for (const auto& each : parent->children)
-      if (each.step.index == index) return &each;
+    for (auto& each : parent->children)
+      if (each.step.index == index) return enter(each);
     return nullptr;
   }
   static bool wants(place at) { return at->slot.has_value(); }
@@ -136,6 +162,29 @@ struct slot_filler {
 
   values& out;
   std::vector<bool>& found;
+  bool has_similar_name = false;
+};
+
+struct similar_member_finder {
+  using place = size_t; // the number of matched steps, plus 1
+
+  place enter(place parent, const path_step& step) {
+    if (found || parent > wanted.size() || wanted[parent - 1].index != step.index
+        || !are_similar(wanted[parent - 1].name, step.name))
+      return 0;
+    path.resize(parent - 1);
+    path.push_back(step);
+    if (parent == wanted.size()) found = path;
+    return parent + 1;
+  }
+  place member(place parent, std::string_view name) { return enter(parent, {std::string{name}}); }
+  place element(place parent, int32_t index) { return enter(parent, {{}, index}); }
+  static bool wants(place) { return false; }
+  static void take(place, value&&) {}
+
+  const member_path& wanted;
+  member_path path = {};
+  std::optional<member_path> found = {};
 };
 
 struct member_lister {
@@ -155,18 +204,24 @@ struct member_lister {
 
 } // namespace
 
-void json_paths::add(const member_path& path, size_t slot) {
+void json_paths::add(const member_path& path, std::optional<size_t> slot) {
   auto* at = &root_;
   for (const auto& step : path) {
     const auto known = std::ranges::find(at->children, step, &node::step);
     at = known != at->children.end() ? &*known : &at->children.emplace_back(node{step});
   }
-  at->slot = slot;
+  if (slot) at->slot = slot;
+}
+
+bool json_paths::has_met(const std::string& name) const {
+  return std::ranges::find(root_.children, path_step{name}, &node::step)->is_met;
 }
 
 void json_paths::extract(std::string_view text, const char* subject, values& out, std::vector<bool>& found) {
   slot_filler filler{out, found};
-  json_walk{text, buffer_, filler, &root_}.run(subject);
+  json_walk{text, buffer_, filler, slot_filler::enter(root_)}.run(subject);
+  update_completeness(root_);
+  has_similar_name_ = filler.has_similar_name;
   const char first = text[text.find_first_not_of(" \t\r\n")];
   if (first == '{') return;
   if (first != '[' || root_.slot
@@ -179,6 +234,22 @@ named_values members_of(const std::string& object) {
   member_lister lister;
   json_walk{object, buffer, lister, member_lister::object}.run("a value");
   return std::move(lister.out);
+}
+
+std::string object_of(const named_values& members) {
+  std::string out = "{";
+  for (const auto& [name, member] : members) {
+    append_json_string(out.size() > 1 ? out += ',' : out, name);
+    append_json(out += ':', member);
+  }
+  return out += '}';
+}
+
+std::optional<member_path> find_similar_member(std::string_view text, const member_path& wanted) {
+  std::string buffer;
+  similar_member_finder finder{wanted};
+  json_walk{text, buffer, finder, size_t{1}}.run("a value");
+  return std::move(finder.found);
 }
 
 } // namespace pessoa::sql

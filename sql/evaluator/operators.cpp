@@ -16,6 +16,8 @@ namespace {
 std::optional<type> common_type(type a, type b) {
   if (a > b) std::swap(a, b);
   if (a == type::member && b == type::bigint) return type::numeric;
+  if ((a == type::member && b == type::date) || (a == type::date && b == type::timestamp))
+    return type::timestamp;
   if (a == b || !is_typed(a) || (is_number(a) && is_number(b))) return b;
   return std::nullopt;
 }
@@ -40,6 +42,7 @@ public:
                                   left.label},
         converts_left_(is_typed(to_type_.to) && left.of != to_type_.to),
         right_(compiler.coerce(std::move(right), to_type_.to)) {
+    left.note_conversion(to_type_.to);
     is_literal_left_ = left.of == type::literal;
     if (is_literal_left_) std::ignore = compiler.coerce(left, to_type_.to);
   }
@@ -193,6 +196,14 @@ type unify(expressions& alternatives, const expression_compiler& compiler) {
   return common;
 }
 
+// An expression that passes on one of the alternatives, which have one type. It lacks only its function.
+expression choice_among(expressions& alternatives, const expression_compiler& compiler) {
+  expression out{.of = unify(alternatives, compiler)};
+  for (const auto& each : alternatives)
+    out.members.insert(out.members.end(), each.members.begin(), each.members.end());
+  return out;
+}
+
 expression compile_case(const syntax& node, expressions arguments, const expression_compiler& compiler) {
   const bool has_operand = node.name == "case of";
   auto operand = has_operand ? std::move(arguments[0]) : make_constant(type::boolean, true);
@@ -206,15 +217,16 @@ expression compile_case(const syntax& node, expressions arguments, const express
     results.push_back(std::move(arguments[i + 1]));
   }
   results.push_back(std::move(arguments.back()));
-  const auto of = unify(results, compiler);
-  return {of, [read = std::move(operand.evaluate), tests = std::move(tests),
-               results = std::move(results)](const row& in) {
-            const auto tested = read(in);
-            size_t chosen = 0;
-            while (chosen < tests.size() && tests[chosen](tested, in) != 0)
-              ++chosen;
-            return results[chosen].evaluate(in);
-          }};
+  auto out = choice_among(results, compiler);
+  out.evaluate = [read = std::move(operand.evaluate), tests = std::move(tests),
+                  results = std::move(results)](const row& in) {
+    const auto tested = read(in);
+    size_t chosen = 0;
+    while (chosen < tests.size() && tests[chosen](tested, in) != 0)
+      ++chosen;
+    return results[chosen].evaluate(in);
+  };
+  return out;
 }
 
 } // namespace
@@ -249,17 +261,54 @@ std::string constant_text(const expression& argument, const std::string& what) {
 }
 
 expression compile_coalesce(const syntax&, expressions arguments, const expression_compiler& compiler) {
-  const auto of = unify(arguments, compiler);
-  return {of, [arguments = std::move(arguments)](const row& in) {
-            for (const auto& each : arguments)
-              if (auto one = each.evaluate(in); !is_null(one)) return one;
-            return value{};
-          }};
+  auto out = choice_among(arguments, compiler);
+  out.evaluate = [arguments = std::move(arguments)](const row& in) {
+    for (const auto& each : arguments)
+      if (auto one = each.evaluate(in); !is_null(one)) return one;
+    return value{};
+  };
+  return out;
+}
+
+expression compile_extreme(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  auto out = choice_among(arguments, compiler);
+  out.evaluate = [arguments = std::move(arguments), has_type = is_typed(out.of),
+                  sign = node.name == "greatest" ? 1 : -1, zone = compiler.zone()](const row& in) {
+    value best;
+    for (const auto& each : arguments) {
+      auto one = each.evaluate(in);
+      if (is_null(one)) continue;
+      const auto order = is_null(best) ? sign
+                         : has_type    ? compare(one, best)
+                                       : compare_members(one, best, zone);
+      if (order ? sign * *order > 0 : is_empty_text(best)) best = std::move(one);
+    }
+    return best;
+  };
+  return out;
+}
+
+expression compile_using(const syntax&, expressions arguments, const expression_compiler& compiler) {
+  auto out = choice_among(arguments, compiler);
+  out.evaluate = [arguments = std::move(arguments)](const row& in) {
+    value found;
+    for (const auto& each : arguments) {
+      auto one = each.evaluate(in);
+      if (is_null(found))
+        found = std::move(one);
+      else if (!is_null(one) && !are_equal_members(found, one))
+        throw data_error{"USING is ambiguous: " + each.label
+                         + " differs from that member of an earlier topic, so join with ON"};
+    }
+    return found;
+  };
+  return out;
 }
 
 expression compile_nullif(const syntax& node, expressions arguments, const expression_compiler& compiler) {
   comparand right{arguments[0], std::move(arguments[1]), false, node.position, compiler};
-  const auto of = arguments[0].of == type::member ? type::member : right.compared_as();
+  const auto of = arguments[0].of == type::member || arguments[0].of == type::date ? arguments[0].of
+                                                                                   : right.compared_as();
   auto left = compiler.coerce(std::move(arguments[0]), of);
   return {.of = of,
           .evaluate =
@@ -267,17 +316,24 @@ expression compile_nullif(const syntax& node, expressions arguments, const expre
                 auto first = read(in);
                 return right(first, in) == 0 ? value{} : first;
               },
-          .label = left.label};
+          .label = left.label,
+          .members = left.members};
 }
 
 expression compile_operation(const syntax& node, expressions arguments, const expression_compiler& compiler) {
   using compile_function = expression (*)(const syntax&, expressions, const expression_compiler&);
   static constexpr std::pair<std::string_view, compile_function> operators[] = {
-      {",=,<>,<,<=,>,>=,", compile_comparison}, {",+,-,*,/,%,", compile_arithmetic},
-      {",and,or,not,", compile_logic},          {",is null,is true,is false,is unknown,", compile_test},
-      {",is distinct from,", compile_distinct}, {",in,", compile_in},
-      {",between,", compile_between},           {",like,ilike,~,~*,", compile_match},
-      {",||,", compile_concatenation},          {",case,case of,", compile_case}};
+      {",=,<>,<,<=,>,>=,", compile_comparison},
+      {",+,-,*,/,%,", compile_arithmetic},
+      {",and,or,not,", compile_logic},
+      {",is null,is true,is false,is unknown,", compile_test},
+      {",is distinct from,", compile_distinct},
+      {",in,", compile_in},
+      {",between,", compile_between},
+      {",like,ilike,~,~*,", compile_match},
+      {",||,", compile_concatenation},
+      {",case,case of,", compile_case},
+      {",using,", compile_using}};
   const bool is_symbol = node.name.front() < 'a' || node.name.front() > 'z';
   if (arguments.size() > 1 || !is_symbol || node.name == "+" || node.name == "-")
     for (const auto& [names, compile] : operators)

@@ -11,6 +11,13 @@ expression compile_cast(const syntax& node, expressions arguments, const express
 expression compile_call(const syntax& node, expressions arguments, const expression_compiler& compiler);
 expression compile_coalesce(const syntax& node, expressions arguments, const expression_compiler& compiler);
 expression compile_nullif(const syntax& node, expressions arguments, const expression_compiler& compiler);
+// greatest and least.
+expression compile_extreme(const syntax& node, expressions arguments, const expression_compiler& compiler);
+// The left side of USING after several sources: the member of whichever has it.
+expression compile_using(const syntax& node, expressions arguments, const expression_compiler& compiler);
+
+// Comes before the arguments of a call, whose errors would mislead if it is an aggregate that we lack.
+void check_function_exists(const syntax& call);
 
 // A function of at most three arguments, which is NULL if one of them is. It may move from them.
 using strict_arguments = std::array<value, 3>;

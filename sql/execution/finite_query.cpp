@@ -9,11 +9,11 @@ finite_query::finite_query(const plan& of, memory_budget& memory, callbacks give
   std::vector<const row_table*> joined;
   for (size_t i = 0; i < of.sources.size(); ++i) {
     const bool is_held = i > 0 || of.sources[i].is_table;
-    tables_.push_back(
-        is_held ? std::make_unique<row_table>(of, i, memory, callbacks_.on_bad_record, callbacks_.decode)
-                : nullptr);
+    tables_.push_back(is_held ? std::make_unique<row_table>(of, i, memory, callbacks_.on_bad_record,
+                                                            callbacks_.decode, callbacks_.find_content)
+                              : nullptr);
     if (i > 0) joined.push_back(tables_.back().get());
-    if (!is_held) stream_.emplace(of, 0, callbacks_.decode);
+    if (!is_held) stream_.emplace(of, 0, callbacks_.decode, callbacks_.find_content);
   }
   mapper_.emplace(of, std::move(joined), callbacks_.on_step);
   if (of.grouping) groups_.emplace(of, memory, callbacks_.on_step);
@@ -75,7 +75,8 @@ void finite_query::finish() {
 
 std::vector<std::string> finite_query::take_warnings(size_t source, bool at_end) {
   auto out = tables_[source] ? tables_[source]->take_warnings(at_end) : stream_->take_warnings(at_end);
-  if (auto warning = mapper_->take_warning()) out.push_back(std::move(*warning));
+  for (auto& each : mapper_->take_warnings(at_end))
+    out.push_back(std::move(each));
   return out;
 }
 

@@ -16,6 +16,7 @@ public:
     bad_record_handler on_bad_record; // the record is skipped if it returns
     std::function<void()> on_step;    // between small pieces of work
     part_decoder decode = {};
+    content_finder find_content = {}; // for the source whose record is being added
   };
 
   // `of` and `memory` outlive it.
@@ -31,6 +32,9 @@ public:
   void finish();
 
   std::vector<std::string> take_warnings(size_t source, bool at_end);
+  [[nodiscard]] std::vector<misspelling> misspellings(size_t source) const {
+    return (tables_[source] ? tables_[source]->reader() : *stream_).misspellings();
+  }
   [[nodiscard]] uint64_t skipped_tombstones() const { return tombstones_; }
 
 private:

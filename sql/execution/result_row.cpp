@@ -1,6 +1,5 @@
 #include "sql/execution/result_row.hpp"
 
-#include "schema/base/json_string.hpp"
 #include "schema/base/text.hpp"
 #include "sql/evaluator/text_functions.hpp"
 #include "sql/values/comparison.hpp"
@@ -51,12 +50,7 @@ std::string to_json_object(const plan& of, values result) {
   if (auto* whole = std::get_if<json_tree>(result.data());
       whole != nullptr && of.columns.size() == 1 && of.columns[0].is_star)
     return std::move(whole->text);
-  std::string out = "{";
-  for (const auto& [name, member] : name_columns(of, std::move(result))) {
-    append_json_string(out.size() > 1 ? out += ',' : out, name);
-    append_json(out += ':', member);
-  }
-  return out += '}';
+  return object_of(name_columns(of, std::move(result)));
 }
 
 } // namespace pessoa::sql

@@ -43,14 +43,20 @@ bool result_sorter::precedes(const values& a, const values& b) const {
   return false;
 }
 
+void result_sorter::emit_or_skip(values result) {
+  if (skipped_ < plan_.offset) {
+    ++skipped_;
+    return;
+  }
+  ++emitted_;
+  emit_(std::move(result));
+}
+
 void result_sorter::add(values result) {
   if (is_full() || (plan_.is_distinct && !is_new(result))) return;
-  if (plan_.order.empty()) {
-    ++emitted_;
-    return emit_(std::move(result));
-  }
+  if (plan_.order.empty()) return emit_or_skip(std::move(result));
   auto in_order = [this](const values& a, const values& b) { return precedes(a, b); };
-  if (plan_.limit && rows_.size() == *plan_.limit) {
+  if (plan_.limit && rows_.size() == *plan_.limit + plan_.offset) {
     if (!precedes(result, rows_.front())) return;
     std::pop_heap(rows_.begin(), rows_.end(), in_order);
     sort_memory_.shrink(sorted_row_bytes(rows_.back()));
@@ -66,7 +72,7 @@ void result_sorter::finish() {
   std::sort(rows_.begin(), rows_.end(), [this](const values& a, const values& b) { return precedes(a, b); });
   for (; !rows_.empty(); rows_.pop_front()) {
     sort_memory_.shrink(sorted_row_bytes(rows_.front()));
-    emit_(std::move(rows_.front()));
+    emit_or_skip(std::move(rows_.front()));
   }
 }
 

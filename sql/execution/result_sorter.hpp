@@ -1,4 +1,4 @@
-// DISTINCT, ORDER BY and LIMIT. With a limit, it sorts no more rows than that.
+// DISTINCT, ORDER BY, OFFSET and LIMIT. With a limit, it sorts no more rows than that and the offset.
 #pragma once
 
 #include "sql/execution/memory_budget.hpp"
@@ -22,13 +22,14 @@ public:
 private:
   [[nodiscard]] bool precedes(const values& a, const values& b) const;
   bool is_new(const values& result);
+  void emit_or_skip(values result);
 
   const plan& plan_;
   memory_budget::account &distinct_memory_, &sort_memory_;
   result_sink emit_;
   std::set<std::string> seen_;
   std::deque<values> rows_; // with a limit, a heap whose front is the last in order
-  uint64_t emitted_ = 0;
+  uint64_t skipped_ = 0, emitted_ = 0;
 };
 
 } // namespace pessoa::sql

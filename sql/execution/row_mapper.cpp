@@ -88,7 +88,9 @@ void row_mapper::join_from(size_t source, const item_sink& add) {
   }
   const auto& joined = plan_.sources[source];
   bool has_match = false;
+  probed_ |= 1U << source;
   if (auto first = join_key(joined.probe_keys, row_)) {
+    settled_ |= 1U << source;
     auto last = *first;
     if (const auto& bound = plan_.stream_join) {
       const auto time = event_time(bound->times[0], row_);
@@ -117,6 +119,18 @@ void row_mapper::map_pair(const source_row& first, const source_row* second, con
   place(0, &first);
   place(1, second);
   naming_records([&] { join_from(2, add); });
+}
+
+std::vector<std::string> row_mapper::take_warnings(bool at_end) {
+  std::vector<std::string> out;
+  if (warning_) out.push_back(*std::exchange(warning_, std::nullopt));
+  if (!at_end) return out;
+  for (size_t i = 0; i < plan_.sources.size(); ++i)
+    if (plan_.sources[i].guesses_probe && (probed_ & ~settled_ & 1U << i) != 0)
+      out.push_back("nothing matches " + plan_.sources[i].topic
+                    + " so far: a member of its USING is NULL in all earlier topics");
+  settled_ |= probed_;
+  return out;
 }
 
 } // namespace pessoa::sql

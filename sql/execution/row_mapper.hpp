@@ -31,8 +31,8 @@ public:
   [[nodiscard]] bool matches(const source_row& first, const source_row& second);
   void map_pair(const source_row& first, const source_row* second, const item_sink& add);
 
-  // Once, when keys that are equal by = may have formed different groups.
-  std::optional<std::string> take_warning() { return std::exchange(warning_, std::nullopt); }
+  // Once, when keys that are equal by = may have formed different groups, and with `at_end` if USING has found no member.
+  std::vector<std::string> take_warnings(bool at_end);
 
 private:
   struct key_spellings {
@@ -53,6 +53,8 @@ private:
   row row_{};
   std::array<std::optional<record_origin>, sources_max> origins_;
   std::vector<key_spellings> spellings_; // of the keys, then of the first source's columns
+  uint32_t probed_ = 0,
+           settled_ = 0; // a bit for each source; settled by a key that is not NULL, or by a warning
   bool has_warned_ = false;
   std::optional<std::string> warning_;
 };

@@ -1,9 +1,13 @@
 #include "sql/execution/row_reader.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "schema/row_headers.hpp"
+#include "sql/evaluator/similar_names.hpp"
 #include "sql/text/time_text.hpp"
 #include "sql/values/comparison.hpp"
+
+#include <algorithm>
 
 namespace pessoa::sql {
 
@@ -73,15 +77,28 @@ std::string suggest_record_column(std::string_view name) {
   return joined("; a record's own ", name, " is _", name == "timestamp" ? "time" : name);
 }
 
+// As a statement spells it. The names may come from a record, and must not command the terminal.
+std::string spell_member(field::origin part, member_path path) {
+  if (part == field::origin::key_member) path.insert(path.begin(), path_step{"_key"});
+  const auto text = to_text(path);
+  const bool is_printable = is_utf8(text) && std::ranges::none_of(text, [](unsigned char c) {
+                              return c < ' ' || c == 0x7f || c == 0xc2;
+                            });
+  return is_printable ? text : describe(value{text});
+}
+
 } // namespace
 
 std::string describe(const std::string& topic, record_origin of) {
   return joined("topic ", topic, ", partition ", of.partition, ", offset ", of.offset);
 }
 
-row_reader::row_reader(const plan& of, size_t source, part_decoder decode)
+row_reader::row_reader(const plan& of, size_t source, part_decoder decode, content_finder find_content)
     : source_(of.sources[source]), index_(source), decode_(std::move(decode)), found_(source_.fields.size()),
-      refuses_repeats_(!source_.is_table && !of.only_lists) {
+      refuses_repeats_(!source_.is_table && !of.only_lists), empty_cells_(source_, std::move(find_content)),
+      similar_(source_.fields.size()), hidden_members_(source_.hidden_members) {
+  for (const auto& name : hidden_members_)
+    in_value_.add({path_step{name}}, std::nullopt);
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
     const auto& each = source_.fields[slot];
     uses_key_ = uses_key_ || each.from == field::origin::key || each.from == field::origin::key_member;
@@ -95,7 +112,7 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode)
   }
 }
 
-bool row_reader::read(const client::received& record, source_row& out) {
+void row_reader::read_unchanged(const client::received& record, source_row& out) {
   out.origin = {record.partition, record.offset};
   out.columns.assign(source_.fields.size(), value{});
   record_parts parts{record.key, record.value};
@@ -103,10 +120,17 @@ bool row_reader::read(const client::received& record, source_row& out) {
   if (decode_ && uses_value_) parts.value = decode_(false, *parts.value);
   if (!in_value_.empty()) extract(in_value_, *parts.value, "its value", out.columns, found_);
   if (!in_key_.empty() && parts.key) extract(in_key_, *parts.key, "its key", out.columns, found_);
+  if (in_value_.has_similar_name()) note_similar_names(field::origin::member, *parts.value);
+  if (in_key_.has_similar_name() && parts.key) note_similar_names(field::origin::key_member, *parts.key);
   for (const auto slot : metadata_slots_)
     out.columns[slot] = metadata_of(record, parts, source_.fields[slot]);
   if (++records_ == 1 && !in_value_.empty()) first_value_ = *parts.value;
   if (records_ == sampled_records) found_in_sample_ = found_;
+}
+
+bool row_reader::read(const client::received& record, source_row& out) {
+  read_unchanged(record, out);
+  empty_cells_.replace(out.columns);
   if (!all_hold(source_.filter, alone(out))) return false;
   if (refuses_repeats_) refuse_repeated_row(record, source_);
   return true;
@@ -118,8 +142,43 @@ row row_reader::alone(const source_row& of) const {
   return out;
 }
 
+void row_reader::note_similar_names(field::origin part, std::string_view text) {
+  for (size_t slot = 0; slot < found_.size(); ++slot)
+    if (const auto& wanted = source_.fields[slot];
+        !found_[slot] && similar_[slot].empty() && wanted.from == part)
+      if (auto path = find_similar_member(text, wanted.path))
+        similar_[slot] = spell_member(part, std::move(*path));
+}
+
+bool row_reader::is_absence_expected(size_t slot) const {
+  const auto& absent = source_.fields[slot];
+  for (size_t i = 0; i < found_.size(); ++i) {
+    const auto& other = source_.fields[i];
+    if (other.from != absent.from) continue;
+    const bool encloses = std::ranges::mismatch(other.path, absent.path).in1 == other.path.end();
+    if (found_[i] ? are_similar(other.path, absent.path) : encloses && other.is_tested_for_null) return true;
+  }
+  return absent.is_guess;
+}
+
+std::vector<misspelling> row_reader::misspellings() const {
+  std::vector<misspelling> out;
+  for (size_t slot = 0; slot < found_.size(); ++slot)
+    if (const auto& each = source_.fields[slot];
+        !found_[slot] && !similar_[slot].empty() && !is_absence_expected(slot))
+      out.push_back({slot, spell_member(each.from, each.path), similar_[slot]});
+  return out;
+}
+
 std::vector<std::string> row_reader::take_warnings(bool at_end) {
-  std::vector<std::string> out;
+  auto out = empty_cells_.take_warnings();
+  std::erase_if(hidden_members_, [&](const std::string& name) {
+    if (!in_value_.has_met(name)) return false;
+    out.push_back(joined("GROUP BY takes ", describe(name),
+                         " for the alias in the select list, but records of ", source_.topic,
+                         " have a member of that name too; to group by the member, choose another alias"));
+    return true;
+  });
   if (has_warned_ || records_ < (at_end ? 1 : sampled_records)) return out;
   has_warned_ = true;
   const auto& found = records_ < sampled_records ? found_ : found_in_sample_;
@@ -132,11 +191,13 @@ std::vector<std::string> row_reader::take_warnings(bool at_end) {
                            ", whose records also have a member of that name; write ", text, ".", text,
                            ".x to reach into that, or choose another alias"));
   for (size_t slot = 0; slot < found.size(); ++slot)
-    if (!found[slot])
-      out.push_back(joined(source_.fields[slot].name, " is NULL so far: the first ", count,
-                           count == 1 ? " record of " : " records of ", source_.topic,
-                           count == 1 ? " has" : " have", " no such member", list_names(members),
-                           suggest_record_column(source_.fields[slot].name)));
+    if (!found[slot] && !source_.fields[slot].is_guess)
+      out.push_back(
+          joined(source_.fields[slot].name, " is NULL so far: the first ", count,
+                 count == 1 ? " record of " : " records of ", source_.topic, count == 1 ? " has" : " have",
+                 " no such member",
+                 similar_[slot].empty() ? list_names(members) : "; did you mean " + similar_[slot] + "?",
+                 suggest_record_column(source_.fields[slot].name)));
   first_value_ = {};
   return out;
 }

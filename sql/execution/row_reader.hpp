@@ -3,6 +3,7 @@
 
 #include "pessoa/record.hpp"
 #include "sql/evaluator/json_paths.hpp"
+#include "sql/execution/empty_cells.hpp"
 #include "sql/planner/plan.hpp"
 
 namespace pessoa::sql {
@@ -22,20 +23,34 @@ struct source_row {
 // The text of a key or a value, valid until that part is decoded again. Throws data_error or query_failure.
 using part_decoder = std::function<std::string_view(bool is_key, std::string_view bytes)>;
 
+// A member that no record has had so far, while one has had a similar name.
+struct misspelling {
+  size_t slot;
+  std::string written, found; // without a qualifier
+};
+
 class row_reader {
 public:
   // `of` outlives it. `decode`, if there is one, gets only the parts that the query uses.
-  row_reader(const plan& of, size_t source, part_decoder decode = {});
+  row_reader(const plan& of, size_t source, part_decoder decode = {}, content_finder find_content = {});
 
   // False if the row fails the source's filter. Throws data_error. Requires: the record has a value.
   bool read(const client::received& record, source_row& out);
+  // Only the columns, as the record has them. Throws and requires the same.
+  void read_unchanged(const client::received& record, source_row& out);
   // The columns of that row, without those of other sources.
   [[nodiscard]] row alone(const source_row& of) const;
 
   // One for each member that the first 1,000 records lack. With `at_end` fewer records suffice. They are given once.
   std::vector<std::string> take_warnings(bool at_end);
+  [[nodiscard]] bool has_found(size_t slot) const { return found_[slot]; }
+  // Without those that the statement tests for NULL, or names in both spellings.
+  [[nodiscard]] std::vector<misspelling> misspellings() const;
 
 private:
+  void note_similar_names(field::origin part, std::string_view text);
+  [[nodiscard]] bool is_absence_expected(size_t slot) const;
+
   const source_plan& source_;
   size_t index_;
   part_decoder decode_;
@@ -47,6 +62,9 @@ private:
   std::string first_value_; // for the names that it has
   bool has_warned_ = false;
   bool refuses_repeats_;
+  empty_cells empty_cells_;
+  std::vector<std::string> similar_;        // by slot; empty: none
+  std::vector<std::string> hidden_members_; // without a warning so far
 };
 
 // Throws data_error if the time is NULL.

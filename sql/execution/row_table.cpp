@@ -7,8 +7,8 @@
 namespace pessoa::sql {
 
 row_table::row_table(const plan& of, size_t source, memory_budget& memory, bad_record_handler on_bad_record,
-                     part_decoder decode)
-    : plan_(of), source_(of.sources[source]), reader_(of, source, std::move(decode)),
+                     part_decoder decode, content_finder find_content)
+    : plan_(of), source_(of.sources[source]), reader_(of, source, std::move(decode), std::move(find_content)),
       memory_(memory.open((source_.is_table ? "the table " : "the joined stream ") + source_.topic,
                           "select fewer of its columns")),
       on_bad_record_(std::move(on_bad_record)) {}

@@ -18,7 +18,7 @@ class row_table {
 public:
   // `of` and `memory` outlive it.
   row_table(const plan& of, size_t source, memory_budget& memory, bad_record_handler on_bad_record,
-            part_decoder decode = {});
+            part_decoder decode = {}, content_finder find_content = {});
   row_table(const row_table&) = delete;
   row_table& operator=(const row_table&) = delete;
 
@@ -34,6 +34,7 @@ public:
   void visit_all(const std::function<bool(const source_row&)>& visit) const;
 
   std::vector<std::string> take_warnings(bool at_end);
+  [[nodiscard]] const row_reader& reader() const { return reader_; }
 
 private:
   struct entry;

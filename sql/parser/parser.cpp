@@ -4,11 +4,14 @@
 #include "schema/base/text.hpp"
 #include "schema/base/utf8.hpp"
 #include "schema/topic_config.hpp"
+#include "sql/parser/duckdb_command.hpp"
 #include "sql/parser/statement_text.hpp"
+#include "sql/text/number_text.hpp"
 
 #include <pg_query.h>
 #include <pg_query/pg_query.pb-c.h>
 
+#include <map>
 #include <memory>
 #include <span>
 
@@ -23,12 +26,15 @@ using enum syntax::kind;
 // The parser recurses for each term of a sum, and 5,000 of them overflow a stack of 8 MiB.
 constexpr size_t tokens_max = 2000, statement_bytes_max = 256 << 10;
 constexpr const char* example = "SELECT shop, sum(amount) FROM orders WHERE amount > 100 GROUP BY shop";
-constexpr const char* two_steps = "write the inner result to a topic with INSERT INTO, and query that topic";
 
 size_t position_of(int32_t location) { return static_cast<size_t>(std::max(0, location)); }
 
 [[noreturn]] void refuse(int32_t location, std::string message, std::string remedy) {
   throw refusal{position_of(location), std::move(message), std::move(remedy)};
+}
+
+[[noreturn]] void refuse_for_duckdb(int32_t location, std::string message, std::string remedy = {}) {
+  throw refusal{position_of(location), std::move(message), std::move(remedy), true};
 }
 
 std::string_view name_in(const pg_node* node) {
@@ -80,6 +86,8 @@ public:
       return translate(*node->case_expr);
     case PG_QUERY__NODE__NODE_COALESCE_EXPR:
       return translate(*node->coalesce_expr);
+    case PG_QUERY__NODE__NODE_MIN_MAX_EXPR:
+      return translate(*node->min_max_expr);
     case PG_QUERY__NODE__NODE_FUNC_CALL:
       return translate(*node->func_call);
     case PG_QUERY__NODE__NODE_TYPE_CAST:
@@ -102,10 +110,7 @@ private:
   [[noreturn]] static void refuse_node(const pg_node* node, int32_t near) {
     switch (node->node_case) {
     case PG_QUERY__NODE__NODE_SUB_LINK:
-      refuse(node->sub_link->location, "subqueries are not supported", joined("use a join, or ", two_steps));
-    case PG_QUERY__NODE__NODE_MIN_MAX_EXPR:
-      refuse(node->min_max_expr->location, "greatest and least are not supported",
-             "write CASE WHEN a > b THEN a ELSE b END");
+      refuse_for_duckdb(node->sub_link->location, "subqueries are not supported");
     case PG_QUERY__NODE__NODE_ROW_EXPR:
       refuse(node->row_expr->location, "rows in parentheses are not supported",
              "name the columns one by one");
@@ -250,15 +255,20 @@ private:
             position_of(node.location)};
   }
 
+  syntax translate(const PgQuery__MinMaxExpr& node) const {
+    return {call, node.op == PG_QUERY__MIN_MAX_OP__IS_GREATEST ? "greatest" : "least",
+            translate_all({node.args, node.n_args}, node.location), position_of(node.location)};
+  }
+
   syntax translate(const PgQuery__FuncCall& node) const {
     const pg_list names{node.funcname, node.n_funcname};
     syntax out{call, dotted_name(names), {}, position_of(node.location)};
     if (node.over != nullptr)
-      refuse(node.location, "OVER is not supported",
-             "aggregate with GROUP BY, also by tumble(at, '1 minute')");
+      refuse_for_duckdb(node.location, "OVER is not supported",
+                        "aggregate with GROUP BY, also by tumble(at, '1 minute')");
     if (node.n_agg_order > 0 || node.agg_within_group != 0 || node.func_variadic != 0)
-      refuse(node.location, "ORDER BY, WITHIN GROUP and VARIADIC are not supported in a call",
-             "leave it out");
+      refuse_for_duckdb(node.location, "ORDER BY, WITHIN GROUP and VARIADIC are not supported in a call",
+                        "aggregate with count, sum, avg, min or max");
     if (out.name == "count" ? (node.agg_star != 0) == (node.n_args > 0) : node.agg_star != 0)
       refuse(node.location, "only count(*) takes a star, and it needs one or a value",
              "write count(*) or sum(amount)");
@@ -295,11 +305,27 @@ private:
                position_of(type.location)};
     if (type.setof != 0 || type.pct_type != 0 || type.n_array_bounds > 0)
       refuse(type.location, "array types are not supported", "cast one element, as in items[0]::numeric");
-    if (type.n_typmods > 0 && out.name == "interval")
-      refuse(type.location, "an interval has its unit inside the quotes", "write interval '1 hour'");
+    if (type.n_typmods > 0 && out.name == "interval") {
+      append_unit(out.arguments.front(), type);
+      return out;
+    }
     for (const auto* each : pg_list{type.typmods, type.n_typmods})
       out.arguments.push_back(translate(each, type.location));
     return out;
+  }
+
+  // INTERVAL '10' SECOND. The parser gives the unit as a bit. PostgreSQL cuts off the fractions of larger units.
+  void append_unit(syntax& amount, const PgQuery__TypeName& type) const {
+    static const std::map<std::string, std::string> units{{"2", "month"},     {"4", "year"},
+                                                          {"8", "day"},       {"1024", "hour"},
+                                                          {"2048", "minute"}, {"4096", "second"}};
+    const auto unit = units.find(translate(type.typmods[0], type.location).name);
+    const auto digits = split_number(amount.name);
+    if (type.n_typmods > 1 || unit == units.end() || amount.of != string || !digits
+        || (!digits->fraction.empty() && unit->second != "second"))
+      refuse(type.location, "a unit after the quotes needs one whole number in them",
+             "write interval '90' minute, or interval '1 hour 30 minutes'");
+    amount.name += " " + unit->second;
   }
 
   syntax translate(const PgQuery__SQLValueFunction& node) const {
@@ -326,18 +352,23 @@ public:
       refuse(tree.stmts[1]->stmt_location, "there is more than one statement", "run them one at a time");
     const auto* node = tree.stmts[0]->stmt;
     if (node->node_case == PG_QUERY__NODE__NODE_INSERT_STMT) return translate(*node->insert_stmt);
-    if (node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT) return translate(*node->select_stmt);
+    if (node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT) {
+      if (out_.hidden_bytes == 0) out_.duckdb_command = make_duckdb_command(text_);
+      return translate(*node->select_stmt);
+    }
     refuse(0, "only SELECT and INSERT INTO ... SELECT are supported",
            joined("topics need no declaration: list them with 'pessoa topic list', and write: ", example));
   }
 
 private:
-  void refuse_if(bool is_present, const char* keyword, const char* clause, const std::string& remedy) const {
-    if (is_present) throw refusal{text_.find(keyword), joined(clause, " is not supported"), remedy};
+  void refuse_if(bool is_present, const char* keyword, const char* clause, const std::string& remedy,
+                 bool suits_duckdb = false) const {
+    if (is_present)
+      throw refusal{text_.find(keyword), joined(clause, " is not supported"), remedy, suits_duckdb};
   }
 
   void translate(const PgQuery__InsertStmt& node) {
-    refuse_if(node.with_clause != nullptr, "with", "WITH", two_steps);
+    refuse_if(node.with_clause != nullptr, "with", "WITH", {}, true);
     refuse_if(node.on_conflict_clause != nullptr, "conflict", "ON CONFLICT", "leave it out");
     refuse_if(node.n_returning_list > 0, "returning", "RETURNING", "leave it out, and read the topic");
     refuse_if(node.override != PG_QUERY__OVERRIDING_KIND__OVERRIDING_NOT_SET, "overriding", "OVERRIDING",
@@ -357,25 +388,22 @@ private:
   }
 
   void refuse_other_clauses(const PgQuery__SelectStmt& node) const {
-    refuse_if(node.with_clause != nullptr, "with", "WITH", two_steps);
-    refuse_if(node.op == PG_QUERY__SET_OPERATION__SETOP_UNION, "union", "UNION", "run a query for each part");
+    refuse_if(node.with_clause != nullptr, "with", "WITH", {}, true);
+    refuse_if(node.op == PG_QUERY__SET_OPERATION__SETOP_UNION, "union", "UNION", "run a query for each part",
+              true);
     refuse_if(node.op != PG_QUERY__SET_OPERATION__SETOP_NONE,
               node.op == PG_QUERY__SET_OPERATION__SETOP_EXCEPT ? "except" : "intersect",
-              "INTERSECT or EXCEPT", "use a join");
+              "INTERSECT or EXCEPT", "use a join", true);
     refuse_if(node.n_values_lists > 0, "values", "VALUES", "write records with 'pessoa produce'");
     refuse_if(node.into_clause != nullptr, "into", "SELECT INTO", "write INSERT INTO topic SELECT ...");
     refuse_if(node.n_distinct_clause > 0
                   && node.distinct_clause[0]->node_case != PG_QUERY__NODE__NODE__NOT_SET,
               "distinct", "DISTINCT ON", "use GROUP BY, or latest(topic) for the newest value of each key");
     refuse_if(node.group_distinct != 0, "group", "GROUP BY DISTINCT", "leave out DISTINCT");
-    refuse_if(node.n_window_clause > 0, "window", "WINDOW", "write GROUP BY tumble(at, '1 minute')");
-    refuse_if(node.limit_offset != nullptr, "offset", "OFFSET", "use ORDER BY with LIMIT, and a condition");
+    refuse_if(node.n_window_clause > 0, "window", "WINDOW", "write GROUP BY tumble(at, '1 minute')", true);
     refuse_if(node.limit_option == PG_QUERY__LIMIT_OPTION__LIMIT_OPTION_WITH_TIES, "ties", "WITH TIES",
               "use LIMIT");
     refuse_if(node.n_locking_clause > 0, "for", "locking", "leave out FOR UPDATE or FOR SHARE");
-    if (node.n_from_clause > 1)
-      throw refusal{text_.find(",", text_.find("from")), "a comma between topics is not supported",
-                    "write FROM orders o JOIN customers c ON c.id = o.customer"};
   }
 
   void translate(const PgQuery__SelectStmt& node) {
@@ -386,7 +414,16 @@ private:
       auto& added = out_.select.emplace_back(select_item{expressions_.translate(item.val, item.location)});
       if (*item.name != '\0') added.alias = text_.alias_spelling(item.name, position_of(item.location));
     }
-    if (node.n_from_clause == 1) add_sources(node.from_clause[0]);
+    for (const auto* each : pg_list{node.from_clause, node.n_from_clause}) {
+      const auto first = out_.sources.size();
+      add_sources(each);
+      out_.sources[first].follows_comma = first > 0;
+    }
+    if (out_.sources.size() > sources_max)
+      throw refusal{out_.sources[sources_max].position,
+                    joined("a query reads at most ", sources_max, " topics"),
+                    {},
+                    true};
     out_.where = translate_clause(node.where_clause, "where");
     for (const auto* each : pg_list{node.group_clause, node.n_group_clause})
       out_.group_by.push_back(*translate_clause(each, "group"));
@@ -402,6 +439,7 @@ private:
                                    : item.sortby_nulls == PG_QUERY__SORT_BY_NULLS__SORTBY_NULLS_FIRST});
     }
     out_.limit = translate_clause(node.limit_count, "limit");
+    out_.offset = translate_clause(node.limit_offset, "offset");
   }
 
   std::optional<syntax> translate_clause(const pg_node* node, const char* keyword) const {
@@ -418,12 +456,15 @@ private:
     if (!right.is_left_join && join.jointype != PG_QUERY__JOIN_TYPE__JOIN_INNER)
       throw refusal{right.position, "a join is inner or left",
                     "exchange the two topics, and write LEFT JOIN"};
-    if (join.quals == nullptr || join.alias != nullptr)
-      throw refusal{right.position, "a join needs ON, and has no alias of its own",
+    if ((join.quals == nullptr && join.n_using_clause == 0) || join.alias != nullptr
+        || join.join_using_alias != nullptr)
+      throw refusal{right.position, "a join needs ON or USING, and has no alias of its own",
                     "write FROM orders o JOIN customers c ON c.id = o.customer"};
-    if (out_.sources.size() == sources_max)
-      throw refusal{right.position, joined("a query reads at most ", sources_max, " topics"), two_steps};
-    right.condition = expressions_.translate(join.quals, static_cast<int32_t>(right.position));
+    auto cursor = text_.find("using", right.position);
+    for (const auto* each : pg_list{join.using_clause, join.n_using_clause})
+      right.using_names.push_back(text_.spelling(name_in(each), cursor));
+    if (join.quals != nullptr)
+      right.condition = expressions_.translate(join.quals, static_cast<int32_t>(right.position));
     out_.sources.push_back(std::move(right));
   }
 
@@ -437,7 +478,10 @@ private:
       out = source_of(*node->range_function);
       alias = node->range_function->alias;
     } else {
-      throw refusal{text_.find("from"), "FROM takes topics, and joins them from left to right", two_steps};
+      throw refusal{text_.find("from"),
+                    "FROM takes topics, without subqueries, and joins them from left to right",
+                    {},
+                    true};
     }
     if (alias == nullptr) return out;
     if (alias->n_colnames > 0)
@@ -591,7 +635,7 @@ client::result<statement> parse_condition(std::string text, const std::string& t
   statement out{.text = joined(prefix, text), .hidden_bytes = prefix.size()};
   try {
     parse_into(out);
-    if (!out.group_by.empty() || out.having || !out.order_by.empty() || out.limit)
+    if (!out.group_by.empty() || out.having || !out.order_by.empty() || out.limit || out.offset)
       refuse(0, "a condition has no further clauses", "write one such as: amount > 100 AND land = 'PT'");
   } catch (const refusal& why) {
     return explain(why, out);

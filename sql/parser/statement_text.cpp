@@ -48,6 +48,15 @@ client::error explain(const refusal& why, const statement& refused) {
   if (is_utf8(shown) && !shown.empty())
     out.message += joined("\n    ", shown, "\n    ", std::string(indent, ' '), '^');
   out.hint = why.remedy;
+  if (!why.suits_duckdb) return out;
+  if (!refused.duckdb_command.empty())
+    out.hint += joined(out.hint.empty() ? "" : "; or ",
+                       "hand the records to DuckDB (add your flags for the cluster and for decoding):\n    ",
+                       refused.duckdb_command);
+  else if (out.hint.empty())
+    out.hint = refused.hidden_bytes > 0
+                   ? "compare the record's own members with constants"
+                   : "let another INSERT write the inner result to a topic, and read that topic";
   return out;
 }
 

@@ -29,6 +29,7 @@ public:
   // The first token at or after `position` with this text, in lower case; 0 if there is none.
   [[nodiscard]] size_t find(std::string_view word, size_t position = 0) const;
   [[nodiscard]] std::string_view token_at(size_t position) const;
+  [[nodiscard]] const std::vector<token>& tokens() const { return tokens_; }
 
   // For a syntax error at that position.
   [[nodiscard]] std::string suggest_form(size_t position) const;

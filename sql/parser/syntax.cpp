@@ -77,4 +77,10 @@ std::string to_text(const syntax& of) {
   }
 }
 
+bool chooses_case(const syntax& node, size_t argument) {
+  if (argument + 1 == node.arguments.size()) return false;
+  return node.is_operation("case of") ? argument == 0 || argument % 2 == 1
+                                      : node.is_operation("case") && argument % 2 == 0;
+}
+
 } // namespace pessoa::sql

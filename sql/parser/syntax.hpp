@@ -14,6 +14,7 @@ inline constexpr size_t sources_max = 8;
 struct refusal {
   size_t position = 0;
   std::string message, remedy;
+  bool suits_duckdb = false; // the error also shows how to run the statement there
 };
 
 // A member of an object, or an element of an array.
@@ -52,6 +53,8 @@ struct syntax {
   size_t source = 0;
   std::string qualifier = {};         // tells the sources of a join apart, whatever their aliases
   std::string written_qualifier = {}; // its first name, as the statement has it
+  bool is_guess = false;        // a column that the planner has added, and that its source need not have
+  std::string group_alias = {}; // of a key of GROUP BY: the alias of the select list by which it was named
 
   [[nodiscard]] bool is_operation(std::string_view wanted) const {
     return of == kind::operation && name == wanted;
@@ -60,6 +63,9 @@ struct syntax {
     return of == kind::column || of == kind::star || of == kind::header;
   }
 };
+
+// Whether that argument is the operand or a condition of a CASE, and so none of its results.
+bool chooses_case(const syntax& node, size_t argument);
 
 // A normal form: resolved expressions with the same text mean the same.
 std::string to_text(const syntax& of);
@@ -71,8 +77,11 @@ struct source_syntax {
   std::optional<std::string> alias = {}; // folded to lower case, unless it was quoted
   reading read_as = reading::by_topic;
   bool is_left_join = false;
-  std::optional<syntax> condition = {}; // none for the first
+  std::optional<syntax> condition = {}; // of ON
   size_t position = 0;
+  bool follows_comma = false;
+  std::vector<std::string> using_names = {};
+  std::vector<std::string> hidden_members = {}; // names that GROUP BY takes for aliases
 };
 
 struct select_item {
@@ -93,9 +102,10 @@ struct statement {
   bool is_distinct = false;
   std::vector<select_item> select;
   std::vector<source_syntax> sources;
-  std::optional<syntax> where, having, limit;
+  std::optional<syntax> where, having, limit, offset;
   std::vector<syntax> group_by;
   std::vector<order_item> order_by;
+  std::string duckdb_command = {}; // empty unless it is a SELECT
 };
 
 } // namespace pessoa::sql

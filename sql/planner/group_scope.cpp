@@ -2,6 +2,7 @@
 
 #include "sql/planner/joins.hpp"
 #include "sql/planner/names.hpp"
+#include "sql/text/local_days.hpp"
 #include "sql/text/time_text.hpp"
 
 #include <algorithm>
@@ -32,9 +33,9 @@ bool is_grouped(const statement& of) {
          || std::ranges::any_of(of.order_by, has_aggregate);
 }
 
-group_scope::group_scope(const statement& resolved, const row_scope& rows, plan& out)
+group_scope::group_scope(const statement& resolved, const row_scope& rows, rule_set rules, plan& out)
     : statement_(resolved), rows_(rows.compiler()), plan_(out), out_(out.grouping.emplace()),
-      is_continuous_(!rows_.now_micros()),
+      is_continuous_(!rows_.now_micros()), rules_(rules),
       compiler_(rows_.zone(), rows_.now_micros(), [this](const syntax& node) { return resolve(node); }) {
   if (is_continuous_ && out.sources.front().is_table)
     throw refusal{
@@ -70,6 +71,25 @@ void group_scope::plan_window(const syntax& call) {
                   "the advance of hop lies between 1/10,000 of its size and its size",
                   "write hop(at, '5 minutes', every => '1 minute')"};
   time_text_ = "; time " + to_text(arguments[0]);
+  if (!out_.window->is_session && !is_always_utc(plan_.zone)) align_window(call);
+}
+
+void group_scope::align_window(const syntax& call) {
+  const auto span_of = [this](const syntax& node) {
+    return std::get<interval_value>(rows_.compile_as(node, type::interval).evaluate({}));
+  };
+  const auto size = span_of(call.arguments[1]);
+  const bool counts_days = size.clock_micros() == 0 && span_of(call.arguments.back()).clock_micros() == 0;
+  if (counts_days && rules_ == rule_set::current)
+    out_.window->has_local_days = true;
+  else if (counts_days)
+    plan_.warnings.push_back("this query keeps its windows, which begin at midnight UTC; for the days of "
+                             + plan_.zone.name() + ", run it with a new --name and a new topic");
+  else if (auto warning = warn_of_utc_windows(plan_.zone, out_.window->advance_ms))
+    plan_.warnings.push_back(std::move(*warning));
+  else if (size.days != 0 && plan_.zone.offset_range_micros() != 0)
+    plan_.warnings.emplace_back("a day of these windows has 24 hours, also when the clocks change; only "
+                                "windows whose size and advance are days follow the time zone");
 }
 
 void group_scope::add_key(const syntax& key) {
@@ -92,8 +112,11 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
       throw refusal{node.position, "a continuous query has no DISTINCT: its state would grow without end",
                     "group by that column too, or run it as a SELECT that ends"};
     const auto& added =
-        totals_.try_emplace(text, grouping_plan::total{{node, rows_}, totals_.size()}).first->second;
-    return make_column(added.of.result_type(), 1, added.slot, text);
+        totals_
+            .try_emplace(text,
+                         grouping_plan::total{{node, rows_, rules_ == rule_set::current}, totals_.size()})
+            .first->second;
+    return make_column(added.of.result_type(), 1, added.slot, text, added.of.members());
   }
   if (out_.window
       && (is_window(node)
@@ -103,7 +126,8 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
                   "write one of them, without an alias in front"};
   if (sources_of(node) == 0) return std::nullopt;
   for (size_t i = 0; i < key_texts_.size(); ++i)
-    if (key_texts_[i] == text) return make_column(out_.keys[i].of, 0, i, out_.keys[i].label);
+    if (key_texts_[i] == text)
+      return make_column(out_.keys[i].of, 0, i, out_.keys[i].label, out_.keys[i].members);
   if (!node.reads_record()) return std::nullopt;
   const bool is_alias =
       node.of == syntax::kind::column && std::ranges::any_of(statement_.select, [&](const auto& item) {

@@ -8,7 +8,7 @@ namespace pessoa::sql {
 class group_scope {
 public:
   // `resolved`, `rows` and `out` outlive it. Requires: the joins are planned.
-  group_scope(const statement& resolved, const row_scope& rows, plan& out);
+  group_scope(const statement& resolved, const row_scope& rows, rule_set rules, plan& out);
   group_scope(const group_scope&) = delete;
   group_scope& operator=(const group_scope&) = delete;
 
@@ -18,6 +18,7 @@ public:
 
 private:
   void plan_window(const syntax& call);
+  void align_window(const syntax& call);
   void add_key(const syntax& key);
   std::optional<expression> resolve(const syntax& node);
 
@@ -26,6 +27,7 @@ private:
   plan& plan_;
   grouping_plan& out_;
   bool is_continuous_;
+  rule_set rules_;
   std::vector<std::string> key_texts_;
   std::string time_text_;
   std::map<std::string, grouping_plan::total>

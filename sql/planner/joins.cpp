@@ -165,7 +165,10 @@ private:
                second = to_text(member_path{{*statement_.sources[1].alias}});
     throw refusal{statement_.sources[1].position,
                   "neither topic is a table, and a join of two streams must bound one's time by the other's",
-                  "add to ON: AND " + second + "._time BETWEEN " + first + "._time AND " + first
+                  (statement_.sources[1].follows_comma         ? "add to WHERE: AND "
+                   : statement_.sources[1].using_names.empty() ? "add to ON: AND "
+                                                               : "write ON for USING, and add: AND ")
+                      + second + "._time BETWEEN " + first + "._time AND " + first
                       + "._time + interval '1 hour'; or join the newest value of each key: JOIN latest(\""
                       + out_.sources[1].topic + "\")"};
   }
@@ -186,9 +189,10 @@ private:
       }
     }
     if (source.keys.empty())
-      throw refusal{statement_.sources[index].position,
-                    "a join needs an equality between its two sides in ON",
-                    "write ON c.id = o.customer, and further conditions behind AND"};
+      throw refusal{statement_.sources[index].position, "a join needs an equality between its two sides",
+                    statement_.sources[index].follows_comma
+                        ? "write WHERE c.id = o.customer, and further conditions behind AND"
+                        : "write ON c.id = o.customer, and further conditions behind AND"};
   }
 
   void add_key(source_plan& source, const syntax& key, const syntax& probe) {
@@ -196,6 +200,7 @@ private:
     const auto compared_as = comparison_type(own, other, false, key.position);
     source.keys.push_back(compiler_.coerce(std::move(own), compared_as));
     source.probe_keys.push_back(compiler_.coerce(std::move(other), compared_as));
+    source.guesses_probe = source.guesses_probe || probe.is_operation("using");
     source.key_text += " " + to_text(probe) + " = " + to_text(key);
   }
 

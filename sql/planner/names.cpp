@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 
 namespace pessoa::sql {
 
@@ -93,7 +94,9 @@ void substitute_groups(statement& of) {
       key = item_at(of, key);
     } else if (const auto* item = item_named(of, key); item != nullptr && !contains(*item, is_aggregate)) {
       const auto* input = input_named(of, *item, *bare_name(key));
+      auto alias = input != nullptr ? std::string{} : *bare_name(key);
       key = input != nullptr ? *input : *item;
+      key.group_alias = std::move(alias);
     }
 }
 
@@ -141,6 +144,10 @@ public:
       topics.push_back(unique_name(each.topic, topics));
       if (sources.size() > 1) added.prefix = topics.back() + ".";
     }
+    for (size_t i = 1, first = 0; i < sources.size(); ++i) {
+      if (sources[i].follows_comma) first = i;
+      if (!sources[i].using_names.empty()) sources[i].condition = merge_columns(sources[i], first, i);
+    }
   }
 
   void resolve(syntax& node) const {
@@ -151,6 +158,12 @@ public:
       throw refusal{node.position, "the query has no FROM, so it has no columns",
                     "write SELECT name FROM customers"};
     const bool is_qualified = take_qualifier(node);
+    if (!is_qualified && node.of == column && merged_.count(node.path.front().name) == 1) {
+      auto alias = std::move(node.group_alias);
+      node = column_among(merged_.find(node.path.front().name)->second, node.path, node.position);
+      node.group_alias = std::move(alias);
+      return resolve(node);
+    }
     if ((!is_qualified && sources_.size() > 1) || (node.of != column && !node.path.empty()))
       throw refusal{node.position, to_text(node) + " does not begin with the alias of a topic",
                     "write " + list_qualified(node)};
@@ -167,6 +180,39 @@ private:
     std::vector<std::string> full_name; // of a topic without an alias
     std::string prefix;
   };
+
+  struct source_range {
+    size_t begin, end;
+  };
+
+  // Members are not declared, so any of several sources may be the one that has it.
+  [[nodiscard]] syntax column_among(source_range among, const member_path& path, size_t position) const {
+    const bool has_several = among.end - among.begin > 1;
+    syntax out{operation, "using", {}, position};
+    for (auto i = among.begin; i < among.end; ++i) {
+      auto& added = out.arguments.emplace_back(
+          syntax{.of = column, .position = position, .path = path, .is_guess = has_several});
+      added.path.insert(added.path.begin(), path_step{sources_[i].alias});
+    }
+    return has_several ? out : out.arguments.front();
+  }
+
+  // Returns the condition for USING. The join's left side begins at the source `first`.
+  syntax merge_columns(const source_syntax& right, size_t first, size_t index) {
+    syntax out{operation, "and", {}, right.position};
+    for (const auto& name : right.using_names) {
+      auto left = std::ranges::find_if(
+          merged_, [&](const auto& each) { return each.first == name && each.second.begin == first; });
+      if (left == merged_.end()) left = merged_.emplace(name, source_range{first, index});
+      const member_path path{path_step{name}};
+      out.arguments.push_back({operation,
+                               "=",
+                               {column_among(left->second, path, right.position),
+                                column_among({index, index + 1}, path, right.position)},
+                               right.position});
+    }
+    return out;
+  }
 
   [[nodiscard]] std::string list_qualified(syntax node) const {
     if (node.of != column) node.path.clear();
@@ -198,6 +244,7 @@ private:
   }
 
   std::vector<source> sources_;
+  std::multimap<std::string, source_range> merged_; // the names of USING, which need no qualifier
 };
 
 } // namespace

@@ -7,7 +7,7 @@ namespace pessoa::sql {
 
 // Afterwards:
 // - each item of the select list has a unique alias, and each star belongs to one source;
-// - each source has an alias, and each column its source;
+// - each source has an alias, and each column its source; USING has become a condition;
 // - GROUP BY and ORDER BY have the items that they named by position or alias;
 // - window_start and window_end are the window's bounds where they mean those, and not in GROUP BY.
 // `is_stored`: the results go to a topic, so their names must be the user's choice.
@@ -31,7 +31,7 @@ bool contains(const syntax& node, const Predicate& is_wanted) {
   return found;
 }
 
-// Calls `visit` with each expression that is part of no other, but for that of LIMIT.
+// Calls `visit` with each expression that is part of no other, but for those of LIMIT and OFFSET.
 template <class Statement, class Visitor>
 void for_each_clause(Statement& of, const Visitor& visit) {
   for (auto& each : of.select)
@@ -44,6 +44,17 @@ void for_each_clause(Statement& of, const Visitor& visit) {
   if (of.having) visit(*of.having);
   for (auto& each : of.order_by)
     visit(each.value);
+}
+
+// The same for those expressions and all their parts.
+template <class Visitor>
+void for_each_node(const statement& of, const Visitor& visit) {
+  for_each_clause(of, [&visit](const syntax& clause) {
+    contains(clause, [&visit](const syntax& node) {
+      visit(node);
+      return false;
+    });
+  });
 }
 
 } // namespace pessoa::sql

@@ -8,25 +8,42 @@
 
 namespace pessoa::sql {
 
+// The meaning of empty text in a member.
+enum class empty_text : uint8_t { text, null, by_other_values };
+
 // A column of a source.
 struct field {
   enum class origin : uint8_t { member, key_member, key, value, time, partition, offset, header };
   origin from = origin::member;
   member_path path; // of a member; a header's name is its one step
   std::string name; // for messages
+  empty_text empty_is = empty_text::text;
+  bool is_tested_for_null = false;
+  bool is_guess = true; // only the planner has named it, so it may well be absent
+
+  [[nodiscard]] bool is_member() const { return from == origin::member || from == origin::key_member; }
+  [[nodiscard]] bool is_star() const { return from == origin::member && path.empty(); }
 };
 
 struct source_plan {
   std::string topic;
   bool is_table = false;
   std::vector<field> fields = {};
-  expressions filter = {};               // needs no other source
-  std::set<std::string> qualifiers = {}; // as they were written; each hides a member of that name
+  expressions filter = {};                      // needs no other source
+  std::set<std::string> qualifiers = {};        // as they were written; each hides a member of that name
+  std::vector<std::string> hidden_members = {}; // names that GROUP BY takes for aliases
   // -- of all but the first ---
   bool is_left_join = false;
   expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources
   expressions condition = {};             // has the equalities too
   std::string key_text = {};              // of the equalities
+  bool guesses_probe = false;             // USING looks for its member in several earlier sources
+
+  [[nodiscard]] std::optional<size_t> slot_of(const field& wanted) const {
+    for (size_t slot = 0; slot < fields.size(); ++slot)
+      if (fields[slot].from == wanted.from && fields[slot].path == wanted.path) return slot;
+    return std::nullopt;
+  }
 };
 
 // Two records can match only if the second's time minus the first's lies in [lower, upper], in microseconds.
@@ -40,6 +57,7 @@ struct window_plan {
   bool is_session = false;
   expression time;
   int64_t size_ms = 0, advance_ms = 0; // of a session, the size is the gap
+  bool has_local_days = false;         // both stand for calendar days of the zone
 };
 
 // The rows of its results have the keys at index 0, the aggregates' results at 1, and the window's bounds at 2.
@@ -77,7 +95,9 @@ struct plan {
   bool is_distinct = false;
   std::vector<order_key> order = {};
   std::optional<uint64_t> limit = {};
+  uint64_t offset = 0;
   bool only_lists = false; // it ends, and neither groups nor joins
+  std::vector<std::string> warnings = {};
 
   [[nodiscard]] const window_plan* window() const {
     return grouping && grouping->window ? &*grouping->window : nullptr;

@@ -1,6 +1,8 @@
 #include "sql/planner/planner.hpp"
 
 #include "sql/parser/statement_text.hpp"
+#include "sql/planner/comma_joins.hpp"
+#include "sql/planner/group_aliases.hpp"
 #include "sql/planner/group_scope.hpp"
 #include "sql/planner/joins.hpp"
 #include "sql/planner/names.hpp"
@@ -20,6 +22,7 @@ void check_continuous(const statement& of) {
   if (!of.order_by.empty())
     throw refusal{of.order_by.front().value.position, "a continuous query has no ORDER BY", remedy};
   if (of.limit) throw refusal{of.limit->position, "a continuous query has no LIMIT", remedy};
+  if (of.offset) throw refusal{of.offset->position, "a continuous query has no OFFSET", remedy};
   for (const auto& each : of.sources)
     if (each.topic == of.target)
       throw refusal{each.position, "the query would read its own results", "insert into another topic"};
@@ -32,6 +35,7 @@ void add_sources(const statement& of, const plan_options& options, plan& out) {
                            .is_table = each.read_as == reading::by_topic
                                            ? options.compacted.contains(each.topic)
                                            : each.read_as == reading::latest,
+                           .hidden_members = each.hidden_members,
                            .is_left_join = each.is_left_join});
 }
 
@@ -48,23 +52,26 @@ void add_order(const statement& of, const expression_compiler& compiler, plan& o
   }
 }
 
-std::optional<uint64_t> limit_of(const syntax& node, const expression_compiler& compiler) {
+std::optional<uint64_t> row_count_of(const syntax& node, const std::string& clause,
+                                     const expression_compiler& compiler) {
   if (sources_of(node) == 0) {
     const auto count = compiler.compile_as(node, type::bigint).evaluate({});
     if (is_null(count)) return std::nullopt;
     if (std::get<int64_t>(count) >= 0) return std::get<int64_t>(count);
   }
-  throw refusal{node.position, "LIMIT takes a constant from 0 on", "write LIMIT 10"};
+  throw refusal{node.position, clause + " takes a constant from 0 on", "write " + clause + " 10"};
 }
 
 void compile_statement(statement& of, const plan_options& options, plan& out) {
   if (!options.now_micros) check_continuous(of);
   resolve_names(of, of.target.has_value());
+  resolve_comma_joins(of);
+  resolve_group_aliases(of, !options.now_micros);
   add_sources(of, options, out);
   const row_scope rows{of, options, out};
   plan_joins(of, rows, out);
   std::optional<group_scope> groups;
-  if (is_grouped(of)) groups.emplace(of, rows, out);
+  if (is_grouped(of)) groups.emplace(of, rows, options.rules, out);
   const auto& compiler = groups ? groups->compiler() : rows.compiler();
   for (const auto& item : of.select)
     if (item.value.of == syntax::kind::star && !groups)
@@ -76,8 +83,10 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   out.only_lists = options.now_micros && !groups && out.sources.size() == 1;
   out.is_distinct = of.is_distinct;
   add_order(of, compiler, out);
-  if (of.limit) out.limit = limit_of(*of.limit, rows.compiler());
+  if (of.limit) out.limit = row_count_of(*of.limit, "LIMIT", rows.compiler());
+  if (of.offset) out.offset = row_count_of(*of.offset, "OFFSET", rows.compiler()).value_or(0);
   if (groups) groups->finish();
+  if (options.rules == rule_set::current) rows.decide_empty_text(of, out);
 }
 
 } // namespace

@@ -41,6 +41,39 @@ void add_conjuncts(const syntax& condition, std::vector<syntax>& out) {
     add_conjuncts(each, out);
 }
 
+const syntax& without_casts(const syntax& node) {
+  return node.of == syntax::kind::cast ? without_casts(node.arguments.front()) : node;
+}
+
+bool is_empty_constant(const syntax& node) {
+  return without_casts(node).of == syntax::kind::string && without_casts(node).name.empty();
+}
+
+// The operands that the node compares with each other.
+std::vector<const syntax*> compared_operands(const syntax& node) {
+  static const std::set<std::string> comparisons{
+      "=", "<>", "<", "<=", ">", ">=", "in", "between", "is distinct from", "like", "ilike", "nullif"};
+  std::vector<const syntax*> out;
+  for (size_t i = 0; i < node.arguments.size(); ++i)
+    if (comparisons.contains(node.name) || (node.is_operation("case of") && chooses_case(node, i)))
+      out.push_back(&node.arguments[i]);
+  return out;
+}
+
+// Visits the columns that the value is made of, as in trim(a), but not those that only choose it.
+void visit_ingredients(const syntax& node, const std::function<void(const syntax&)>& visit) {
+  if (node.of == syntax::kind::column) visit(node);
+  const auto count = node.arguments.size() - (node.has_filter ? 1 : 0);
+  for (size_t i = 0; i < count; ++i)
+    if (!chooses_case(node, i)) visit_ingredients(node.arguments[i], visit);
+}
+
+bool is_null_test(const syntax& node) {
+  return node.is_operation("is null") || node.is_operation("is unknown")
+         || (node.is_operation("is distinct from")
+             && std::ranges::count(node.arguments, syntax::kind::null, &syntax::of) > 0);
+}
+
 } // namespace
 
 row_scope::row_scope(const statement& resolved, const plan_options& options, plan& out)
@@ -56,17 +89,42 @@ row_scope::row_scope(const statement& resolved, const plan_options& options, pla
   for (const auto& [text, node] : columns) {
     auto& fields = out.sources[node->source].fields;
     auto wanted = field_of(*node);
-    const auto known = std::ranges::find_if(fields, [&wanted](const field& each) {
-      return each.from == wanted.from && each.path == wanted.path;
-    });
-    slots_[text] = static_cast<size_t>(known - fields.begin());
-    if (known == fields.end()) fields.push_back(std::move(wanted));
+    const auto known = out.sources[node->source].slot_of(wanted);
+    slots_[text] = known.value_or(fields.size());
+    if (known) continue;
+    fields.push_back(std::move(wanted));
+    uses_[node->source].push_back(std::make_shared<member_use>());
   }
+  auto field_at = [&](const syntax& node) -> field& {
+    return out.sources[node.source].fields[slots_.at(to_text(node))];
+  };
+  for_each_node(resolved, [&](const syntax& node) {
+    if (node.reads_record() && !node.is_guess) field_at(node).is_guess = false;
+    if (is_null_test(node))
+      visit_ingredients(node, [&](const syntax& tested) { field_at(tested).is_tested_for_null = true; });
+  });
+}
+
+void row_scope::decide_empty_text(const statement& resolved, plan& out) const {
+  const auto otherwise = compiler_.now_micros() ? empty_text::by_other_values : empty_text::text;
+  for (size_t source = 0; source < out.sources.size(); ++source)
+    for (size_t slot = 0; slot < uses_[source].size(); ++slot)
+      if (auto& each = out.sources[source].fields[slot]; each.is_member())
+        each.empty_is = uses_[source][slot]->is_converted ? empty_text::null : otherwise;
+  for_each_node(resolved, [&](const syntax& node) {
+    const auto operands = compared_operands(node);
+    if (std::ranges::none_of(operands, [](const syntax* each) { return is_empty_constant(*each); })) return;
+    for (const auto* each : operands)
+      visit_ingredients(*each, [&](const syntax& compared) {
+        out.sources[compared.source].fields[slots_.at(to_text(compared))].empty_is = empty_text::text;
+      });
+  });
 }
 
 expression row_scope::column(const syntax& node) const {
   const auto text = to_text(node);
-  return make_column(type_of(field_of(node).from), node.source, slots_.at(text), text);
+  const auto slot = slots_.at(text);
+  return make_column(type_of(field_of(node).from), node.source, slot, text, {uses_[node.source][slot]});
 }
 
 std::optional<expression> row_scope::resolve(const syntax& node) const {
@@ -82,6 +140,12 @@ std::vector<syntax> conjuncts_of(const std::optional<syntax>& condition) {
   std::vector<syntax> out;
   if (condition) add_conjuncts(*condition, out);
   return out;
+}
+
+bool is_value_member(const syntax& node) {
+  if (node.of != syntax::kind::column) return false;
+  const auto read = field_of(node);
+  return read.from == field::origin::member && !read.path.front().index;
 }
 
 } // namespace pessoa::sql

@@ -17,15 +17,21 @@ public:
   [[nodiscard]] const expression_compiler& compiler() const { return compiler_; }
   // Also for a star, whose value is the record's whole object.
   [[nodiscard]] expression column(const syntax& node) const;
+  // After the last expression: sets what empty text stands for in each member.
+  void decide_empty_text(const statement& resolved, plan& out) const;
 
 private:
   [[nodiscard]] std::optional<expression> resolve(const syntax& node) const;
 
-  std::map<std::string, size_t> slots_; // by the column's text
+  std::map<std::string, size_t> slots_;       // by the column's text
+  std::array<member_uses, sources_max> uses_; // by source and slot
   expression_compiler compiler_;
 };
 
 // The operands of a chain of AND.
 std::vector<syntax> conjuncts_of(const std::optional<syntax>& condition);
+
+// Whether a resolved expression is a named member of a record's value.
+bool is_value_member(const syntax& node);
 
 } // namespace pessoa::sql

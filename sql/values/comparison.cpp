@@ -14,11 +14,6 @@ int rank_of(const value& of) {
   return ranks[of.index()];
 }
 
-bool is_empty_text(const value& of) {
-  const auto* text = std::get_if<std::string>(&of);
-  return text != nullptr && text->empty();
-}
-
 std::string_view without_trailing_zeros(std::string_view plain_number) {
   if (plain_number.find('.') != std::string_view::npos) {
     plain_number = plain_number.substr(0, plain_number.find_last_not_of('0') + 1);

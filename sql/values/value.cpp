@@ -47,8 +47,8 @@ T or_fail(std::optional<T> converted, const value& from, const char* expected) {
 } // namespace
 
 std::string name_of(type of) {
-  constexpr const char* names[] = {"NULL",    "a string", "a member",    "boolean", "bigint",
-                                   "numeric", "text",     "timestamptz", "interval"};
+  constexpr const char* names[] = {"NULL",    "a string", "a member", "boolean",     "bigint",
+                                   "numeric", "text",     "date",     "timestamptz", "interval"};
   return names[static_cast<size_t>(of)];
 }
 
@@ -71,6 +71,11 @@ int64_t make_integer(const decimal& number) {
   return *whole;
 }
 
+value make_date(__int128_t local_micros) {
+  const auto time = format_rfc3339(make_time(local_micros).micros);
+  return time.substr(0, time.find('T'));
+}
+
 value convert(const value& from, type to, const time_zone& zone) {
   if (is_null(from) || !is_typed(to)) return from;
   if (to == type::text) return to_text(from);
@@ -80,6 +85,12 @@ value convert(const value& from, type to, const time_zone& zone) {
     return or_fail(as_boolean(from), from, "true or false");
   case type::bigint:
     return make_integer(or_fail(as_number(from), from, "a number"));
+  case type::date: {
+    if (const auto local = parse_calendar_time(to_text(from)); local && !local->has_zone)
+      return make_date(local->micros);
+    const auto time = or_fail(as_time(from, zone), from, "a date such as 2026-01-05, or a time");
+    return make_date(time + zone.offset_at(time));
+  }
   case type::timestamp:
     return time_value{
         or_fail(as_time(from, zone), from,

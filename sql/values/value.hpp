@@ -11,8 +11,20 @@
 
 namespace pessoa::sql {
 
-// The first three have no type of their own, and take the one that their use requires.
-enum class type : uint8_t { null, literal, member, boolean, bigint, numeric, text, timestamp, interval };
+// The first three have no type of their own, and take the one that their use requires. The value of a date is its text,
+// such as 2026-01-05, which sorts as the days do.
+enum class type : uint8_t {
+  null,
+  literal,
+  member,
+  boolean,
+  bigint,
+  numeric,
+  text,
+  date,
+  timestamp,
+  interval
+};
 
 constexpr bool is_typed(type of) { return of > type::member; }
 constexpr bool is_number(type of) { return of == type::bigint || of == type::numeric; }
@@ -39,12 +51,18 @@ using values = std::vector<value>;
 inline constexpr size_t value_bytes_max = 16 << 20;
 
 inline bool is_null(const value& of) { return of.index() == 0; }
+inline bool is_empty_text(const value& of) {
+  const auto* text = std::get_if<std::string>(&of);
+  return text != nullptr && text->empty();
+}
 // The bytes of a text or of JSON; null for other values.
 const std::string* text_in(const value& of);
 
 // Both throw data_error outside the years 1 to 9999, or beyond 64 bits.
 time_value make_time(__int128_t micros);
 int64_t make_integer(const decimal& number);
+// The date of a local time. Throws as make_time() does.
+value make_date(__int128_t local_micros);
 
 // Empty text becomes NULL, unless `to` is text. Throws data_error.
 value convert(const value& from, type to, const time_zone& zone);

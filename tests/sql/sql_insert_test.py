@@ -18,6 +18,16 @@ class Insert(SqlWorld):
                          [("1", {"name": "Ana"}), ("1", None), ("2", {"name": "Bo"}), ("3", {"name": "Cy"}), ("3", None)])
         self.assertEqual(self.column("SELECT name FROM portuguese"), ["Bo"])
 
+    def test_the_flags_delete_such_rows_on_request_and_warn_otherwise(self):
+        self.table("people", [("1", {"land": "PT"}), ("2", {"land": "PT"}), ("x", {"land": "PT"}), ("1", {"land": "SE"})])
+        flags = ("--from", "people", "--where", "key <> 'x' AND value->>'land' = 'PT'")
+        self.await_log(self.worker("stale", *flags, "--to", "stale"), "give --delete-unmatched")
+        worker = self.worker("copy", *flags, "--to", "copy", "--delete-unmatched")
+        self.assertEqual(self.await_written("copy", 3)[2:], [("1", None)])
+        self.assertEqual(self.column("SELECT _key FROM copy"), ["2"])
+        self.assertNotIn("warning", worker.log())
+        self.fails(2, "no --key", "streams", "run", "a", *flags, "--delete-unmatched", "--key", "value")
+
     def test_a_record_sees_the_rows_that_were_written_while_its_transaction_was_open(self):
         self.stream("t", [{"id": 1}])
         self.table("people", [("1", {"id": 1, "name": "first"})])

@@ -20,17 +20,22 @@ BOUND = "ON a.id = b.id AND b.at BETWEEN a.at AND a.at + interval '1 hour'"
 REFUSED = [
     ("SELECT * FROM my^-topic", '"my-topic"'), ("SELECT ^user FROM orders", '"user"'), ("SELECT * FROM ^order", '"order"'),
     ("SELECT 'é', id,\n  ^end FROM orders", '"end"'), ("SELECT value^->>'a' FROM orders", "members are columns"),
-    ("^WITH a AS (SELECT 1) SELECT * FROM a", "INSERT INTO"), ("SELECT id FROM orders ^UNION SELECT 1", "each part"),
+    ("^WITH a AS (SELECT 1) SELECT * FROM a", "duckdb -c"), ("SELECT id FROM orders ^UNION SELECT 1", "each part"),
     ("SELECT ^(SELECT 1)", "subqueries"), ("SELECT ^sum(id) OVER () FROM orders", "tumble"), ("^DELETE FROM orders", "only SELECT"),
-    ("SELECT id FROM orders LIMIT 1 ^OFFSET 1", "OFFSET"), ("SELECT ^DISTINCT ON (id) id FROM orders", "latest"),
-    ("SELECT * FROM orders a^, orders b", "JOIN"), ("SELECT * FROM orders a RIGHT JOIN ^people b ON a.id = b.id", "LEFT JOIN"),
-    ("SELECT * FROM orders a JOIN ^people b USING (id)", "needs ON"), ("SELECT * FROM orders a JOIN ^people b ON a.id < b.id", "equality"),
+    ("SELECT id FROM orders OFFSET ^-1", "OFFSET 10"), ("SELECT ^DISTINCT ON (id) id FROM orders", "latest"),
+    ("SELECT * FROM orders a, ^people b", "WHERE"), ("SELECT * FROM orders a RIGHT JOIN ^people b ON a.id = b.id", "LEFT JOIN"),
+    ("SELECT * FROM orders a NATURAL JOIN ^people b", "needs ON"), ("SELECT * FROM orders a JOIN ^people b ON a.id < b.id", "equality"),
     ("SELECT ^id FROM orders a JOIN people b ON a.id = b.id", "a.id or b.id"),
     ("SELECT * FROM orders a JOIN ^orders b ON a.id = b.id", "BETWEEN"),
     (f"SELECT count(*) FROM orders a JOIN orders b {BOUND} GROUP BY ^tumble(a.at, '1 s')", "cannot have a window"),
     ("SELECT id::^float FROM orders", "numeric"), ("SELECT at + ^interval '1 month' FROM orders", "weeks or smaller"),
     ("SELECT ^shop, count(*) FROM orders", "GROUP BY"), ("SELECT id FROM orders WHERE ^count(*) > 1", "HAVING"),
     ("SELECT sum(id) AS total FROM orders HAVING ^total > 1", "repeat its expression"), ("SELECT ^median(id) FROM orders", "avg"),
+    ("SELECT ^stddev(amount) FROM orders GROUP BY shop", "no function 'stddev'"), ("SELECT ^interval '1.5' hour", "'90' minute"),
+    ("SELECT ^string_agg(DISTINCT id, ',') FROM orders GROUP BY shop", "no function 'string_agg'"),
+    ("SELECT ^percentile_cont(0.5) WITHIN GROUP (ORDER BY id) FROM orders", "duckdb -c"),
+    ("INSERT INTO out SELECT ^(SELECT 1) AS n FROM orders", "another INSERT"), ("INSERT INTO out SELECT id FROM orders OFFSET ^1", "ends"),
+    ("SELECT CASE WHEN id > 0 THEN 1 ^/ 0 END FROM orders", "division by zero"),
     ("SELECT lower(shop) ^> 5 FROM orders", "cast"), ("SELECT 1^/0 FROM orders", "division by zero"),
     ("SELECT 1;^ SELECT 2", "one at a time"), ("SELECT ^`shop` FROM orders", "double quotes"),
     ("SELECT id FROM orders WHERE shop = ^‘Porto’", "single quotes"), ("SELECT id FROM orders WHERE amount^\u00a0> 1", "ordinary space"),
@@ -106,7 +111,7 @@ class Select(SqlWorld):
         [row] = self.select("SELECT *, 5 AS id FROM Shop.orders")
         self.assertEqual((row["id"], row["orders.id"]), (5, 1))
         self.assertEqual(len(self.select("SELECT * FROM Shop.orders")), 1)
-        self.assertRegex(self.ok("sql", "SELECT Shop FROM Shop.orders").err.decode(), "warning: Shop is NULL.*'shop'")
+        self.assertRegex(self.ok("sql", "SELECT store FROM Shop.orders").err.decode(), "warning: store is NULL.*'shop'")
 
     def test_members_convert_as_their_use_requires(self):
         self.stream("orders", ORDERS)

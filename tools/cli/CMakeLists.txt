@@ -168,6 +168,7 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
     streams/stream_schemas.cpp
     streams/totals.cpp
     streams/worker_command.cpp
+    streams/worker_setup.cpp
   LINK pessoa_cli_worker pessoa_cli_reports pessoa_cli_schemas pessoa_cli_stream_reports)
 # `pessoa sql`, in the same program.
 pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers

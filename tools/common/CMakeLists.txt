@@ -87,6 +87,7 @@ pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers
   SOURCES
     query/query.cpp
     query/topic_reader.cpp
+    query/look_ahead.cpp
   LINK pessoa_cli_reports pessoa_cli_schemas pessoa_sql)
 
 # Expressions and a metrics page, for the workers of streams and connectors.

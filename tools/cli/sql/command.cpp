@@ -118,7 +118,12 @@ int run_statement(console& term, const sql_options& o, command app) {
     return term.usage(*contradiction, program_name);
   const auto cluster = connect(o.continuous.worker, term);
   if (!cluster) return fail(term, cluster.error());
-  auto query = plan_query(*cluster, std::move(*parsed), o.zone, target || o.follows);
+  if (target) {
+    const auto rules = find_rules(*cluster, *target, continuous, term);
+    if (!rules) return fail_at_runtime(term, rules.error());
+    continuous.rules = *rules;
+  }
+  auto query = plan_query(*cluster, std::move(*parsed), o.zone, target || o.follows, continuous.rules);
   if (!query) return fail(term, query.error());
   const auto schemas = open_record_schemas(o.schemas, *cluster, term, target.value_or(""));
   if (!schemas) return fail(term, schemas.error());
@@ -145,7 +150,7 @@ void add_sql(command root, invocation& inv) {
   root.add_flag("--exact-cells", o->has_exact_cells,
                 "In CSV, put no apostrophe before text that a spreadsheet would take for a formula");
   root.add_parsed("--time-zone", o->zone, sql::time_zone::find,
-                  "Of times without a zone, and of date_trunc and extract, such as Europe/Lisbon (UTC)");
+                  "Of times without a zone, of dates and of windows of days, such as Europe/Lisbon (UTC)");
   root.add_flag("--follow", o->follows, "Run a SELECT continuously, and print what an INSERT would write");
   root.add_parsed("--grace", o->continuous.grace, parse_duration,
                   "How long continuous windows and joins of streams wait for records that are out of order");

@@ -3,6 +3,7 @@
 #include "streams/core/remedies.hpp"
 #include "tools/cli/sql/topology.hpp"
 #include "tools/cli/streams/preview.hpp"
+#include "tools/cli/streams/worker_setup.hpp"
 #include "tools/common/program/values.hpp"
 
 #include <algorithm>
@@ -18,34 +19,16 @@ constexpr const char* preview_name = "sql-preview";
 constexpr auto quiet_time = 3s, silent_loading_time = 1s;
 constexpr size_t worker_memory_bytes_min = 16 << 20;
 
+std::string application_of(const continuous_options& options, const std::string& target) {
+  return options.name.value_or("sql-" + target);
+}
+
 std::string in_terms_of_sql(streams::remedy_code code) {
   using streams::remedy_code;
   if (code == remedy_code::accept_record) return "change the statement";
   if (code == remedy_code::undo_topology_change)
     return "use the former statement and --grace, or a new --name";
   return in_terms_of_flags(code);
-}
-
-// The results of a table replace each other, so its topic is compacted.
-client::result<void> prepare_table_target(const client::cluster& cluster, const planned_query& query,
-                                          const std::string& target, const streams::settings& settings,
-                                          console& term) {
-  const auto partitions = static_cast<int32_t>(query.topics.front().partitions.size());
-  auto found = cluster.topic(target);
-  if (!found && found.error().code == ec::unknown_topic) {
-    found = client::admin{cluster}.create_topic(
-        {target, partitions, settings.replicas, {{"cleanup.policy", "compact"}}});
-    if (found)
-      term.say("created the compacted output topic " + target + " with " + std::to_string(partitions)
-               + " partitions");
-    // Another worker may have been first.
-    if (!found && found.error().code == ec::topic_exists) return {};
-  }
-  if (!found) return found.error();
-  if (!is_compacted(*found))
-    term.warn("each result replaces the earlier one with its key, but " + target
-              + " is not compacted, so a query sees them all; read it as latest(\"" + target + "\")");
-  return {};
 }
 
 void warn_of_compacted_target(const client::cluster& cluster, const std::string& target, console& term) {
@@ -71,9 +54,9 @@ public:
     PESSOA_CHECK(load_tables());
     if (signals_.raised()) return {};
     if (!target) schemas_.preview_signals = &signals_;
-    topology_.emplace(plan_, target ? options_.name.value_or("sql-" + *target) : preview_name,
+    topology_.emplace(plan_, target ? application_of(options_, *target) : preview_name,
                       target.value_or(preview_name), options_.grace.value_or(0ms), tables_.get(), schemas_);
-    topology_->record_statement(options_.statement);
+    topology_->record_statement(options_.statement, options_.rules);
     auto ended = target ? insert(*target) : follow();
     report(true);
     return ended;
@@ -102,7 +85,7 @@ private:
 
   client::result<void> insert(const std::string& target) {
     if (plan_.writes_table())
-      PESSOA_CHECK(prepare_table_target(cluster_, query_, target, flags_.settings, term_));
+      PESSOA_CHECK(prepare_table_target(cluster_, query_.topics.front(), target, flags_.settings, term_));
     else if (!plan_.grouping)
       warn_of_compacted_target(cluster_, target, term_);
     std::stop_source stop;
@@ -195,6 +178,18 @@ private:
 
 } // namespace
 
+client::result<sql::rule_set> find_rules(const client::cluster& cluster, const std::string& target,
+                                         const continuous_options& options, console& term) {
+  const auto application = application_of(options, target);
+  PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application, term));
+  if (earlier.stages.empty() || earlier.statement.ends_with(current_rules_suffix))
+    return sql::rule_set::current;
+  term.say(
+      application
+      + " began under an earlier release, and keeps its rules for empty text, windows and sums of integers");
+  return sql::rule_set::first;
+}
+
 int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
                    const std::optional<std::string>& target, const continuous_options& options,
                    console& term) {
@@ -208,6 +203,8 @@ int run_continuous(const client::cluster& cluster, const planned_query& query, c
   if (schemas.encoders.keys && !query.plan->grouping)
     return term.usage("--encode-keys needs GROUP BY: other results keep the keys of their input records",
                       "pessoa sql");
+  for (const auto& each : query.plan->warnings)
+    term.warn(each);
   streams::set_remedy_wording(in_terms_of_sql);
   continuous_run run{cluster, query, schemas, options, term};
   const auto ended = run.run(target);

@@ -7,6 +7,7 @@
 #include "streams/core/failure.hpp"
 #include "streams/core/statement_tag.hpp"
 #include "streams/core/store.hpp"
+#include "tools/cli/streams/worker_setup.hpp"
 #include "tools/common/query/part_decoder.hpp"
 
 // read() needs a codec, although each source has a decoder of its own.
@@ -90,14 +91,15 @@ sql_topology::sql_topology(const sql::plan& of, const std::string& application, 
   (of.grouping ? aggregate(mapped) : mapped).map(&item::value).write(target);
 }
 
-void sql_topology::record_statement(std::string_view text) {
+void sql_topology::record_statement(std::string_view text, sql::rule_set rules) {
   bool is_quoted = false;
   std::string compact;
   for (const char c : text) {
     is_quoted = is_quoted != (c == '\'');
     if (is_quoted || (c != ';' && std::isspace(static_cast<unsigned char>(c)) == 0)) compact += c;
   }
-  app_.tag(streams::statement_tag, std::to_string(crc32c(as_bytes(compact))));
+  app_.tag(streams::statement_tag, std::to_string(crc32c(as_bytes(compact)))
+                                       + (rules == sql::rule_set::current ? current_rules_suffix : ""));
 }
 
 std::vector<std::string> sql_topology::take_warnings(bool at_end) {
@@ -105,7 +107,8 @@ std::vector<std::string> sql_topology::take_warnings(bool at_end) {
   for (auto& reader : readers_)
     for (auto& each : reader.take_warnings(at_end))
       out.push_back(std::move(each));
-  if (auto warning = mapper_.take_warning()) out.push_back(std::move(*warning));
+  for (auto& each : mapper_.take_warnings(at_end))
+    out.push_back(std::move(each));
   return out;
 }
 
@@ -298,10 +301,11 @@ sql_topology::items sql_topology::aggregate(const items& inputs) {
     state.totals.merge(*plan_.grouping, later.totals);
   };
   const milliseconds size{window->size_ms}, advance{window->advance_ms};
+  const auto calendar = window->has_local_days ? std::optional{calendar_of(plan_.zone)} : std::nullopt;
   const auto closed = window->is_session ? keyed.window(streams::session{size, grace_})
                                                .aggregate(totals_name, stored_group{}, add, merge)
                                                .final()
-                                         : keyed.window(streams::hopping{size, advance, grace_})
+                                         : keyed.window(streams::hopping{size, advance, grace_}, calendar)
                                                .aggregate(totals_name, stored_group{}, add)
                                                .final();
   return closed

@@ -12,6 +12,9 @@
 
 namespace pessoa::cli {
 
+// Ends the recorded checksum of a statement that runs under rule_set::current.
+inline constexpr const char* current_rules_suffix = "; rules 2";
+
 class sql_topology {
 public:
   // `tables` is null unless the query joins some; it, `of` and `schemas` outlive this.
@@ -23,7 +26,7 @@ public:
   // It calls this object, so one thread runs it and takes the warnings.
   [[nodiscard]] const streams::topology& application() const { return app_; }
   // Workers of one application must have the same statement, apart from its spaces.
-  void record_statement(std::string_view text);
+  void record_statement(std::string_view text, sql::rule_set rules);
   std::vector<std::string> take_warnings(bool at_end);
 
   // On its way to a repartition or to the target. No value is a tombstone.

@@ -12,6 +12,7 @@
 #include "tools/common/reports/earlier_rows.hpp"
 #include "tools/common/worker/expression_tokens.hpp"
 #include "tools/common/worker/record_query.hpp"
+#include "tools/common/worker/unmatched_rows.hpp"
 
 #include <cmath>
 #include <set>
@@ -112,6 +113,9 @@ public:
       warn(warning);
     out.query_->report_empty_text_to(warn);
     PESSOA_CHECK(out.watch_absences(condition));
+    if (options.deletes_unmatched) {
+      PESSOA_TRY(out.deletions_, unmatched_rows::prepare(*condition));
+    }
     if (options.aggregates.empty()) PESSOA_CHECK(out.prepare_for_tombstones(condition));
     return out;
   }
@@ -119,7 +123,9 @@ public:
   evaluated operator()(const client::received& record) const {
     if (!record.value) return of_tombstone(record);
     absences_->add_record(record);
-    if (!query_->evaluate(record)) return {.kept = false, .time = time_of_dropped(record)};
+    if (!query_->evaluate(record))
+      return becomes_tombstone(record) ? evaluated{.time = std::max<int64_t>(0, record.timestamp_ms)}
+                                       : evaluated{.kept = false, .time = time_of_dropped(record)};
     absences_->add_row(*query_);
     size_t next = 0;
     evaluated out{.time = options_.time ? times_->read(query_->column(next++)) : record.timestamp_ms};
@@ -158,6 +164,10 @@ private:
     if (tombstones_stay_) columns.resize(next);
     PESSOA_TRY(tombstone_query_, record_query::prepare(columns, condition));
     return {};
+  }
+
+  [[nodiscard]] bool becomes_tombstone(const client::received& unmatched) const {
+    return deletions_ && deletions_->may_have_matched(unmatched);
   }
 
   [[nodiscard]] evaluated of_tombstone(const client::received& record) const {
@@ -204,6 +214,7 @@ private:
   std::shared_ptr<record_query> query_, time_alone_, tombstone_query_;
   std::shared_ptr<key_sample> keys_;
   std::shared_ptr<absence_watch> absences_;
+  std::optional<unmatched_rows> deletions_;
   column_uses key_uses_;
   bool tombstones_keep_time_ = false, tombstones_stay_ = false;
 };
@@ -241,6 +252,7 @@ std::string checksum_of_flags(const pipeline_options& o, const std::string& to) 
     parts.push_back(span ? std::to_string(span->count()) : "");
   for (const auto& [name, text] : o.select)
     parts.push_back(joined(name, '=', text));
+  if (o.deletes_unmatched) parts.emplace_back("--delete-unmatched");
   const auto all = join(parts, "\n");
   return std::to_string(crc32c(as_bytes(all)));
 }
@@ -327,10 +339,12 @@ void write_results(const streams::stream<K, evaluated>& input, const pipeline_op
     const auto sessions = records.window(streams::session{*options.session, *options.grace});
     write(sessions.aggregate(totals_name, columns.initial(), add, merge).final().map(window_as_json));
   } else if (options.window) {
-    const auto windows = records
-                             .window(streams::hopping{
-                                 *options.window, options.advance.value_or(*options.window), *options.grace})
-                             .aggregate(totals_name, columns.initial(), add);
+    const auto windows =
+        records
+            .window(
+                streams::hopping{*options.window, options.advance.value_or(*options.window), *options.grace},
+                options.calendar)
+            .aggregate(totals_name, columns.initial(), add);
     write((options.emit == "updates" ? windows.updates() : windows.final()).map(window_as_json));
   } else {
     auto as_json = [columns, &schemas](const numbers& state) {
@@ -347,8 +361,10 @@ std::optional<std::string> find_contradiction(const pipeline_options& o) {
   if (o.value && !o.select.empty()) return "--value and --select both make the value: choose one";
   if (!o.aggregates.empty() && (o.value || !o.select.empty()))
     return "with an aggregate, the results are the value: leave out --value and --select";
-  if (!o.time && (o.time_unit || !o.time_zone.name().empty()))
+  if (!o.time && (o.time_unit || (!o.window && !o.time_zone.name().empty())))
     return "--time-zone and --time-unit need --time";
+  if (o.deletes_unmatched && (!o.where || o.key || !o.aggregates.empty()))
+    return "--delete-unmatched needs --where, and a copy that keeps its keys: no --key and no aggregate";
   if (o.window && o.session) return "choose --window or --session";
   if (windowed && o.aggregates.empty())
     return "a window needs an aggregate: --count, --sum, --min, --max or --mean";

@@ -27,6 +27,8 @@ struct pipeline_options {
   std::optional<std::string> emit;
   schema_flags schemas;
   std::optional<repeat_policy> repeated_rows;
+  bool deletes_unmatched = false;
+  std::optional<streams::detail::day_calendar> calendar; // of the windows
 };
 
 // Why the flags do not go together, if they do not.

@@ -1,6 +1,7 @@
 #include "tools/cli/streams/preview.hpp"
 
 #include "pessoa/streams/test_driver.hpp"
+#include "streams/core/plan.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/early_end.hpp"
 #include "tools/common/program/values.hpp"
@@ -42,6 +43,12 @@ public:
       behind_.insert(partitions[i]);
     }
     return most;
+  }
+
+  // From now on, a partition with an open transaction counts as behind, and so never as idle.
+  client::result<void> watch_transactions(const client::cluster& cluster) {
+    PESSOA_TRY(uncommitted_, create_lone_consumer(cluster, {{"isolation.level", "read_uncommitted"}}));
+    return {};
   }
 
   client::result<void> run(streams::test_driver& driver) {
@@ -105,7 +112,11 @@ private:
       if (driver.waiting_records(at) > waiting_records_max && paused_.insert(at).second)
         PESSOA_CHECK(reader_.pause({at}));
     }
-    if (has_new_records && options_.from.size() > 1) PESSOA_CHECK(note_ends());
+    if (has_new_records && options_.from.size() > 1) PESSOA_CHECK(note_ends(reader_));
+    if (uncommitted_ && steady_clock::now() >= probe_at_ && reader_.troubles().empty()) {
+      std::ignore = note_ends(*uncommitted_); // the fetches report a leader that cannot be asked
+      probe_at_ = steady_clock::now() + probe_interval;
+    }
     std::erase_if(behind_, [&](const client::topic_partition& at) {
       const auto position = reader_.position(at);
       const bool is_behind = !position || *position < ends_.at(at);
@@ -116,11 +127,14 @@ private:
   }
 
   // Topics are merged by time, so a record must wait for those that the others had when it was read.
-  client::result<void> note_ends() {
+  client::result<void> note_ends(const client::consumer& by) {
     const auto partitions = reader_.assignment();
-    PESSOA_TRY(const auto ranges, reader_.offsets_of(partitions));
+    PESSOA_TRY(const auto ranges, by.offsets_of(partitions));
     for (size_t i = 0; i < partitions.size(); ++i)
-      if (std::exchange(ends_[partitions[i]], ranges[i].end) < ranges[i].end) behind_.insert(partitions[i]);
+      if (auto& end = ends_[partitions[i]]; end < ranges[i].end) {
+        end = ranges[i].end;
+        behind_.insert(partitions[i]);
+      }
     return {};
   }
 
@@ -134,8 +148,11 @@ private:
   }
 
   static constexpr size_t waiting_records_max = 1000;
+  static constexpr milliseconds probe_interval{400};
 
   client::consumer reader_;
+  std::optional<client::consumer> uncommitted_;
+  steady_clock::time_point probe_at_;
   const preview_options& options_;
   console& term_;
   const interrupts& signals_;
@@ -164,6 +181,9 @@ client::result<void> preview(const streams::topology& app, const client::cluster
   PESSOA_TRY(auto reader, create_lone_consumer(cluster));
   previewer input{std::move(reader), options, term, signals};
   PESSOA_TRY(const auto partitions, input.assign(cluster));
+  if (const auto plan = streams::plan::make(app.internals());
+      plan && (*plan)->uses_event_time && !options.ends)
+    PESSOA_CHECK(input.watch_transactions(cluster));
   auto settings = options.settings;
   if (settings.on_bad_record == streams::bad_record_policy::dead_letter)
     settings.on_bad_record = streams::bad_record_policy::skip;

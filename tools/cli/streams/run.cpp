@@ -1,13 +1,16 @@
 // pessoa streams run APP --from TOPIC [--to TOPIC] ...
 #include "pessoa/streams/run.hpp"
 
+#include "sql/text/local_days.hpp"
 #include "streams/core/remedies.hpp"
 #include "tools/cli/streams/commands.hpp"
 #include "tools/cli/streams/event_time.hpp"
 #include "tools/cli/streams/pipeline.hpp"
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_command.hpp"
+#include "tools/cli/streams/worker_setup.hpp"
 #include "tools/common/program/values.hpp"
+#include "tools/common/reports/compaction_catch_up.hpp"
 
 #include <algorithm>
 
@@ -22,7 +25,46 @@ struct run_options {
   bool ends = false;
 };
 
-int run_application(console& term, const run_options& o) {
+// Windows of whole days follow the zone, unless the application has begun with others.
+client::result<void> choose_calendar(const client::cluster& cluster, run_options& o, console& term) {
+  auto& pipeline = o.pipeline;
+  const auto& zone = pipeline.time_zone;
+  if (!pipeline.window || sql::is_always_utc(zone)) return {};
+  const auto advance = pipeline.advance.value_or(*pipeline.window).count();
+  if (advance <= 0) return {}; // the topology refuses it
+  if (pipeline.window->count() % sql::ms_per_day != 0 || advance % sql::ms_per_day != 0) {
+    if (const auto warning = sql::warn_of_utc_windows(zone, advance)) term.warn(*warning);
+    return {};
+  }
+  PESSOA_TRY(const auto earlier,
+             o.to ? find_earlier_runs(cluster, pipeline.application, term) : streams::topology_record{});
+  const auto totals = earlier.names.find("totals");
+  if (totals == earlier.names.end()
+      || totals->second.definition.find(streams::calendar_prefix) != std::string::npos)
+    pipeline.calendar = calendar_of(zone);
+  else
+    term.warn("this application keeps its windows, which begin at midnight UTC; for the days of "
+              + zone.name() + ", run it with a new id and a new topic");
+  return {};
+}
+
+client::result<void> prepare_filtered_copy(const client::cluster& cluster, const run_options& o,
+                                           console& term) {
+  const auto& pipeline = o.pipeline;
+  if (!o.to || !pipeline.where || !pipeline.aggregates.empty()) return {};
+  for (const auto& name : pipeline.from) {
+    const auto input = cluster.topic(name);
+    if (!input) return {}; // the worker reports it
+    if (pipeline.deletes_unmatched)
+      return prepare_table_target(cluster, *input, *o.to, o.worker.settings, term);
+    if (is_compacted(*input) && find_column_uses(*pipeline.where).reads_value)
+      term.warn(name + " is compacted, and a row that changes and stops matching --where is not deleted from "
+                + *o.to + "; give --delete-unmatched" + (pipeline.key ? " and leave out --key" : ""));
+  }
+  return {};
+}
+
+int run_application(console& term, run_options o) {
   auto contradiction = find_contradiction(o.pipeline);
   if (o.ends && o.to)
     contradiction =
@@ -46,6 +88,9 @@ int run_application(console& term, const run_options& o) {
   if (!cluster) return fail(term, cluster.error());
   const auto opened = open_record_schemas(o.pipeline.schemas, *cluster, term, to);
   if (!opened) return fail(term, opened.error());
+  auto prepared = choose_calendar(*cluster, o, term);
+  if (prepared) prepared = prepare_filtered_copy(*cluster, o, term);
+  if (!prepared) return fail_at_runtime(term, prepared.error());
   streams::set_remedy_wording(in_terms_of_flags);
   const interrupts signals;
   stream_schemas schemas{*opened, warn};
@@ -54,7 +99,7 @@ int run_application(console& term, const run_options& o) {
   if (!app) return fail(term, app.error());
   // The worker reports an input that cannot be read, with its remedy.
   if (keys && o.to) (void)keys->add_recent(*cluster, o.pipeline.from);
-  const bool has_keys = o.pipeline.key || !o.pipeline.aggregates.empty();
+  const bool has_keys = o.pipeline.key || o.pipeline.deletes_unmatched || !o.pipeline.aggregates.empty();
   const auto ended =
       o.to ? run_worker(*app, *cluster, o.worker, term, signals)
            : preview(*app, *cluster,
@@ -67,12 +112,15 @@ int run_application(console& term, const run_options& o) {
 void add_pipeline_flags(command app, pipeline_options& o) {
   using function = aggregate_column::function;
   app.add_text("--where", o.where, "EXPR that a record must satisfy");
+  app.add_flag(
+      "--delete-unmatched", o.deletes_unmatched,
+      "Write a tombstone for a record that fails --where, so that the copy of a table loses that row");
   app.add_text("--key", o.key, "EXPR for the new key, by which records are grouped (the record's key)");
   app.add_text(
       "--time", o.time,
       "EXPR for the event time: a date with a time, or a number since 1970 (the record's timestamp)");
   app.add_parsed("--time-zone", o.time_zone, sql::time_zone::find,
-                 "Of times that name none, such as Europe/Lisbon or +01:00 (UTC)");
+                 "Of times that name none, and of windows of days, such as Europe/Lisbon or +01:00 (UTC)");
   app.add_parsed("--time-unit", o.time_unit, parse_time_unit,
                  "Of times that are numbers: s, ms, us or ns (their size tells)");
   app.add_text("--value", o.value, "EXPR for the new value (unchanged)");

@@ -1,7 +1,11 @@
 #include "tools/common/query/query.hpp"
 
+#include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
+#include "sql/evaluator/similar_names.hpp"
 #include "sql/execution/finite_query.hpp"
 #include "sql/planner/planner.hpp"
+#include "tools/common/query/look_ahead.hpp"
 #include "tools/common/query/part_decoder.hpp"
 #include "tools/common/query/topic_reader.hpp"
 
@@ -12,24 +16,27 @@ namespace pessoa::cli {
 namespace {
 
 constexpr uint64_t steps_per_check = 256;
+// A query that LIMIT can end early must not read a whole topic for one empty cell.
+constexpr uint64_t limited_look_ahead_records = 100'000;
 
 class query_run {
 public:
-  query_run(const planned_query& query, sql::memory_budget& memory, bool skips_bad_records,
-            const query_hooks& hooks)
-      : plan_(*query.plan), hooks_(hooks), skips_bad_records_(skips_bad_records),
-        decoding_(query.decoding, hooks.warn),
+  query_run(const client::cluster& cluster, const planned_query& query, sql::memory_budget& memory,
+            bool skips_bad_records, const query_hooks& hooks)
+      : cluster_(cluster), planned_(query), memory_(memory), plan_(*query.plan), hooks_(hooks),
+        skips_bad_records_(skips_bad_records), decoding_(query.decoding, hooks.warn),
         query_(plan_, memory,
                {hooks.emit,
                 [this](const std::string& topic, sql::record_origin at, const std::string& reason) {
                   reject(sql::describe(topic, at), reason);
                 },
-                [this] { step(); }, make_part_decoder(decoding_)}) {}
+                [this] { step(); }, make_part_decoder(decoding_),
+                [this](const sql::field& member) { return find_content(member); }}) {}
 
-  client::result<query_summary> run(const client::cluster& cluster, const planned_query& query,
-                                    size_t fetch_bytes) {
-    for (const auto& topic : query.topics) {
-      PESSOA_TRY(auto reader, topic_reader::open(cluster, topic, fetch_bytes, hooks_.say));
+  client::result<query_summary> run() {
+    std::ranges::for_each(plan_.warnings, hooks_.warn);
+    for (const auto& topic : planned_.topics) {
+      PESSOA_TRY(auto reader, open_reader(topic));
       readers_.push_back(std::move(reader));
     }
     PESSOA_CHECK(note_ends());
@@ -44,6 +51,39 @@ public:
   }
 
 private:
+  [[nodiscard]] client::result<topic_reader> open_reader(const client::topic_info& topic) const {
+    return topic_reader::open(cluster_, topic, fetch_bytes_beside(memory_), hooks_.say);
+  }
+
+  // For the source that is being read.
+  look_ahead& ahead() {
+    if (ahead_) return *ahead_;
+    const auto source = readers_.size() - 1;
+    auto reader = open_reader(planned_.topics[source]);
+    if (!reader) throw sql::query_failure{reader.error()};
+    if (const auto noted = reader->note_ends(); !noted) throw sql::query_failure{noted.error()};
+    if (!plan_.sources[source].is_table) reader->limit_to(readers_.back());
+    return ahead_.emplace(std::move(*reader), planned_, source, memory_, [this] { check(); });
+  }
+
+  sql::member_content find_content(const sql::field& member) {
+    const bool may_end_early = plan_.limit && !plan_.grouping && plan_.order.empty() && readers_.size() == 1
+                               && !plan_.sources.front().is_table;
+    return ahead().content_of(member,
+                              may_end_early ? summary_.records + limited_look_ahead_records : UINT64_MAX);
+  }
+
+  void check_names(bool has_read_all) {
+    const auto source = readers_.size() - 1;
+    for (const auto& [slot, written, found] : query_.misspellings(source))
+      if (has_read_all || !ahead().has_member(slot))
+        throw sql::query_failure{
+            ec::invalid_argument,
+            joined("no record of ", plan_.sources[source].topic, " has the member ", written,
+                   ", but some have ", found),
+            joined("write ", found, "; or, if the absent member is meant, also test it with IS NULL")};
+  }
+
   // Streams come first, so that their records find the rows that were written before them.
   client::result<void> note_ends() {
     topic_reader* previous = nullptr;
@@ -85,9 +125,11 @@ private:
       std::ranges::for_each(query_.take_warnings(source, false), hooks_.warn);
       PESSOA_CHECK(hooks_.check(share_read()));
     }
+    check_names(!query_.is_satisfied());
     std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
     query_.end_source(source);
-    std::ranges::for_each(query_.take_warnings(source, false), hooks_.warn);
+    std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
+    ahead_.reset();
     return {};
   }
 
@@ -109,35 +151,63 @@ private:
   }
 
   void reject(const std::string& place, const std::string& reason) {
-    if (!skips_bad_records_) throw fail_record(place, reason);
+    if (!skips_bad_records_) {
+      check_names(false); // a misspelt time makes every record bad
+      throw fail_record(place, reason);
+    }
     if (++summary_.bad_records == 1) summary_.first_bad_record = place + ": " + reason;
   }
 
+  const client::cluster& cluster_;
+  const planned_query& planned_;
+  sql::memory_budget& memory_;
   const sql::plan& plan_;
   const query_hooks& hooks_;
   bool skips_bad_records_;
   uint64_t steps_ = 0;
   int64_t offsets_done_ = 0; // of the sources that are finished
   std::deque<topic_reader> readers_;
+  std::optional<look_ahead> ahead_;
   query_summary summary_;
   record_decoding decoding_;
   sql::finite_query query_;
 };
 
+client::result<client::topic_info> find_source_topic(const client::cluster& cluster,
+                                                     const std::string& name) {
+  auto found = cluster.topic(name);
+  if (found || found.error().code != ec::unknown_topic) return found;
+  const auto all = client::admin{cluster}.list_topics();
+  if (!all) return found;
+  std::string similar;
+  for (const auto& each : *all)
+    if (lower_case(each.name) == lower_case(name) || (similar.empty() && sql::are_similar(each.name, name)))
+      similar = each.name;
+  if (similar.empty()) return found;
+  return sql::query_failure{ec::unknown_topic,
+                            joined("there is no topic '", name, "'; did you mean ", similar, "?"),
+                            joined("write \"", similar, '"')}
+      .why;
+}
+
 } // namespace
 
 client::result<planned_query> plan_query(const client::cluster& cluster, sql::statement parsed,
-                                         const sql::time_zone& zone, bool is_continuous) {
+                                         const sql::time_zone& zone, bool is_continuous,
+                                         sql::rule_set rules) {
   planned_query out;
-  sql::plan_options options{.zone = zone};
+  sql::plan_options options{.zone = zone, .rules = rules};
+  std::map<std::string, client::topic_info> topics;
   for (const auto& source : parsed.sources) {
-    PESSOA_TRY(auto topic, cluster.topic(source.topic));
+    PESSOA_TRY(auto topic, find_source_topic(cluster, source.topic));
     if (is_compacted(topic)) options.compacted.insert(topic.name);
-    out.topics.push_back(std::move(topic));
+    topics[source.topic] = std::move(topic);
   }
   if (!is_continuous)
     options.now_micros = std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};
   PESSOA_TRY(out.plan, sql::make_plan(std::move(parsed), options));
+  for (const auto& source : out.plan->sources)
+    out.topics.push_back(topics.at(source.topic));
   return out;
 }
 
@@ -145,7 +215,7 @@ client::result<query_summary> run_query(const client::cluster& cluster, const pl
                                         sql::memory_budget& memory, bool skips_bad_records,
                                         const query_hooks& hooks) {
   try {
-    return query_run{query, memory, skips_bad_records, hooks}.run(cluster, query, fetch_bytes_beside(memory));
+    return query_run{cluster, query, memory, skips_bad_records, hooks}.run();
   } catch (const sql::query_failure& failure) {
     return failure.why;
   }

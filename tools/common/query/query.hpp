@@ -3,7 +3,7 @@
 
 #include "pessoa/client.hpp"
 #include "sql/execution/memory_budget.hpp"
-#include "sql/planner/plan.hpp"
+#include "sql/planner/planner.hpp"
 #include "tools/common/schemas/record_decoding.hpp"
 
 namespace pessoa::cli {
@@ -16,7 +16,8 @@ struct planned_query {
 
 // Errors also: unknown_topic; invalid_argument for a statement outside the subset.
 client::result<planned_query> plan_query(const client::cluster& cluster, sql::statement parsed,
-                                         const sql::time_zone& zone, bool is_continuous);
+                                         const sql::time_zone& zone, bool is_continuous,
+                                         sql::rule_set rules = sql::rule_set::current);
 
 struct query_hooks {
   // Takes a result (sql/execution/result_row.hpp). It may throw sql::query_failure.
@@ -33,7 +34,7 @@ struct query_summary {
 };
 
 // Reads up to the high watermarks of its start. Errors also: invalid_record (a bad record unless `skips_bad_records`, or a
-// result that cannot be computed), overloaded (the memory).
+// result that cannot be computed), overloaded (the memory), invalid_argument (a misspelt member).
 client::result<query_summary> run_query(const client::cluster& cluster, const planned_query& query,
                                         sql::memory_budget& memory, bool skips_bad_records,
                                         const query_hooks& hooks);

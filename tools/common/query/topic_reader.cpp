@@ -53,6 +53,14 @@ client::result<void> topic_reader::note_ends() {
   return {};
 }
 
+void topic_reader::limit_to(const topic_reader& other) {
+  unread_.clear();
+  for (size_t i = 0; i < partitions_.size(); ++i) {
+    partitions_[i].end = partitions_[i].start;
+    if (i < other.partitions_.size()) move_end(static_cast<int32_t>(i), other.partitions_[i].end);
+  }
+}
+
 void topic_reader::move_end(int32_t index, int64_t end) {
   auto& of = partitions_[static_cast<size_t>(index)];
   of.pass_start = std::min(of.position, of.end);

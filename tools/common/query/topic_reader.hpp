@@ -16,6 +16,8 @@ public:
 
   // Moves the ends to the present high watermarks, also of new partitions. Error also: unknown_topic_id.
   client::result<void> note_ends();
+  // Lowers the ends to those of another reader of the topic. Requires: no read() yet.
+  void limit_to(const topic_reader& other);
   [[nodiscard]] bool is_at_ends() const { return unread_.empty(); }
   // Whether no transaction is open below the ends; if one is, it waits a short time. Requires: no read() yet.
   client::result<bool> are_ends_stable();

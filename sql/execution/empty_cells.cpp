@@ -1,0 +1,59 @@
+#include "sql/execution/empty_cells.hpp"
+
+#include "sql/evaluator/json_paths.hpp"
+
+namespace pessoa::sql {
+
+empty_cells::empty_cells(const source_plan& source, content_finder find_content)
+    : source_(source), find_content_(std::move(find_content)) {
+  for (const auto& each : source.fields)
+    rules_.push_back(each.empty_is == empty_text::by_other_values && !find_content_ ? empty_text::text
+                                                                                    : each.empty_is);
+}
+
+void empty_cells::replace(values& columns) {
+  bool has_replaced = false;
+  for (size_t slot = 0; slot < columns.size(); ++slot)
+    if (is_empty_text(columns[slot]) && means_null(slot)) {
+      columns[slot] = {};
+      has_replaced = true;
+    }
+  for (size_t slot = 0; slot < columns.size(); ++slot)
+    if (auto* object = std::get_if<json_tree>(&columns[slot]);
+        object != nullptr && source_.fields[slot].is_star()
+        && (has_replaced
+            || (rules_[slot] != empty_text::text && object->text.find("\"\"") != std::string::npos)))
+      replace_in_star(object->text, slot);
+}
+
+bool empty_cells::means_null(size_t slot) {
+  if (rules_[slot] == empty_text::by_other_values) {
+    const auto& member = source_.fields[slot];
+    const auto content = find_content_(member);
+    rules_[slot] = content == member_content::numbers_or_times ? empty_text::null : empty_text::text;
+    if (content == member_content::nothing && !member.is_guess)
+      warnings_.push_back(member.name
+                          + " has no value but empty text, which is not NULL; if it stands for missing "
+                            "numbers, cast it with ::numeric");
+  }
+  return rules_[slot] == empty_text::null;
+}
+
+void empty_cells::replace_in_star(std::string& object, size_t slot) {
+  auto members = members_of(object);
+  bool has_changed = false;
+  for (auto& [name, cell] : members) {
+    if (!is_empty_text(cell)) continue;
+    const field member{field::origin::member, {{name}}, {}};
+    const auto named = source_.slot_of(member);
+    if (named
+            ? means_null(*named)
+            : rules_[slot] != empty_text::text && find_content_(member) == member_content::numbers_or_times) {
+      cell = {};
+      has_changed = true;
+    }
+  }
+  if (has_changed) object = object_of(members);
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,114 @@
+"""Windows of SQL and of the flags: local days, the rules of earlier releases, late records and open transactions."""
+import json
+import os
+import unittest
+from collections import Counter
+from datetime import datetime, timedelta, timezone
+from zoneinfo import ZoneInfo
+
+from sql_world import SqlWorld
+from world import BINARY, PATIENCE
+
+BERLIN = ("--time-zone", "Europe/Berlin")
+PROMPT = ("--grace", "0s", "--wait-after-idle", "0s")
+SALES = [{"at": f"2026-01-0{at}:00+01:00", "n": ""} for at in ("5T23:30", "6T00:30", "6T12:00", "9T12:00")]
+DAILY = ("--from", "t", "--time", "value->>'at'", "--key", "'all'", "--count", "count", *PROMPT)
+SECOND = 1767607200
+
+
+class Days(SqlWorld):
+    def counts(self, topic):
+        return [value["count"] for _, value in self.await_written(topic, 2)]
+
+    def test_days_are_those_of_the_zone_when_its_clocks_change(self):
+        times = [datetime(2025, *day, tzinfo=timezone.utc) + timedelta(minutes=30 * i)
+                 for day in ((3, 7), (3, 28), (10, 24), (10, 31)) for i in range(200)]
+        self.stream("t", [{"at": each.isoformat()} for each in times])
+        for name in ("Europe/Berlin", "America/Havana", "Asia/Kolkata"):
+            for size in (1, 3):
+                def midnight(day, shift):
+                    return int(datetime.fromordinal(day + shift).replace(tzinfo=ZoneInfo(name)).timestamp())
+
+                days = [each.astimezone(ZoneInfo(name)).toordinal() - back for each in times for back in range(size)]
+                expected = sorted((midnight(day, 0), midnight(day, size), count) for day, count in Counter(days).items())
+                with self.subTest(zone=name, size=size):
+                    rows = self.select("SELECT extract(epoch from window_start), extract(epoch from window_end), count(*) FROM t "
+                                       f"GROUP BY hop(at, '{size} days', every => '1 day')", "--time-zone", name)
+                    self.assertEqual([tuple(row.values()) for row in rows], expected)
+                    shown = self.ok("streams", "run", "a", *DAILY, "--window", f"{size}d", "--advance", "1d", "--time-zone", name, "-e")
+                    rows = [json.loads(line.split(b"\t")[1]) for line in shown.out.splitlines()]
+                    self.assertEqual([(row["start"] // 1000, row["end"] // 1000, row["count"]) for row in rows], expected)
+        for size, warns in (("6 hours", True), ("24 hours", True), ("1 hour", False), ("1 day", False)):
+            self.assertEqual(b"aligned to UTC" in self.ok("sql", *BERLIN, f"SELECT 1 FROM t GROUP BY tumble(at, '{size}')").err, warns)
+
+    def test_a_running_query_keeps_its_rules_and_a_new_one_has_the_current(self):
+        """PESSOA_OLD_BIN begins it with a real earlier release. Otherwise its record of the stages stands in."""
+        query = "SELECT n, count(*), sum(1) / 4 AS part, sum(n) FROM t GROUP BY n, tumble(at, '1 day')"
+        self.stream("t", SALES[:3])
+        if "PESSOA_OLD_BIN" not in os.environ:
+            self.table("sql-old.topology", [("#stages", {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1"})])
+        for program, topic in ((os.environ.get("PESSOA_OLD_BIN", BINARY), "old"), (BINARY, "new")):
+            worker = self.spawn([program, "sql", *BERLIN, *PROMPT, f"INSERT INTO {topic} {query}"])
+            self.await_written(topic, 1)
+            self.assertEqual(worker.stop(), 0)
+        self.produce("t", SALES[3:])
+        for topic, expected in (("old", [["", 2, 0.5, None], ["", 1, 0.25, None]]), ("new", [[None, 1, 0, None], [None, 2, 0, None]])):
+            worker = self.insert(f"INSERT INTO {topic} {query}", *BERLIN, *PROMPT)
+            self.assertEqual([list(value.values()) for _, value in self.await_written(topic, 2)], expected)
+            self.assertEqual("keeps its windows" in worker.log(), topic == "old")
+            self.assertNotIn("another statement", worker.log())
+
+    def test_a_running_application_keeps_its_windows(self):
+        self.stream("t", SALES[:3])
+        for name, zone in (("old", ()), ("new", BERLIN)):
+            worker = self.worker(name, *DAILY, "--window", "1d", "--to", name, *zone)
+            self.await_written(name, 1)
+            self.assertEqual(worker.stop(), 0)
+        self.produce("t", SALES[3:])
+        for name, expected in (("old", [2, 1]), ("new", [1, 2])):
+            worker = self.worker(name, *DAILY, "--window", "1d", "--to", name, *BERLIN)
+            self.assertEqual(self.counts(name), expected)
+            self.assertEqual("keeps its windows" in worker.log(), name == "old")
+
+
+class Lateness(SqlWorld):
+    def records(self, topic, count):
+        self.await_written(topic, count)
+        found = map(json.loads, self.ok("consume", topic, "-o", "start", "-e", "-f", "json").out.splitlines())
+        return [(each["key"], each["value"], {one["key"]: one["value"] for one in each.get("headers", [])}) for each in found]
+
+    def test_late_records_become_dead_letters_as_they_were_written(self):
+        self.stream("t", [{"id": 1, "at": SECOND}, {"id": 2, "at": SECOND + 10}])
+        self.stream("u", [{"id": 3, "at": SECOND + 10}])
+        queries = {"sums": "SELECT count(*) FROM t GROUP BY tumble(at, '1 s')",
+                   "pairs": "SELECT t.id FROM t LEFT JOIN u ON u.id = t.id AND u.at BETWEEN t.at AND t.at + interval '1 s'"}
+        for topic, query in queries.items():
+            self.insert(f"INSERT INTO {topic} {query}", *PROMPT, "--on-bad-record", "dead-letter")
+            self.await_written(topic, 1)
+        late = json.dumps({"id": 4, "at": SECOND, "unused": True})
+        self.put("t", [{"key": "k", "value": late, "timestamp": 5, "headers": [{"key": "trace", "value": "x"}]},
+                       ("large", {"id": 5, "at": SECOND, "unused": "x" * 900_000}), ("match", {"id": 3, "at": SECOND + 10})])
+        for topic in queries:
+            small, large = self.records(f"sql-{topic}.dead", 2)
+            self.assertIn("late", small[2].pop("pessoa.reason"))
+            self.assertEqual(small, ("k", late, {"trace": "x", "pessoa.topic": "t", "pessoa.partition": "0", "pessoa.offset": "2",
+                                                 "pessoa.timestamp": "5"}))
+            self.assertEqual((large[1], large[2]["pessoa.offset"]), (None, "3"))
+            self.assertIn("left out for their size", large[2]["pessoa.reason"])
+        self.assertEqual(self.records("pairs", 2)[1], ("match", '{"id":3}', {}))
+
+    def test_a_partition_behind_an_open_transaction_is_not_idle(self):
+        self.stream("t", partitions=2)
+        writer = self.open_transaction("t", "slow", json.dumps({"at": SECOND}))
+        self.put("t", [{"value": json.dumps({"at": SECOND + shift}), "partition": index} for shift in (0, 100) for index in (0, 1)])
+        query, flags = "SELECT count(*) FROM t GROUP BY tumble(at, '1 s')", (*PROMPT, "--close-when-idle", "200ms")
+        preview, worker = self.insert(query, "--follow", *flags), self.insert("INSERT INTO out " + query, *flags)
+        self.until(lambda: "waits for an open transaction" in worker.log() or self.written("out"), "the worker waits")
+        self.assertIn(b"slow", self.ok("txn", "list").out)
+        writer.communicate(timeout=PATIENCE)
+        self.assertEqual([value["count"] for _, value in self.await_written("out", 2)], [3, 2])
+        self.await_log(preview, '{"count":3}\n')
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,48 @@
+#include "tools/cli/streams/worker_setup.hpp"
+
+#include "sql/text/local_days.hpp"
+#include "tools/common/reports/compaction_catch_up.hpp"
+
+#include <thread>
+
+namespace pessoa::cli {
+
+client::result<streams::topology_record> find_earlier_runs(const client::cluster& cluster,
+                                                           const std::string& application, console& term) {
+  for (bool has_said = false;; std::this_thread::sleep_for(std::chrono::seconds{1})) {
+    auto recorded = streams::fetch_record(cluster, application);
+    if (recorded) return recorded;
+    const auto& why = recorded.error();
+    if (why.code == ec::not_found) return streams::topology_record{};
+    if (why.code != ec::timed_out && why.code != ec::disconnected && !why.retriable()) return recorded;
+    if (!std::exchange(has_said, true)) term.say("waiting: " + client::to_string(why));
+  }
+}
+
+client::result<void> prepare_table_target(const client::cluster& cluster, const client::topic_info& input,
+                                          const std::string& target, const streams::settings& settings,
+                                          console& term) {
+  const auto partitions = static_cast<int32_t>(input.partitions.size());
+  auto found = cluster.topic(target);
+  if (!found && found.error().code == ec::unknown_topic) {
+    found = client::admin{cluster}.create_topic(
+        {target, partitions, settings.replicas, {{"cleanup.policy", "compact"}}});
+    if (found)
+      term.say("created the compacted output topic " + target + " with " + std::to_string(partitions)
+               + " partitions");
+    // Another worker may have been first.
+    if (!found && found.error().code == ec::topic_exists) return {};
+  }
+  if (!found) return found.error();
+  if (!is_compacted(*found))
+    term.warn("each result replaces the earlier one with its key, but " + target
+              + " is not compacted, so a query sees them all; read it as latest(\"" + target + "\")");
+  return {};
+}
+
+streams::detail::day_calendar calendar_of(const sql::time_zone& zone) {
+  return {zone.name(), [zone](int64_t day) { return sql::start_of_day(zone, day); },
+          [zone](int64_t time) { return sql::day_of(zone, time); }};
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,21 @@
+// The steps that `pessoa streams run` and `pessoa sql` take before they start a worker.
+#pragma once
+
+#include "sql/text/time_zone.hpp"
+#include "streams/worker/topology_record.hpp"
+#include "tools/cli/streams/worker_command.hpp"
+
+namespace pessoa::cli {
+
+// The record of the application's earlier runs; empty if it is new. Waits out failures of nodes, as a worker does.
+client::result<streams::topology_record> find_earlier_runs(const client::cluster& cluster,
+                                                           const std::string& application, console& term);
+
+// For results that replace each other: creates the topic as a compacted one, or warns if it is not.
+client::result<void> prepare_table_target(const client::cluster& cluster, const client::topic_info& input,
+                                          const std::string& target, const streams::settings& settings,
+                                          console& term);
+
+streams::detail::day_calendar calendar_of(const sql::time_zone& zone);
+
+} // namespace pessoa::cli
