@@ -18,7 +18,8 @@ PROGRAMS = {"pessoa": "pessoa", "pessoa-streams": "pessoa", "pessoa-console": "p
 FROM_HOST = re.compile(r"(ld-linux[\w-]*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+|ssl|crypto))\.so\.")
 LOADED_AT_RUN_TIME = "libpq.so.5"
 # Packages whose code is compiled into the programs.
-COMPILED_IN = ["libcli11-dev", "libtomlplusplus-dev", "nlohmann-json3-dev", "rapidjson-dev", "libprotobuf-c-dev", "libjs-chart.js"]
+COMPILED_IN = ["libcli11-dev", "libtomlplusplus-dev", "nlohmann-json3-dev", "rapidjson-dev", "libprotobuf-c-dev", "libjs-chart.js",
+               "libvalijson-dev"]
 INSTALLED_AT = "/opt/pessoa"  # for the units
 
 

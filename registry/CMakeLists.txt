@@ -1,4 +1,8 @@
 find_package(nlohmann_json REQUIRED)
+find_path(VALIJSON_INCLUDE valijson/validator.hpp)
+if(NOT VALIJSON_INCLUDE)
+  message(FATAL_ERROR "Pessoa needs valijson, which is not installed. Run scripts/setup, or as root:\n  apt-get install libvalijson-dev")
+endif()
 
 # Schemas and their data, without I/O.
 pessoa_library(pessoa_registry_formats
@@ -32,8 +36,16 @@ pessoa_library(pessoa_registry_formats
     protobuf/protobuf_schema.cpp
     protobuf/record_walk.cpp
     protobuf/text_writer.cpp
+    avro/outline.cpp
+    formats/outline.cpp
+    formats/time_units.cpp
+    json_schema/value_rules.cpp
+    protobuf/built_in_names.cpp
+    protobuf/outline.cpp
+    json_schema/validator.cpp
   LINK pessoa_sql_text
-  PRIVATE_LINK pessoa_protobuf nlohmann_json::nlohmann_json fmt::fmt)
+  PRIVATE_LINK pessoa_protobuf pessoa_re2 nlohmann_json::nlohmann_json fmt::fmt)
+target_include_directories(pessoa_registry_formats SYSTEM PRIVATE ${VALIJSON_INCLUDE})
 
 # The store, its import, and framed records.
 pessoa_library(pessoa_registry
@@ -51,7 +63,13 @@ pessoa_library(pessoa_registry
     store/store_log.cpp
     store/store_state.cpp
     store/topic_guards.cpp
+    framing.cpp
+    schema_sources.cpp
+    store/guid.cpp
+    store/matching.cpp
+    store/provenance.cpp
+    store/provenance_notes.cpp
   LINK pessoa_registry_formats pessoa_client
-  PRIVATE_LINK nlohmann_json::nlohmann_json fmt::fmt)
+  PRIVATE_LINK PkgConfig::openssl nlohmann_json::nlohmann_json fmt::fmt)
 # tests/registry links copies of these with planted bugs, and the linker takes whole objects.
 set_source_files_properties(store/store_log.cpp store/store_state.cpp PROPERTIES UNITY_GROUP planted)

@@ -1,13 +1,15 @@
-// Keys and values in Confluent's framing, which is a zero byte, a schema id of four bytes and the data, as JSON and back.
+// Keys and values in Confluent's framing, as JSON and back.
 #pragma once
 
 #include "registry/formats/parsed_schema.hpp"
+#include "registry/framing.hpp"
 
 #include "pessoa/cluster.hpp"
 #include "pessoa/record.hpp"
 
 #include <chrono>
-#include <unordered_map>
+#include <functional>
+#include <set>
 
 namespace pessoa::registry {
 
@@ -15,9 +17,19 @@ struct identified_schema {
   int32_t id = 0;
   schema_ptr schema;
   std::optional<std::string> writers_rule = {}; // the name of one that another registry's serializers apply
+  bool may_have_unchecked_writers = true;       // false: the subject is younger than record_checks
 };
 
-// A cluster's store, or somebody else's registry. Any thread may call. Errors of both functions: not_found;
+struct found_schema {
+  schema_ptr schema;
+  // Whether the record at this partition and offset means this schema; empty if all do. Error: wrong_cluster.
+  std::function<client::result<void>(int32_t, int64_t)> check_record = {};
+  std::string doubt = {}; // for a warning
+};
+
+using warning_handler = std::function<void(const std::string&)>;
+
+// A cluster's store, or somebody else's registry. Any thread may call. Errors: not_found;
 // invalid_record (we cannot parse the schema); any other means that the source could not be read.
 class schema_source {
 public:
@@ -26,20 +38,24 @@ public:
   schema_source& operator=(const schema_source&) = delete;
   virtual ~schema_source() = default;
 
-  virtual client::result<schema_ptr> find(int32_t id) = 0;
+  virtual client::result<found_schema> find(const schema_name& name) = 0;
   virtual client::result<identified_schema> latest(const std::string& subject) = 0;
+  // Before records with this id are written, so that readers can tell whose it is. Error also: wrong_cluster.
+  virtual client::result<void> announce_writer(const std::string& /*topic*/, int32_t /*id*/,
+                                               const parsed_schema& /*schema*/,
+                                               const warning_handler& /*warn*/) {
+    return {};
+  }
 };
 
 class store;
 std::shared_ptr<schema_source> make_store_source(client::cluster cluster);
 std::shared_ptr<schema_source> make_store_source(std::shared_ptr<store> from);
 
-// None unless the bytes are framed. No schema has the id 0, with which small big-endian numbers begin.
-std::optional<int32_t> framed_id(std::string_view bytes);
-
-// Confluent's serializers can put the id into a header, and leave the data unframed. None unless the key or the value is such
-// data; JSON needs no schema.
-std::optional<std::string_view> unread_id_header(const client::received& record, bool of_key);
+// Another registry, for records of the cluster that has the store `own`.
+std::shared_ptr<schema_source> make_checked_source(std::shared_ptr<schema_source> other,
+                                                   std::shared_ptr<store> own);
+std::shared_ptr<schema_source> make_checked_source(std::shared_ptr<schema_source> other, client::cluster own);
 
 // The record is at fault, so a tool's policy for bad records applies. No other error may lead to skipping a record.
 inline bool is_bad_record(const client::error& e) { return e.code == ec::invalid_record; }
@@ -49,21 +65,27 @@ bool is_outage(const client::error& e);
 // For one thread at a time.
 class record_decoder {
 public:
-  explicit record_decoder(std::shared_ptr<schema_source> source) : source_(std::move(source)) {}
+  explicit record_decoder(std::shared_ptr<schema_source> source, warning_handler warn = {})
+      : source_(std::move(source)), warn_(std::move(warn)) {}
 
   // Replaces `json` and returns true if the bytes are framed. Errors: invalid_record (an unknown id, or data that does not
-  // fit its schema), and those of a source that cannot be read.
-  client::result<bool> decode(std::string_view bytes, std::string& json);
+  // fit its schema), wrong_cluster (the id is of another store), and those of a source that cannot be read.
+  client::result<bool> decode(const record_part& part, std::string& json);
 
 private:
   struct entry {
-    schema_ptr schema;
+    found_schema found;
     std::chrono::steady_clock::time_point until;
   };
-  client::result<const parsed_schema*> find(int32_t id);
+  client::result<const found_schema*> find();
+  client::result<bool> decode_framed(const record_part& part, std::string& json);
+  void warn_once(const std::string& text);
 
   std::shared_ptr<schema_source> source_;
-  std::unordered_map<int32_t, entry> known_;
+  warning_handler warn_;
+  schema_name name_; // of the part at hand
+  std::map<schema_name, entry> known_;
+  std::set<std::string> warnings_;
 };
 
 // Writes by the version that was the subject's newest when it was made. Any thread may call.
@@ -72,7 +94,13 @@ public:
   // `message`: see parsed_schema::encode(). Errors: invalid_argument (the message), invalid_record (the schema has a rule
   // for writers), and those of the source.
   static client::result<record_encoder> make(schema_source& source, const std::string& subject,
-                                             std::string message = {});
+                                             std::string message = {}, bool has_literal_times = false);
+
+  // For a worker whose topic exists. If it may have run before there were record_checks, they only warn, once.
+  void spare_earlier_worker(warning_handler warn);
+  // A warning about the constraints that are not checked, if there are any.
+  [[nodiscard]] std::optional<std::string> describe_unchecked() const;
+  [[nodiscard]] std::vector<std::string> member_names() const { return by_.schema->member_names(message_); }
 
   // Replaces `bytes`. Error: invalid_record, with the subject and the path.
   client::result<void> encode(std::string_view json, std::string& bytes) const;
@@ -80,11 +108,13 @@ public:
   [[nodiscard]] const parsed_schema& schema() const { return *by_.schema; }
 
 private:
-  record_encoder(std::string subject, std::string message, identified_schema by)
-      : subject_(std::move(subject)), message_(std::move(message)), by_(std::move(by)) {}
+  record_encoder(std::string subject, std::string message, identified_schema by, record_checks checks)
+      : subject_(std::move(subject)), message_(std::move(message)), by_(std::move(by)), checks_(checks) {}
 
   std::string subject_, message_;
   identified_schema by_;
+  record_checks checks_;
+  warning_handler warn_instead_;
 };
 
 } // namespace pessoa::registry

@@ -5,6 +5,7 @@
 #include "schema/topic_config.hpp"
 #include "tools/common/formats/json_members.hpp"
 #include "tools/common/schemas/remote_registry.hpp"
+#include "tools/common/schemas/schema_options.hpp"
 #include "tools/common/schemas/text_encoder.hpp"
 
 #include <cstdio>
@@ -59,6 +60,7 @@ struct conversion_settings {
   std::string message;
   std::optional<other_registry> other;
   std::string connector;
+  bool has_literal_times = false;
 };
 
 class schema_conversion final : public record_conversion {
@@ -67,14 +69,8 @@ public:
       : of_(std::move(of)), cluster_(std::move(cluster)) {}
 
   result<key_and_value> decode(const client::received& record) override {
-    for (const bool is_key : {true, false})
-      if (const auto header = schemas::unread_id_header(record, is_key);
-          header && (is_key ? of_.decoded.keys : of_.decoded.values))
-        return {ec::invalid_record, joined("its ", is_key ? "key" : "value",
-                                           " cannot be decoded: the schema id is in the header ", *header,
-                                           ", and must be in front of the data")};
-    PESSOA_TRY(auto key, decode_part(record.key, of_.decoded.keys, "key"));
-    PESSOA_TRY(auto value, decode_part(record.value, of_.decoded.values, "value"));
+    PESSOA_TRY(auto key, decode_part(record, true));
+    PESSOA_TRY(auto value, decode_part(record, false));
     // Destinations take a key for a name, such as a document's id.
     if (key && key->starts_with('"') && key != record.key) key = cli::json_text(*key);
     return key_and_value{std::move(key), std::move(value)};
@@ -99,6 +95,12 @@ public:
 
   result<std::optional<std::string>> encode_key(const source_record& written) override {
     PESSOA_TRY(const auto* by, encoders_of(written.topic));
+    if (!written_topics_.contains(written.topic)) {
+      PESSOA_CHECK(open());
+      if (const auto done = cli::prepare_writing(*by, *source_, written.topic, warning_printer()); !done)
+        return unreadable(done.error());
+      written_topics_.insert(written.topic);
+    }
     return encode_part(written.record.key, by->keys, true);
   }
 
@@ -109,9 +111,23 @@ public:
 
 private:
   using optional_encoder = std::optional<schemas::record_encoder>;
-  struct encoders {
-    optional_encoder keys, values;
-  };
+  using encoders = cli::topic_encoders;
+
+  static std::string in_terms_of_settings(std::string text) {
+    for (const auto& [flag, setting] :
+         {std::pair<std::string_view, std::string_view>{"give --literal-times", "set literal_times = true"},
+          {"--registry URL", "the setting registry"},
+          {", neither in PESSOA_REGISTRY", ""}})
+      if (const auto at = text.find(flag); at != text.npos) text.replace(at, flag.size(), setting);
+    return text;
+  }
+
+  // A conversion has no access to the connector's log, which is standard error.
+  [[nodiscard]] schemas::warning_handler warning_printer() const {
+    return [name = of_.connector](const std::string& text) {
+      (void)std::fputs(joined(name, ": warning: ", in_terms_of_settings(text), '\n').c_str(), stderr);
+    };
+  }
 
   result<void> open() {
     if (source_) return {};
@@ -120,31 +136,34 @@ private:
       if (const auto& password = of_.other->password) {
         PESSOA_TRY(where.password, password->reveal());
       }
-      PESSOA_TRY(source_, cli::make_remote_source(where));
+      PESSOA_TRY(auto other, cli::make_remote_source(where));
+      source_ = schemas::make_checked_source(std::move(other), cluster_);
     } else {
       source_ = schemas::make_store_source(cluster_);
     }
-    decoder_ = std::make_unique<schemas::record_decoder>(source_);
+    decoder_ = std::make_unique<schemas::record_decoder>(source_, warning_printer());
     return {};
   }
 
   // The next attempt reads the password again.
   error unreadable(const error& why) {
+    if (why.code == ec::wrong_cluster) return blocked(why.message, in_terms_of_settings(why.hint));
     if (of_.other) source_.reset();
     const auto message = "the schemas cannot be read: " + why.message;
     if (schemas::is_outage(why)) return unavailable(message);
     return blocked(message, of_.other ? "check the connector's setting registry" : why.hint);
   }
 
-  result<std::optional<std::string>> decode_part(std::optional<std::string_view> bytes, bool is_chosen,
-                                                 std::string_view name) {
-    if (!bytes || !is_chosen || !schemas::framed_id(*bytes)) return std::optional<std::string>{bytes};
+  result<std::optional<std::string>> decode_part(const client::received& record, bool is_key) {
+    const auto& bytes = is_key ? record.key : record.value;
+    if (!bytes || !(is_key ? of_.decoded.keys : of_.decoded.values)) return std::optional<std::string>{bytes};
     PESSOA_CHECK(open());
     std::string json;
-    const auto decoded = decoder_->decode(*bytes, json);
-    if (decoded) return std::optional{std::move(json)};
+    const auto decoded = decoder_->decode(schemas::record_part::of(record, is_key), json);
+    if (decoded) return std::optional{*decoded ? std::move(json) : std::string{*bytes}};
     if (!schemas::is_bad_record(decoded.error())) return unreadable(decoded.error());
-    return {ec::invalid_record, joined("its ", name, " cannot be decoded: ", decoded.error().message)};
+    return {ec::invalid_record,
+            joined("its ", is_key ? "key" : "value", " cannot be decoded: ", decoded.error().message)};
   }
 
   result<optional_encoder> make_encoder(const std::optional<std::string>& chosen, const std::string& usual,
@@ -152,14 +171,7 @@ private:
     if (!chosen) return optional_encoder{};
     const auto& subject = chosen->empty() ? usual : *chosen;
     PESSOA_CHECK(open());
-    auto made = schemas::record_encoder::make(*source_, subject, message);
-    // A conversion has no access to the connector's log, which is standard error.
-    if (made && made->schema().format() == schemas::schema_format::json)
-      (void)std::fputs(joined(of_.connector,
-                              ": warning: records are not validated against the JSON Schema of ",
-                              pessoa::quoted(subject, 300), ": only their outermost type is checked\n")
-                           .c_str(),
-                       stderr);
+    auto made = schemas::record_encoder::make(*source_, subject, message, of_.has_literal_times);
     if (made) return optional_encoder{std::move(*made)};
     const auto& why = made.error();
     if (why.code == ec::not_found)
@@ -175,7 +187,10 @@ private:
     if (const auto found = encoders_.find(topic); found != encoders_.end()) return &found->second;
     PESSOA_TRY(auto values, make_encoder(of_.value_subject, topic + "-value", of_.message));
     PESSOA_TRY(auto keys, make_encoder(of_.key_subject, topic + "-key", {}));
-    return &encoders_.emplace(topic, encoders{std::move(keys), std::move(values)}).first->second;
+    encoders made{std::move(keys), std::move(values)};
+    if (const auto found = cluster_.topic(topic); found || found.error().code != ec::unknown_topic)
+      made.spare_earlier_worker(warning_printer());
+    return &encoders_.emplace(topic, std::move(made)).first->second;
   }
 
   static result<std::optional<std::string>> encode_part(const std::optional<std::string>& json,
@@ -183,8 +198,8 @@ private:
     if (!json || !by) return json;
     std::string bytes;
     if (const auto encoded = is_key ? cli::encode_key(*by, *json, bytes) : by->encode(*json, bytes); !encoded)
-      return {ec::invalid_record,
-              joined("its ", is_key ? "key" : "value", " cannot be encoded: ", encoded.error().message)};
+      return {ec::invalid_record, joined("its ", is_key ? "key" : "value", " cannot be encoded: ",
+                                         in_terms_of_settings(encoded.error().message))};
     return std::optional{std::move(bytes)};
   }
 
@@ -193,6 +208,7 @@ private:
   std::shared_ptr<schemas::schema_source> source_;
   std::unique_ptr<schemas::record_decoder> decoder_;
   std::map<std::string, encoders> encoders_; // by topic
+  std::set<std::string> written_topics_;
 };
 
 } // namespace
@@ -216,6 +232,9 @@ conversion_maker read_conversion(settings& given, bool is_source) {
     of.value_subject = read_subject(given, "encode");
     of.message = given.text("message", "");
     if (given.has("message") && !of.value_subject) given.refuse("message", "needs encode");
+    of.has_literal_times = given.flag("literal_times");
+    if (of.has_literal_times && !of.key_subject && !of.value_subject)
+      given.refuse("literal_times", "needs encode or encode_keys");
   } else {
     of.decoded = read_decoded_parts(given);
   }

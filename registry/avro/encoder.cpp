@@ -4,6 +4,7 @@
 #include "registry/avro/logical_values.hpp"
 #include "registry/avro/wording.hpp"
 #include "registry/formats/parsed_schema.hpp"
+#include "registry/formats/time_units.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/varint.hpp"
@@ -178,12 +179,18 @@ result<std::string> binary_bytes(const type& of, const json_value& value, spelli
   return error{ec::invalid_record, in_quotes(value.text) + " is not base64 with padding"};
 }
 
+result<void> check_time_unit(const type& of, int64_t count) {
+  if (of.logical == logical_kind::none) return {};
+  if (of.logical == logical_kind::date) return check_date_unit(count);
+  return (of.logical == logical_kind::time ? check_time_of_day_unit : check_timestamp_unit)(count, of.scale);
+}
+
 // Functions that return false have set the fault.
 class encoder {
 public:
-  encoder(std::string& data, size_t json_size)
+  encoder(std::string& data, size_t json_size, bool checks_time_units)
       : data_(data), data_end_(data.size() + output_bytes_max),
-        steps_max_(steps_base + steps_per_byte * json_size) {}
+        steps_max_(steps_base + steps_per_byte * json_size), checks_time_units_(checks_time_units) {}
 
   result<void> run(const type& root, const json_value& value) {
     const auto begin = data_.size();
@@ -220,7 +227,7 @@ private:
 
   bool mismatch(const type& of, const json_value& value) {
     return fault_.set(std::string{json_kind_names.at(static_cast<size_t>(value.is))} + " does not fit the "
-                      + describe(of));
+                      + describe_values(of));
   }
 
   bool integer(const type& of, const json_value& value, spelling spelled) {
@@ -230,6 +237,8 @@ private:
     if (!number) return fault_.set(number.error().message);
     if (of.is == kind::int32 && *number != static_cast<int32_t>(*number))
       return fault_.set(std::to_string(*number) + " is out of range for an int");
+    if (checks_time_units_ && !is_time && spelled == spelling::record)
+      if (const auto checked = check_time_unit(of, *number); !checked) return stop(checked.error().message);
     append_long(data_, *number);
     return true;
   }
@@ -281,7 +290,8 @@ private:
       const auto found = of.positions.find(member.name);
       if (found == of.positions.end()) {
         if (at.spelled == spelling::record)
-          return member_fault(member.name, "the " + describe(of) + " has no such field");
+          return member_fault(member.name, "the " + describe(of) + " has no such field"
+                                               + suggest_name(member.name, of.field_names()));
       } else if (std::exchange(given[found->second], &member) != nullptr) {
         return member_fault(member.name, "the member is repeated");
       }
@@ -387,7 +397,7 @@ private:
 
   std::string& data_;
   size_t data_end_, steps_max_, steps_ = 0;
-  bool is_stopped_ = false;
+  bool checks_time_units_, is_stopped_ = false;
   value_fault fault_;
   // An outer union's next branch meets the same values again. Searching anew would take exponential time.
   std::map<std::pair<const type*, const json_value*>, size_t> chosen_;
@@ -395,9 +405,9 @@ private:
 
 } // namespace
 
-result<void> encode(const type& root, std::string_view json, std::string& data) {
+result<void> encode(const type& root, std::string_view json, std::string& data, bool checks_time_units) {
   PESSOA_TRY(const auto value, parse_json_value(json));
-  return encoder{data, json.size()}.run(root, value);
+  return encoder{data, json.size(), checks_time_units}.run(root, value);
 }
 
 } // namespace pessoa::registry::avro

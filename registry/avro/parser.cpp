@@ -1,9 +1,11 @@
 // Reads an Avro schema's text into types, and rewrites it into its normal form on the way.
 #include "registry/avro/decoder.hpp"
 #include "registry/avro/encoder.hpp"
+#include "registry/avro/outline.hpp"
 #include "registry/avro/resolution.hpp"
 #include "registry/avro/wording.hpp"
 #include "registry/formats/doubts.hpp"
+#include "registry/formats/json_text.hpp"
 #include "registry/formats/parsers.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
@@ -47,6 +49,13 @@ constexpr logical_rule logical_rules[] = {
     {"local-timestamp-micros", kind::int64, logical_kind::local_timestamp, 6},
     {"local-timestamp-nanos", kind::int64, logical_kind::local_timestamp, 9},
 };
+
+// Without the library's prefix, and without its quotation, which may end within a character.
+std::string_view reason_in(const json::parse_error& fault) {
+  std::string_view text = fault.what();
+  if (const auto dash = text.find(" - "); dash != text.npos) text.remove_prefix(dash + 3);
+  return text.substr(0, text.find("; last read"));
+}
 
 const std::string* text_at(const json& object, const char* key) {
   const auto found = object.find(key);
@@ -181,7 +190,7 @@ public:
     try {
       document = json::parse(text);
     } catch (const json::parse_error& e) {
-      return invalid(joined("the schema is not JSON at byte ", e.byte));
+      return invalid("the schema is not JSON at " + explain_json_fault(text, e.byte - 1, reason_in(e)));
     } catch (const json::out_of_range&) {
       return invalid("the schema has a number that is too large");
     }
@@ -438,15 +447,19 @@ public:
       if (const auto parsed = reader.parse_text(referenced.text, document); !parsed)
         return error{ec::invalid_argument,
                      "in the reference " + in_quotes(referenced.name) + ": " + parsed.error().message};
+      normal_forms_.push_back(document.dump());
     }
     PESSOA_TRY(root_, reader.parse_text(text, document));
-    normal_form_ = document.dump();
+    normal_forms_.push_back(document.dump());
     mistake_ = reader.mistake();
     return {};
   }
 
   [[nodiscard]] schema_format format() const override { return schema_format::avro; }
-  [[nodiscard]] std::string normal_form() const override { return normal_form_; }
+  [[nodiscard]] std::string normal_form() const override { return normal_forms_.back(); }
+  [[nodiscard]] schema_outline outline(leeway allowed) const override {
+    return outline_of(normal_forms_, allowed);
+  }
   [[nodiscard]] result<void> check_strictly() const override { return mistake_; }
   [[nodiscard]] bool has_local_timestamps() const override {
     return std::ranges::count(types_, logical_kind::local_timestamp, &type::logical) > 0;
@@ -457,16 +470,24 @@ public:
   result<void> decode(std::string_view data, std::string& text) const override {
     return avro::decode(*root_, data, text);
   }
-  result<void> encode(std::string_view text, std::string_view /*message*/, std::string& data) const override {
-    return avro::encode(*root_, text, data);
+  [[nodiscard]] std::vector<std::string> member_names(std::string_view /*message*/) const override {
+    auto names = root_->field_names();
+    for (const auto* branch : root_->branches)
+      std::ranges::copy(branch->field_names(), std::back_inserter(names));
+    return names;
   }
 
   [[nodiscard]] const type& root() const { return *root_; }
 
 private:
+  result<void> append_encoded(std::string_view text, std::string_view /*message*/, std::string& data,
+                              record_checks checks) const override {
+    return avro::encode(*root_, text, data, checks.time_units);
+  }
+
   std::deque<type> types_;
   const type* root_ = nullptr;
-  std::string normal_form_;
+  std::vector<std::string> normal_forms_; // of the references, and then its own
   result<void> mistake_;
 };
 

@@ -69,6 +69,13 @@ struct type {
   int32_t scale = 0; // the digits behind the point, of a decimal or of a time's seconds
 
   [[nodiscard]] bool is_named() const { return is >= kind::record && is <= kind::fixed; }
+  [[nodiscard]] std::vector<std::string> field_names() const {
+    std::vector<std::string> names;
+    names.reserve(fields.size());
+    for (const auto& each : fields)
+      names.push_back(each.name);
+    return names;
+  }
   [[nodiscard]] std::string_view short_name() const {
     return std::string_view{name}.substr(name.rfind('.') + 1);
   }

@@ -10,4 +10,7 @@ std::vector<std::string> changed_avro_scales(const parsed_schema& next, const pa
 // New or wider branches of a oneOf that may take the values of another:
 std::vector<std::string> overlapping_json_branches(const parsed_schema& next, const parsed_schema& former);
 
+// Whether the outermost object has properties, and allows any others. Requires: a JSON Schema.
+bool is_open_json_object(const parsed_schema& schema);
+
 } // namespace pessoa::registry

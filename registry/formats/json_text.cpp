@@ -1,5 +1,8 @@
 #include "registry/formats/json_text.hpp"
 
+#include "schema/base/joined.hpp"
+
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
@@ -38,6 +41,24 @@ bool is_nested_deeper(std::string_view json, int depth_max) {
       --depth;
   }
   return false;
+}
+
+std::string explain_json_fault(std::string_view json, size_t offset, std::string_view reason) {
+  auto before = json.substr(0, offset);
+  const auto rest = json.substr(before.size());
+  const auto previous = before.find_last_not_of(" \t\r\n");
+  if (rest.starts_with("//") || rest.starts_with("/*") || rest.starts_with('#')) {
+    reason = "JSON has no comments: remove this one";
+  } else if (rest.starts_with('\'') || rest.starts_with("\u201c")) {
+    reason = "strings need straight double quotes";
+  } else if ((rest.starts_with('}') || rest.starts_with(']')) && previous != before.npos
+             && before[previous] == ',') {
+    reason = "nothing follows this comma: remove it";
+    before = before.substr(0, previous);
+  }
+  const char line_end = json.find('\n') == json.npos ? '\r' : '\n';
+  return joined("line ", std::ranges::count(before, line_end) + 1, ", column ",
+                before.size() - before.rfind(line_end), ": ", reason);
 }
 
 void append_json_number(std::string& json, double number) { append_real(json, number); }

@@ -4,6 +4,7 @@
 #include "schema/base/result.hpp"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,6 +26,21 @@ std::string_view to_string(schema_format format);
 // In any case.
 std::optional<schema_format> parse_schema_format(std::string_view name);
 
+// The allowed differences between a registered schema and a client's form of it. Each level includes those before it.
+enum class leeway : uint8_t {
+  inlined,    // referenced Avro types are written out
+  normalized, // the order of Protobuf's fields
+  generated,  // whatever code generators add or move
+};
+// The parts of a schema, by their paths.
+using schema_outline = std::map<std::string, std::string>;
+
+// Of records that a format could store, but that are probably wrong.
+struct record_checks {
+  bool time_units = false;
+  bool constraints = false; // of a JSON Schema
+};
+
 // Immutable; any thread may use it.
 class parsed_schema {
 public:
@@ -36,6 +52,8 @@ public:
   [[nodiscard]] virtual schema_format format() const = 0;
   // The same for schemas that differ only in spelling. It need not cover the referenced schemas, and is never stored.
   [[nodiscard]] virtual std::string normal_form() const = 0;
+  // The same for schemas that differ only as far as `allowed` says.
+  [[nodiscard]] virtual schema_outline outline(leeway allowed) const = 0;
   // Mistakes that other registries accept. Stored schemas may have them, and new ones may not. Error: invalid_argument.
   [[nodiscard]] virtual result<void> check_strictly() const { return {}; }
   // Why this schema cannot read data of `writer`, each as "PATH: REASON"; empty if it can. Requires: the same format.
@@ -45,7 +63,14 @@ public:
   // then have a partial tail.
   virtual result<void> decode(std::string_view data, std::string& json) const = 0;
   // The inverse. `message` names one of Protobuf's messages; empty: the first. Error: invalid_record, with the path.
-  virtual result<void> encode(std::string_view json, std::string_view message, std::string& data) const = 0;
+  result<void> encode(std::string_view json, std::string_view message, std::string& data,
+                      record_checks checks = {}) const {
+    return append_encoded(json, message, data, checks);
+  }
+  // The constraints that encode() cannot check, each as "PATH: KEYWORD".
+  [[nodiscard]] virtual std::vector<std::string> unchecked_constraints() const { return {}; }
+  // Of a record's outermost object.
+  [[nodiscard]] virtual std::vector<std::string> member_names(std::string_view message) const = 0;
   // Can encode() take this `message`? Error: invalid_argument, which lists the names.
   [[nodiscard]] virtual result<void> check_message(std::string_view message) const;
 
@@ -56,6 +81,10 @@ public:
   [[nodiscard]] virtual std::optional<std::string> converted_text(bool /*serialized*/) const {
     return std::nullopt;
   }
+
+private:
+  virtual result<void> append_encoded(std::string_view json, std::string_view message, std::string& data,
+                                      record_checks checks) const = 0;
 };
 using schema_ptr = std::shared_ptr<const parsed_schema>;
 

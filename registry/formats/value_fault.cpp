@@ -1,6 +1,7 @@
 #include "registry/formats/value_fault.hpp"
 
 #include "schema/base/json_string.hpp"
+#include "schema/base/text.hpp"
 #include "schema/base/utf8.hpp"
 
 #include <algorithm>
@@ -31,6 +32,16 @@ std::string member_step(std::string_view name) {
   if (!name.empty() && name.size() <= characters_max && std::ranges::all_of(name, is_plain))
     return "." + std::string{name};
   return "[" + in_quotes(name) + "]";
+}
+
+std::string suggest_name(std::string_view given, const std::vector<std::string>& names) {
+  const auto letters_of = [](std::string_view name) {
+    auto letters = lower_case(name.substr(0, characters_max));
+    std::erase_if(letters, [](char c) { return c == '_' || c == '-' || c == ' '; });
+    return letters;
+  };
+  const auto found = std::ranges::find(names, letters_of(given), letters_of);
+  return found == names.end() ? "" : "; did you mean " + shortened(*found) + "?";
 }
 
 bool value_fault::set(std::string reason) {

@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace pessoa::registry {
 
@@ -13,6 +14,9 @@ std::string shortened(std::string_view text);
 std::string in_quotes(std::string_view text);
 // ".price", or ["unit price"] for a name that would be unclear in a path.
 std::string member_step(std::string_view name);
+
+// "; did you mean id?", or nothing if none of the names is similar.
+std::string suggest_name(std::string_view given, const std::vector<std::string>& names);
 
 // Why a value is bad. The path grows as the recursion returns, so good values do not pay for it.
 class value_fault {

@@ -161,7 +161,7 @@ private:
                    " was deleted there, and has another schema here: old records with it would be misread"));
       return;
     }
-    put_schema next{id, schema};
+    put_schema next{id, schema, id_origin::imported, source_.source_cluster};
     if (encoded_size(next) <= import_change_bytes_max)
       plan_.steps.emplace_back(std::move(next));
     else if (is_needed)

@@ -16,6 +16,7 @@ struct import_source {
   store_state state;
   std::vector<std::string> obstacles; // no store can take it
   std::vector<std::string> warnings;
+  uint32_t source_cluster = 0; // see put_schema
 };
 
 struct import_plan {

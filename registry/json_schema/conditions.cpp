@@ -12,9 +12,8 @@ namespace {
 constexpr size_t bytes_per_step = 64;
 
 constexpr std::string_view added_to_open_object =
-    "the reader has the property {}, under which the writer allows any value because its object is open: a "
-    "property "
-    "can be added only to an object with \"additionalProperties\": false";
+    "the reader has the property {}, under which the writer allows any value because its object is open "
+    "(it lacks \"additionalProperties\": false)";
 constexpr std::string_view missing_in_closed_object =
     "the writer has the property {}, which the reader lacks, and its additionalProperties allows no other";
 

@@ -18,7 +18,7 @@ public:
   [[nodiscard]] std::string text() const;
   [[nodiscard]] int sign() const { return digits_.empty() ? 0 : negative_ ? -1 : 1; }
   [[nodiscard]] bool is_integer() const { return exponent_ >= 0; }
-  // Also false if the divisor is another number of more than 18 digits. Requires: both are positive.
+  // Also false if the divisor is another number of more than 18 digits. Requires: neither is 0.
   [[nodiscard]] bool is_multiple_of(const exact_number& divisor) const;
 
   std::strong_ordering operator<=>(const exact_number& other) const;

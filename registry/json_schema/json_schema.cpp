@@ -1,7 +1,11 @@
 #include "registry/formats/doubts.hpp"
+#include "registry/formats/outline.hpp"
 #include "registry/formats/parsers.hpp"
 #include "registry/json_schema/comparison.hpp"
 #include "registry/json_schema/json_value.hpp"
+#include "registry/json_schema/validator.hpp"
+
+#include <mutex>
 
 namespace pessoa::registry {
 
@@ -22,12 +26,26 @@ json_schema::type_set types_of(std::string_view json) {
   return first == '"' ? string_type : first == 'n' ? null_type : number_type;
 }
 
+void add_to_outline(const std::string& path, const json_schema::json_value& value, schema_outline& out) {
+  if (value.is != json_schema::json_value::kind::object || value.parts.empty()) {
+    out[path] = value.normal_form();
+    return;
+  }
+  for (const auto& member : value.parts)
+    add_to_outline(outline_path(path, member.name), member, out);
+}
+
 class parsed_json_schema final : public parsed_schema {
 public:
   explicit parsed_json_schema(std::unique_ptr<json_schema::schema_graph> graph) : graph_(std::move(graph)) {}
 
   [[nodiscard]] schema_format format() const override { return schema_format::json; }
   [[nodiscard]] std::string normal_form() const override { return graph_->normal_form; }
+  [[nodiscard]] schema_outline outline(leeway /*allowed*/) const override {
+    schema_outline out;
+    add_to_outline("#", json_schema::parse_json(graph_->normal_form).value(), out);
+    return out;
+  }
   [[nodiscard]] std::vector<std::string> why_cannot_read(const parsed_schema& writer) const override {
     return json_schema::incompatibilities(*graph_, *static_cast<const parsed_json_schema&>(writer).graph_);
   }
@@ -37,17 +55,46 @@ public:
   result<void> decode(std::string_view data, std::string& json) const override {
     return append_record(data, json);
   }
-  result<void> encode(std::string_view json, std::string_view /*message*/, std::string& data) const override {
+  [[nodiscard]] std::vector<std::string> unchecked_constraints() const override {
+    return validator().unchecked();
+  }
+
+  [[nodiscard]] std::vector<std::string> member_names(std::string_view /*message*/) const override {
+    std::vector<std::string> names;
+    std::set<const json_schema::node*> seen;
+    for (std::vector open{graph_->root}; !open.empty();) {
+      const auto* next = open.back();
+      open.pop_back();
+      if (!seen.insert(next).second) continue;
+      open.insert(open.end(), next->parts.begin(), next->parts.end());
+      if (next->own)
+        for (const auto& each : next->own->properties)
+          names.push_back(each.first);
+    }
+    return names;
+  }
+
+private:
+  result<void> append_encoded(std::string_view json, std::string_view /*message*/, std::string& data,
+                              record_checks checks) const override {
     const auto start = data.size();
     PESSOA_CHECK(append_record(json, data));
     // Tools learn from this refusal that the key 123 is meant as a string.
     const auto allowed = graph_->root->meaning->types;
-    if ((types_of(std::string_view{data}.substr(start)) & allowed) != 0) return {};
+    if ((types_of(std::string_view{data}.substr(start)) & allowed) != 0)
+      return checks.constraints ? validator().check(json) : result<void>{};
     return error{ec::invalid_record, "the schema's type is " + json_schema::type_names(allowed)};
   }
 
-private:
+  // Only encoders need one.
+  [[nodiscard]] const json_schema::validator& validator() const {
+    std::call_once(validator_made_, [this] { validator_.emplace(*graph_); });
+    return *validator_;
+  }
+
   std::unique_ptr<const json_schema::schema_graph> graph_;
+  mutable std::once_flag validator_made_;
+  mutable std::optional<json_schema::validator> validator_;
 };
 
 } // namespace
@@ -60,6 +107,14 @@ result<schema_ptr> parse_json_schema(std::string_view text, const std::vector<de
 std::vector<std::string> overlapping_json_branches(const parsed_schema& next, const parsed_schema& former) {
   return json_schema::overlapping_branches(dynamic_cast<const parsed_json_schema&>(next).graph(),
                                            dynamic_cast<const parsed_json_schema&>(former).graph());
+}
+
+bool is_open_json_object(const parsed_schema& schema) {
+  const auto& rules = dynamic_cast<const parsed_json_schema&>(schema).graph().root->meaning->own;
+  if (!rules || rules->properties.empty()) return false;
+  const auto* others = rules->additional_properties;
+  return others == nullptr
+         || (others->types == json_schema::all_types && !others->own && others->parts.empty());
 }
 
 } // namespace pessoa::registry

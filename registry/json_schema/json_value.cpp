@@ -1,5 +1,6 @@
 #include "registry/json_schema/json_value.hpp"
 
+#include "registry/formats/json_text.hpp"
 #include "registry/formats/parsed_schema.hpp"
 #include "registry/json_schema/exact_number.hpp"
 #include "schema/base/json_string.hpp"
@@ -34,7 +35,7 @@ public:
 
 private:
   bool fail(const std::string& why) {
-    fault_ = why + " at byte " + std::to_string(at_);
+    fault_ = compact_ ? why + " at byte " + std::to_string(at_) : explain_json_fault(text_, at_, why);
     return false;
   }
   [[nodiscard]] char next() const { return at_ < text_.size() ? text_[at_] : '\0'; }
@@ -109,7 +110,7 @@ private:
     std::ranges::sort(members, {}, &json_value::name);
     const auto twice = std::ranges::adjacent_find(members, {}, &json_value::name);
     return twice == members.end()
-           || fail("the member " + quoted_excerpt(twice->name) + " is repeated in the object that ends");
+           || fail("the member " + quoted_excerpt(twice->name) + " is repeated in the object that ends here");
   }
 
   bool read_number(json_value* value) {
@@ -141,7 +142,7 @@ private:
       } else if (const auto code = read_escape()) {
         if (text) append_utf8(*text, *code);
       } else {
-        return fail("an escape is invalid, or half of a surrogate pair,");
+        return fail("an escape is invalid, or half of a surrogate pair");
       }
     }
     return true;

@@ -2,12 +2,14 @@
 
 #include "registry/formats/json_value.hpp"
 #include "registry/formats/parsed_schema.hpp"
+#include "registry/formats/time_units.hpp"
 #include "registry/formats/value_fault.hpp"
 #include "registry/protobuf/linker.hpp"
 #include "registry/protobuf/record_walk.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/varint.hpp"
+#include "sql/text/number_text.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -120,7 +122,8 @@ const field_type* find_field(const pb::Descriptor& type, const std::string& name
 // As Protobuf's libraries do, it writes fields by number, and no default value unless the field has presence.
 class encoder {
 public:
-  encoder(const plain_types& plain, std::string& data) : plain_(plain), data_(data) {}
+  encoder(const plain_types& plain, std::string& data, bool checks_time_units)
+      : plain_(plain), data_(data), checks_time_units_(checks_time_units) {}
 
   result<void> run(const pb::Descriptor& type, const json_value& value) {
     try {
@@ -185,6 +188,9 @@ private:
                             ? parse_plain(kind, value.text)
                             : std::nullopt;
     if (!fields) refuse(value, describe(kind));
+    if (checks_time_units_ && kind == plain_type::timestamp && sql::split_number(value.text))
+      if (const auto checked = check_timestamp_unit(fields->numbers[0], 0); !checked)
+        throw bad_record{checked.error().message};
     for (int i = 0; i < type.field_count(); ++i) {
       if (type.field(i)->type() == field_type::TYPE_BYTES)
         bytes(*type.field(i), fields->bytes);
@@ -205,7 +211,9 @@ private:
     members.reserve(value.children.size());
     for (const auto& child : value.children) {
       members.push_back({find_field(type, child.name), &child});
-      if (members.back().field == nullptr) refuse_member(child.name, type.full_name() + " has no such field");
+      if (members.back().field == nullptr)
+        refuse_member(child.name,
+                      type.full_name() + " has no such field" + suggest_name(child.name, field_names(type)));
       if (std::ssize(members) > type.field_count()) break; // one of them is repeated
     }
     std::sort(members.begin(), members.end(),
@@ -320,15 +328,25 @@ private:
 
   const plain_types& plain_;
   std::string& data_;
+  bool checks_time_units_;
   value_path path_;
 };
 
 } // namespace
 
 result<void> encode_record(const pb::Descriptor& type, const plain_types& plain, std::string_view json,
-                           std::string& data) {
+                           std::string& data, bool checks_time_units) {
   PESSOA_TRY(const auto value, parse_json_value(json));
-  return encoder{plain, data}.run(type, value);
+  return encoder{plain, data, checks_time_units}.run(type, value);
+}
+
+std::vector<std::string> field_names(const pb::Descriptor& type) {
+  std::vector<std::string> names;
+  for (int i = 0; i < type.field_count(); ++i) {
+    names.push_back(type.field(i)->name());
+    if (type.field(i)->json_name() != names.back()) names.push_back(type.field(i)->json_name());
+  }
+  return names;
 }
 
 } // namespace pessoa::registry::protobuf

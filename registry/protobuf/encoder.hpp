@@ -8,6 +8,9 @@ namespace pessoa::registry::protobuf {
 
 // Appends the message indexes and the data. Error: invalid_record, with the path.
 result<void> encode_record(const pb::Descriptor& type, const plain_types& plain, std::string_view json,
-                           std::string& data);
+                           std::string& data, bool checks_time_units);
+
+// Both the declared names and the JSON names.
+std::vector<std::string> field_names(const pb::Descriptor& type);
 
 } // namespace pessoa::registry::protobuf

@@ -1,5 +1,7 @@
 #include "registry/protobuf/linker.hpp"
 
+#include "registry/protobuf/built_in_names.hpp"
+#include "registry/protobuf/declared_files.hpp"
 #include "registry/protobuf/file_reader.hpp"
 #include "schema/base/joined.hpp"
 
@@ -9,22 +11,6 @@
 namespace pessoa::registry::protobuf {
 
 namespace {
-
-constexpr std::pair<std::string_view, std::string_view> declared_files[] = {
-    {"confluent/meta.proto", R"(syntax = "proto3"; package confluent;
-      import "google/protobuf/descriptor.proto";
-      message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }
-      extend google.protobuf.FileOptions { Meta file_meta = 1088; }
-      extend google.protobuf.MessageOptions { Meta message_meta = 1088; }
-      extend google.protobuf.FieldOptions { Meta field_meta = 1088; }
-      extend google.protobuf.EnumOptions { Meta enum_meta = 1088; }
-      extend google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; })"},
-    {"confluent/type/decimal.proto", R"(syntax = "proto3"; package confluent.type;
-      message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; })"},
-    {"google/type/date.proto", R"(syntax = "proto3"; package google.type;
-      message Date { int32 year = 1; int32 month = 2; int32 day = 3; })"},
-    {"google/type/timeofday.proto", R"(syntax = "proto3"; package google.type;
-      message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; })"}};
 
 // Serializers register no references for these folders.
 bool is_in_known_folder(std::string_view path) {
@@ -70,6 +56,8 @@ result<const pb::FileDescriptor*> build_text(const std::string& path, std::strin
   pb::FileDescriptorProto file;
   PESSOA_CHECK(read_file(text, file));
   file.set_name(path);
+  auto built = build(file, pool);
+  if (built || pool.FindFileByName(path) != nullptr || !qualify_built_in_names(file)) return built;
   return build(file, pool);
 }
 
@@ -91,6 +79,8 @@ result<void> provide_import(const std::string& path, pb::DescriptorPool& pool) {
                  joined("the import \"", path,
                         "\" is unknown: register that file, and add a reference with this name")};
   pool.AllowUnknownDependencies();
+  for (const auto& [name, text] : lenient_files)
+    if (name == path) PESSOA_CHECK(build_text(path, text, pool));
   return {};
 }
 

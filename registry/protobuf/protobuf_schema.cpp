@@ -4,6 +4,7 @@
 #include "registry/protobuf/encoder.hpp"
 #include "registry/protobuf/file_reader.hpp"
 #include "registry/protobuf/linker.hpp"
+#include "registry/protobuf/outline.hpp"
 #include "registry/protobuf/record_walk.hpp"
 #include "registry/protobuf/spelling.hpp"
 #include "schema/base/crypto.hpp"
@@ -44,15 +45,31 @@ result<void> check_indexes(const pb::Descriptor& type) {
   return {};
 }
 
+// Only a line feed ends a comment.
+result<void> check_line_ends(std::string_view text) {
+  for (auto at = text.find("//"); at != text.npos; at = text.find("//", at)) {
+    const auto comment = text.substr(at, text.find('\n', at) - at);
+    if (comment.find_first_of(";{}", comment.find('\r')) != comment.npos)
+      return error{ec::invalid_argument, "a comment hides the lines after it, which end only in carriage "
+                                         "returns: end lines with line feeds"};
+    at += comment.size();
+  }
+  return {};
+}
+
 class protobuf_schema final : public parsed_schema {
 public:
   protobuf_schema(std::unique_ptr<pb::DescriptorPool> pool, const pb::FileDescriptor& file,
-                  std::string descriptor, bool came_serialized)
+                  std::string descriptor, std::string_view text)
       : pool_(std::move(pool)), file_(file), plain_(*pool_), descriptor_(std::move(descriptor)),
-        came_serialized_(came_serialized) {}
+        came_serialized_(is_serialized(text)), mistake_(check_line_ends(text)) {}
 
   [[nodiscard]] schema_format format() const override { return schema_format::protobuf; }
   [[nodiscard]] std::string normal_form() const override { return to_base64(descriptor_); }
+  [[nodiscard]] schema_outline outline(leeway allowed) const override {
+    return outline_of(descriptor_, allowed);
+  }
+  [[nodiscard]] result<void> check_strictly() const override { return mistake_; }
 
   [[nodiscard]] std::vector<std::string> why_cannot_read(const parsed_schema& writer) const override {
     PESSOA_ASSERT(writer.format() == format());
@@ -63,10 +80,9 @@ public:
     return decode_record(file_, plain_, data, json);
   }
 
-  result<void> encode(std::string_view json, std::string_view message, std::string& data) const override {
+  [[nodiscard]] std::vector<std::string> member_names(std::string_view message) const override {
     const auto* type = find_message(message);
-    if (type == nullptr) return error{ec::invalid_record, check_message(message).error().message};
-    return encode_record(*type, plain_, json, data);
+    return type == nullptr ? std::vector<std::string>{} : field_names(*type);
   }
 
   [[nodiscard]] result<void> check_message(std::string_view message) const override {
@@ -89,6 +105,13 @@ public:
   }
 
 private:
+  result<void> append_encoded(std::string_view json, std::string_view message, std::string& data,
+                              record_checks checks) const override {
+    const auto* type = find_message(message);
+    if (type == nullptr) return error{ec::invalid_record, check_message(message).error().message};
+    return encode_record(*type, plain_, json, data, checks.time_units);
+  }
+
   // By its name within the package, or its full name.
   [[nodiscard]] const pb::Descriptor* find_message(std::string_view name) const {
     if (name.empty()) return file_.message_type_count() > 0 ? file_.message_type(0) : nullptr;
@@ -104,6 +127,7 @@ private:
   plain_types plain_;
   std::string descriptor_;
   bool came_serialized_;
+  result<void> mistake_;
 };
 
 result<schema_ptr> parse(std::string_view text, const std::vector<dependency>& dependencies) {
@@ -114,8 +138,7 @@ result<schema_ptr> parse(std::string_view text, const std::vector<dependency>& d
   if (!descriptor)
     return printable(
         joined("an option's value is malformed, or nested more than ", nesting_max, " levels deep"));
-  return schema_ptr{std::make_shared<protobuf_schema>(std::move(pool), **file, std::move(*descriptor),
-                                                      is_serialized(text))};
+  return schema_ptr{std::make_shared<protobuf_schema>(std::move(pool), **file, std::move(*descriptor), text)};
 }
 
 } // namespace

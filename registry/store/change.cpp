@@ -19,6 +19,7 @@ constexpr int64_t record_format = 1;
 constexpr std::array<std::string_view, 7> level_names{
     "NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"};
 constexpr std::array<std::string_view, 3> mode_names{"READWRITE", "READONLY", "IMPORT"};
+constexpr std::array<std::string_view, 3> origin_names{"unknown", "assigned", "imported"};
 
 template <class Enum, size_t Count>
 std::optional<Enum> find_name(const std::array<std::string_view, Count>& names, std::string_view name) {
@@ -32,6 +33,8 @@ json name_or_null(const std::optional<Enum>& value) {
   return value ? json(to_string(*value)) : json();
 }
 
+json flag_or_null(std::optional<bool> value) { return value ? json(*value) : json(); }
+
 struct step_writer {
   json operator()(const put_schema& s) const {
     auto references = json::array();
@@ -41,6 +44,8 @@ struct step_writer {
             {"id", s.id},
             {"type", to_string(s.schema.format)},
             {"text", s.schema.text},
+            {"origin", origin_names.at(static_cast<size_t>(s.origin))},
+            {"sourceCluster", s.source_cluster},
             {"references", std::move(references)}};
   }
   json operator()(const put_version& s) const {
@@ -62,7 +67,49 @@ struct step_writer {
   json operator()(const set_guarded& s) const {
     return {{"step", "guard"}, {"subject", s.subject}, {"guarded", s.guarded}};
   }
+  json operator()(const set_validation& s) const {
+    return {{"step", "validation"}, {"subject", s.subject}, {"validates", flag_or_null(s.validates)}};
+  }
+  json operator()(const set_provenance& s) const {
+    auto ranges = json::array();
+    for (const auto& each : s.known.ranges)
+      ranges.push_back({{"ends", each.ends},
+                        {"lastSharedId", each.last_shared_id},
+                        {"differingIds", each.differing_ids},
+                        {"compared", each.is_compared}});
+    return {{"step", "provenance"},
+            {"topic", s.topic},
+            {"ranges", std::move(ranges)},
+            {"foreignIds", s.known.foreign_ids},
+            {"trusted", flag_or_null(s.known.is_trusted)}};
+  }
 };
+
+// Earlier releases ignore notes and origins, so a malformed one must not keep its change from counting.
+std::optional<step> read_note(const json& in) try {
+  const auto flag = [&](const char* name) {
+    return in.at(name).is_null() ? std::nullopt : std::optional{in.at(name).get<bool>()};
+  };
+  if (in.at("step") == "validation")
+    return set_validation{in.at("subject").get<std::string>(), flag("validates")};
+  if (in.at("step") != "provenance") return std::nullopt;
+  topic_provenance known{{}, in.at("foreignIds").get<std::set<int32_t>>(), flag("trusted")};
+  for (const auto& each : in.at("ranges"))
+    known.ranges.push_back(
+        {each.at("ends").get<std::vector<int64_t>>(), each.at("lastSharedId").get<int32_t>(),
+         each.at("differingIds").get<std::set<int32_t>>(), each.at("compared").get<bool>()});
+  return set_provenance{in.at("topic").get<std::string>(), std::move(known)};
+} catch (const json::exception&) {
+  return std::nullopt;
+}
+
+put_schema with_origin(put_schema read, const json& in) {
+  if (const auto name = in.find("origin"); name != in.end() && name->is_string())
+    read.origin = find_name<id_origin>(origin_names, name->get<std::string>()).value_or(id_origin::unknown);
+  if (const auto source = in.find("sourceCluster"); source != in.end() && source->is_number_unsigned())
+    read.source_cluster = source->get<uint32_t>();
+  return read;
+}
 
 // Reads the members of a record, and remembers whether one was missing or wrong.
 class change_reader {
@@ -73,6 +120,9 @@ public:
     change out{number(in, "revision", 1, INT64_MAX), text(in, "token"), {}};
     for (const auto& each : member(in, "steps", json::value_t::array))
       out.steps.push_back(read_step(each));
+    if (const auto notes = in.find("notes"); notes != in.end())
+      for (const auto& each : *notes)
+        if (auto note = read_note(each)) out.steps.push_back(std::move(*note));
     return out;
   }
 
@@ -129,7 +179,7 @@ private:
 
   step read_step(const json& in) {
     const auto kind = text(in, "step");
-    if (kind == "schema") return put_schema{positive(in, "id"), read_schema(in)};
+    if (kind == "schema") return with_origin({positive(in, "id"), read_schema(in)}, in);
     if (kind == "version")
       return put_version{subject(in), positive(in, "version"), positive(in, "id"), flag(in, "deleted")};
     if (kind == "remove") return remove_version{subject(in), positive(in, "version")};
@@ -155,14 +205,16 @@ std::optional<write_mode> parse_write_mode(std::string_view name) {
 }
 
 std::string encode_change(const change& what) {
-  auto steps = json::array();
-  for (const auto& each : what.steps)
-    steps.push_back(std::visit(step_writer{}, each));
-  return json{{"format", record_format},
-              {"revision", what.revision},
-              {"token", what.token},
-              {"steps", std::move(steps)}}
-      .dump();
+  json out{{"format", record_format},
+           {"revision", what.revision},
+           {"token", what.token},
+           {"steps", json::array()}};
+  for (const auto& each : what.steps) {
+    const bool is_note =
+        std::holds_alternative<set_validation>(each) || std::holds_alternative<set_provenance>(each);
+    out[is_note ? "notes" : "steps"].push_back(std::visit(step_writer{}, each));
+  }
+  return out.dump();
 }
 
 result<std::optional<change>> decode_change(std::string_view record) {

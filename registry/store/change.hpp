@@ -4,6 +4,7 @@
 #include "registry/formats/parsed_schema.hpp"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -42,10 +43,33 @@ struct schema_text {
   friend bool operator==(const schema_text&, const schema_text&) = default;
 };
 
+// Earlier releases have not recorded it.
+enum class id_origin : uint8_t { unknown, assigned, imported };
+
+// Records that were written with another store, or before this one had its schemas.
+struct foreign_range {
+  std::vector<int64_t> ends; // by partition; empty: all that a mirror copies
+  // The ids up to this one mean the same there, except for the differing ones.
+  int32_t last_shared_id = 0;
+  std::set<int32_t> differing_ids = {};
+  bool is_compared = false; // otherwise imported ids are taken to be those of the other store
+  friend bool operator==(const foreign_range&, const foreign_range&) = default;
+};
+
+// The origin of the ids in one topic's records.
+struct topic_provenance {
+  std::vector<foreign_range> ranges;
+  std::set<int32_t> foreign_ids;  // were written with another registry, at any offset
+  std::optional<bool> is_trusted; // the user's word for the whole topic, which overrides the ranges
+  friend bool operator==(const topic_provenance&, const topic_provenance&) = default;
+};
+
 // The steps of a change. Each states a result, so that applying it needs no judgement.
 struct put_schema { // an id keeps its first schema
   int32_t id = 0;
   schema_text schema;
+  id_origin origin = id_origin::unknown;
+  uint32_t source_cluster = 0; // of an import from a mirror: see mirrored_cluster()
 };
 struct put_version {
   std::string subject;
@@ -69,12 +93,22 @@ struct set_guarded { // a topic may have a setting that follows this subject
   std::string subject;
   bool guarded = false;
 };
-using step = std::variant<put_schema, put_version, remove_version, set_compatibility, set_mode, set_guarded>;
+struct set_validation { // whether new schemas are checked strictly
+  std::string subject;  // empty: the global setting
+  std::optional<bool> validates;
+};
+struct set_provenance {
+  std::string topic; // its id; or its name, if it did not exist yet
+  topic_provenance known;
+};
+using step = std::variant<put_schema, put_version, remove_version, set_compatibility, set_mode, set_guarded,
+                          set_validation, set_provenance>;
 
 struct change {
   int64_t revision = 0;
   std::string token; // by which its writer recognises it
   std::vector<step> steps;
+  int64_t offset = 0; // of its record, once that is read
 };
 
 // Requires: all texts are UTF-8.

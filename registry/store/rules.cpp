@@ -1,5 +1,7 @@
 #include "registry/store/rules.hpp"
 
+#include "registry/store/matching.hpp"
+#include "registry/store/provenance.hpp"
 #include "registry/store/written_alike.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
@@ -68,8 +70,8 @@ void add_reasons(const store_view& store, compatibility level, const parsed_sche
 
 // The reasons are those of the newest version that has some.
 std::vector<std::string> compare_by_level(const store_view& store, const std::string& subject,
-                                          const parsed_schema& next, std::optional<int32_t> only) {
-  const auto level = store.state.level_of(subject);
+                                          const parsed_schema& next, compatibility level,
+                                          std::optional<int32_t> only = {}) {
   const auto& entry = store.state.subject(subject);
   auto versions = only ? std::vector{*only} : entry.version_numbers(false);
   std::vector<std::string> reasons;
@@ -84,20 +86,42 @@ std::vector<std::string> compare_by_level(const store_view& store, const std::st
   return reasons;
 }
 
-outcome<> check_new_schema(const parsed_schema& next) {
+outcome<> check_new_schema(const store_state& state, const std::string& subject, const parsed_schema& next) {
   const auto checked = next.check_strictly();
-  if (checked) return {};
+  if (checked || !state.validates_new_schemas(subject)) return {};
   return refusal{refusal_code::invalid_schema, "Invalid schema: " + checked.error().message};
 }
 
+compatibility strictest_passing_level(const store_view& store, const std::string& subject,
+                                      const parsed_schema& next) {
+  using enum compatibility;
+  for (const auto level : {full, backward, forward})
+    if (compare_by_level(store, subject, next, level).empty()) return level;
+  return none;
+}
+
+// The version that registering the schema would repeat.
+std::optional<subject_version> find_repeated(const store_view& store, const registration& request,
+                                             const candidate& wanted) {
+  if (auto equal = newest_equal(store, request.subject, wanted, false)) return equal;
+  if (request.id) return std::nullopt;
+  return newest_alike(store, request.subject, wanted,
+                      request.normalizes ? leeway::normalized : leeway::inlined, false);
+}
+
 outcome<> check_compatible(const store_view& store, const std::string& subject, const parsed_schema& next) {
-  PESSOA_CHECK(check_new_schema(next));
-  const auto reasons = compare_by_level(store, subject, next, std::nullopt);
+  const auto reasons = compare_by_level(store, subject, next, store.state.level_of(subject));
   if (reasons.empty()) return {};
   auto message = joined("The schema is incompatible with subject ", pessoa::quoted(subject, 300),
                         ", whose level is ", to_string(store.state.level_of(subject)));
   for (const auto& reason : reasons)
     message.append(&reason == &reasons.front() ? ": " : "; ").append(reason);
+  const auto level = strictest_passing_level(store, subject, next);
+  message += joined(". It passes after 'pessoa schema compatibility SUBJECT --set ", to_string(level), "'",
+                    level == compatibility::forward    ? "; then upgrade producers before consumers"
+                    : level == compatibility::backward ? "; then upgrade consumers before producers"
+                    : level == compatibility::none     ? ", which protects no consumer"
+                                                       : "");
   return refusal{refusal_code::incompatible, std::move(message)};
 }
 
@@ -128,7 +152,8 @@ outcome<int32_t> choose_id(const store_view& store, const registration& request,
                  "The highest id is in use: choose a free one, in the mode IMPORT"};
 }
 
-outcome<int32_t> choose_version(const subject_entry& subject, const registration& request) {
+outcome<int32_t> choose_version(const store_state& state, const registration& request) {
+  const auto& subject = state.subject(request.subject);
   const auto last = subject.versions.empty() ? 0 : subject.versions.rbegin()->first;
   if (!request.version && last < INT32_MAX) return last + 1;
   const auto version = request.version.value_or(0);
@@ -140,19 +165,21 @@ outcome<int32_t> choose_version(const subject_entry& subject, const registration
         joined("Version ", version, " does not follow the subject's last one, ", last, ": leave it out")};
   const auto taken = subject.versions.find(version);
   if (taken == subject.versions.end() || taken->second.id == request.id) return version;
+  if (taken->second.deleted && state.referrers(request.subject, version, true).empty()) return version;
   return refusal{refusal_code::id_mismatch, joined("Version ", version, " has the id ", taken->second.id,
                                                    " already: choose another version")};
 }
 
 outcome<> check_unreferenced(const store_state& state, const std::string& subject, int32_t version,
-                             bool permanent) {
-  const auto ids = state.referrers(subject, version, permanent);
-  if (ids.empty()) return {};
-  const auto user = state.versions_with_id(ids.front(), permanent).front();
-  return refusal{refusal_code::reference_exists,
-                 joined("Version ", user.version, " of subject ", pessoa::quoted(user.subject, 300),
-                        " refers to version ", version, " of ", pessoa::quoted(subject, 300),
-                        ": delete that first", permanent ? ", permanently" : "")};
+                             bool permanent, bool with_whole_subject) {
+  for (const auto id : state.referrers(subject, version, permanent))
+    for (const auto& user : state.versions_with_id(id, permanent))
+      if (!with_whole_subject || user.subject != subject)
+        return refusal{refusal_code::reference_exists,
+                       joined("Version ", user.version, " of subject ", pessoa::quoted(user.subject, 300),
+                              " refers to version ", version, " of ", pessoa::quoted(subject, 300),
+                              ": delete that first", permanent ? ", permanently" : "")};
+  return {};
 }
 
 outcome<std::vector<int32_t>> versions_to_delete(const store_state& state, const std::string& subject,
@@ -208,7 +235,11 @@ outcome<subject_version> look_up(const store_view& store, const std::string& sub
   const auto found = wanted ? newest_equal(store, subject, *wanted, with_deleted)
                             : newest_with_text(store.state, subject, schema, with_deleted);
   if (found) return *found;
-  return wanted ? refusal{refusal_code::schema_not_found, "Schema not found"} : wanted.error();
+  PESSOA_CHECK(wanted);
+  for (const auto allowed : {leeway::inlined, leeway::generated})
+    if (auto alike = newest_alike(store, subject, *wanted, allowed, with_deleted)) return *alike;
+  return refusal{refusal_code::schema_not_found,
+                 "Schema not found" + describe_nearest(store, subject, *wanted)};
 }
 
 outcome<std::vector<std::string>> incompatibilities(const store_view& store, const std::string& subject,
@@ -220,9 +251,9 @@ outcome<std::vector<std::string>> incompatibilities(const store_view& store, con
     version = found.version;
   }
   PESSOA_TRY(const auto wanted, parse_candidate(store.state, schema));
-  if (!version && newest_equal(store, subject, wanted, false)) return std::vector<std::string>{};
-  PESSOA_CHECK(check_new_schema(*wanted.parsed));
-  return compare_by_level(store, subject, *wanted.parsed, version);
+  if (!version && find_repeated(store, {subject, {}}, wanted)) return std::vector<std::string>{};
+  PESSOA_CHECK(check_new_schema(store.state, subject, *wanted.parsed));
+  return compare_by_level(store, subject, *wanted.parsed, store.state.level_of(subject), version);
 }
 
 outcome<decision<registered>> decide_registration(const store_view& store, const registration& request) {
@@ -230,19 +261,24 @@ outcome<decision<registered>> decide_registration(const store_view& store, const
   const auto& subject = request.subject;
   PESSOA_CHECK(check_subject_name(subject));
   const auto wanted = parse_candidate(state, request.schema);
-  const auto present = wanted ? newest_equal(store, subject, *wanted, false)
+  const auto present = wanted ? find_repeated(store, request, *wanted)
                               : newest_with_text(state, subject, request.schema, false);
   if (present && request.id.value_or(present->id) == present->id
       && (!request.id || request.version.value_or(present->version) == present->version))
     return decision<registered>{{present->id, present->version}};
   PESSOA_CHECK(check_mode_fits(state, request));
   PESSOA_CHECK(wanted);
-  if (!request.id) PESSOA_CHECK(check_compatible(store, subject, *wanted->parsed));
+  if (!request.id) PESSOA_CHECK(check_new_schema(state, subject, *wanted->parsed));
+  if (!request.id && !request.is_forced) PESSOA_CHECK(check_compatible(store, subject, *wanted->parsed));
   PESSOA_TRY(const auto id, choose_id(store, request, *wanted));
-  PESSOA_TRY(const auto version, choose_version(state.subject(subject), request));
+  PESSOA_TRY(const auto version, choose_version(state, request));
 
   decision<registered> out{{id, version, true}};
-  if (!state.schemas().contains(id)) out.steps.emplace_back(put_schema{id, wanted->source});
+  if (!state.schemas().contains(id))
+    out.steps.emplace_back(
+        put_schema{id, wanted->source, request.id ? id_origin::imported : id_origin::assigned});
+  if (state.schemas().empty())
+    std::ranges::move(steps_to_add(state, request.earlier_records), std::back_inserter(out.steps));
   // As in Confluent's registry, a schema that comes back leaves no deleted version behind.
   for (const auto& [number, entry] : state.subject(subject).versions)
     if (!request.id && entry.deleted && entry.id == id && state.referrers(subject, number, true).empty())
@@ -258,7 +294,7 @@ outcome<decision<std::vector<int32_t>>> decide_deletion(const store_state& state
   PESSOA_CHECK(check_writable(state, subject));
   const auto& entry = state.subject(subject);
   for (const auto number : out.answer) {
-    PESSOA_CHECK(check_unreferenced(state, subject, number, permanent));
+    PESSOA_CHECK(check_unreferenced(state, subject, number, permanent, !version));
     if (permanent)
       out.steps.emplace_back(remove_version{subject, number});
     else
@@ -267,6 +303,7 @@ outcome<decision<std::vector<int32_t>>> decide_deletion(const store_state& state
   if (!version || (!permanent && entry.version_numbers(false) == out.answer)) {
     if (entry.level) out.steps.emplace_back(set_compatibility{subject, std::nullopt});
     if (entry.mode) out.steps.emplace_back(set_mode{subject, std::nullopt});
+    if (entry.validates) out.steps.emplace_back(set_validation{subject, std::nullopt});
   }
   return out;
 }
@@ -278,6 +315,20 @@ outcome<decision<compatibility>> decide_compatibility(const store_state& state, 
   PESSOA_CHECK(check_writable(state, subject));
   decision<compatibility> out{state.level_of(subject)};
   if (level != own) out.steps.emplace_back(set_compatibility{subject, level});
+  return out;
+}
+
+outcome<decision<compatibility>> decide_config(const store_state& state, const std::string& subject,
+                                               std::optional<compatibility> level,
+                                               std::optional<bool> validates) {
+  const auto& own = state.subject(subject);
+  const bool removes = !level && !validates;
+  PESSOA_CHECK(check_setting_change(subject, removes, own.level || own.validates));
+  PESSOA_CHECK(check_writable(state, subject));
+  decision<compatibility> out{state.level_of(subject)};
+  if ((level || removes) && level != own.level) out.steps.emplace_back(set_compatibility{subject, level});
+  if ((validates || removes) && validates != own.validates)
+    out.steps.emplace_back(set_validation{subject, validates});
   return out;
 }
 

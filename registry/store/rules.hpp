@@ -20,6 +20,10 @@ struct registration {
   std::string subject;
   schema_text schema;
   std::optional<int32_t> id = {}, version = {}; // chosen by the caller, in mode IMPORT
+  bool normalizes = false;                      // see leeway::normalized
+  bool is_forced = false;                       // it need not be compatible
+  std::vector<set_provenance> earlier_records =
+      {}; // stored with the first schema: see find_earlier_records()
 };
 struct registered {
   int32_t id = 0, version = 0;
@@ -31,8 +35,8 @@ outcome<> check_subject_name(const std::string& subject);
 
 // -- questions ---
 
-// The subject's newest version with an equal schema. Refusals: subject_not_found, schema_not_found, and those of
-// parse_candidate().
+// The subject's newest version with an equal schema, else with a generator's form of it. Refusals: subject_not_found,
+// schema_not_found, and those of parse_candidate().
 outcome<subject_version> look_up(const store_view& store, const std::string& subject,
                                  const schema_text& schema, bool with_deleted);
 
@@ -56,7 +60,11 @@ outcome<decision<std::vector<int32_t>>> decide_deletion(const store_state& state
 // Refusal: subject_not_found, if a subject has no setting to remove.
 outcome<decision<compatibility>> decide_compatibility(const store_state& state, const std::string& subject,
                                                       std::optional<compatibility> level);
-// Likewise. IMPORT needs `force` where there are versions.
+// Sets those of the two that are given. Without either, it removes both.
+outcome<decision<compatibility>> decide_config(const store_state& state, const std::string& subject,
+                                               std::optional<compatibility> level,
+                                               std::optional<bool> validates);
+// As decide_compatibility(). IMPORT needs `force` where there are versions.
 outcome<decision<write_mode>> decide_mode(const store_state& state, const std::string& subject,
                                           std::optional<write_mode> mode, bool force);
 

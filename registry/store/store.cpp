@@ -42,7 +42,7 @@ refusal stored_but(const std::string& done, const std::string& subject, refusal 
 std::shared_ptr<store_copy> make_store_copy() { return std::make_shared<store_copy>(); }
 
 store::store(client::cluster cluster, std::shared_ptr<store_copy> copy)
-    : copy_(std::move(copy)), log_(std::make_shared<store_log>(cluster, copy_)),
+    : cluster_(cluster), copy_(std::move(copy)), log_(std::make_shared<store_log>(cluster, copy_)),
       guards_(std::make_unique<topic_guards>(std::move(cluster))) {}
 
 store::~store() = default;
@@ -55,15 +55,23 @@ outcome<> store::catch_up_and(const std::function<void(const store_view&)>& look
   }
 }
 
+outcome<> store::recall(const std::function<bool(const store_view&)>& look) {
+  bool is_enough = false;
+  if (log_->may_read_copy())
+    copy_->look(copy_->where().generation, [&](const store_view& view) { is_enough = look(view); });
+  return is_enough ? outcome<>{} : catch_up_and(look);
+}
+
 outcome<known_schema> store::find(int32_t id) {
   std::optional<known_schema> found;
   const auto look = [&](const store_view& view) {
     found.reset();
     if (const auto stored = view.state.schemas().find(id); stored != view.state.schemas().end())
-      found = {id, stored->second, view.state.is_in_use(id), view.cache.parsed(view.state, id)};
+      found = {id, stored->second, view.state.is_in_use(id), view.cache.parsed(view.state, id),
+               view.state.about(id).guid};
+    return found && found->is_in_use;
   };
-  if (log_->may_read_copy()) copy_->look(copy_->where().generation, look);
-  if (!found || !found->is_in_use) PESSOA_CHECK(catch_up_and(look));
+  PESSOA_CHECK(recall(look));
   if (found) return std::move(*found);
   return refusal{refusal_code::schema_not_found, joined("Schema ", id, " not found")};
 }

@@ -30,6 +30,7 @@ struct known_schema {
   schema_text source;
   bool is_in_use = false; // see store_state::is_in_use()
   outcome<schema_ptr> parsed;
+  std::string guid = {};
 };
 
 class store {
@@ -50,6 +51,10 @@ public:
   }
   // From memory if the id is known, also while the cluster is down. Refusal: schema_not_found.
   outcome<known_schema> find(int32_t id);
+  // Calls `look` with the state in memory, which may be some seconds old. Unless it returns true, it is called as by read().
+  outcome<> recall(const std::function<bool(const store_view&)>& look);
+
+  [[nodiscard]] const client::cluster& cluster() const { return cluster_; }
 
   // Calls `decide`, which returns outcome<decision<T>>, until its steps are stored. If they change the versions of
   // `subject`, name it, and call update_guard() afterwards: nothing is then stored unless the caller may do that.
@@ -89,6 +94,7 @@ private:
   outcome<std::vector<int32_t>> set_guard(const guarded_part& part, bool only_if_set,
                                           std::optional<int32_t> enough);
 
+  client::cluster cluster_;
   std::shared_ptr<store_copy> copy_;
   std::shared_ptr<store_log> log_;
   std::unique_ptr<topic_guards> guards_;

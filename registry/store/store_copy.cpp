@@ -27,8 +27,11 @@ result<bool> store_copy::take(const position& seen, const client::records& recor
     const auto hash = std::hash<std::string_view>{}(value);
     if (record.offset == position_.next_offset - 1 && hash != last_record_hash_) return false;
     if (record.offset < position_.next_offset) continue;
-    PESSOA_TRY(const auto next, decode_change(value));
-    if (next) state_.apply(*next);
+    PESSOA_TRY(auto next, decode_change(value));
+    if (next) {
+      next->offset = record.offset;
+      state_.apply(*next);
+    }
     position_.next_offset = record.offset + 1;
     last_record_hash_ = hash;
   }

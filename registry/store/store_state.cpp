@@ -1,5 +1,6 @@
 #include "registry/store/store_state.hpp"
 
+#include "registry/store/guid.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
 
@@ -18,6 +19,7 @@ std::vector<int32_t> subject_entry::version_numbers(bool with_deleted) const {
 bool store_state::apply(const change& next) {
   if (next.revision != revision() + 1) return false;
   tokens_.push_back(next.token);
+  offset_ = next.offset;
   for (const auto& each : next.steps)
     std::visit([this](const auto& one) { take(one); }, each);
   return true;
@@ -28,7 +30,17 @@ bool store_state::has_counted(const change& sent) const {
          && tokens_[static_cast<size_t>(sent.revision - 1)] == sent.token;
 }
 
-void store_state::take(const put_schema& next) { schemas_.try_emplace(next.id, next.schema); }
+void store_state::take(const put_schema& next) {
+  if (!schemas_.try_emplace(next.id, next.schema).second) return;
+  auto guid = guid_of(next.schema);
+  // The same text means something else once a referenced version's number has been used again.
+  if (guids_.contains(guid)) guid = guid_of(next.schema, joined('\0', next.id));
+  guids_.emplace(guid, next.id);
+  ids_[next.id] = {next.origin, next.source_cluster, offset_, std::move(guid)};
+  if (next.origin == id_origin::imported)
+    for (auto& each : provenance_)
+      each.second.foreign_ids.erase(next.id);
+}
 
 void store_state::take(const put_version& next) {
   if (!schemas_.contains(next.id)) return;
@@ -47,6 +59,8 @@ void store_state::take(const remove_version& next) {
 void store_state::take(const set_compatibility& next) { subjects_[next.subject].level = next.level; }
 void store_state::take(const set_mode& next) { subjects_[next.subject].mode = next.mode; }
 void store_state::take(const set_guarded& next) { subjects_[next.subject].guarded = next.guarded; }
+void store_state::take(const set_validation& next) { subjects_[next.subject].validates = next.validates; }
+void store_state::take(const set_provenance& next) { provenance_[next.topic] = next.known; }
 
 const subject_entry& store_state::subject(const std::string& name) const {
   static const subject_entry none;
@@ -60,6 +74,21 @@ compatibility store_state::level_of(const std::string& name) const {
 
 write_mode store_state::mode_of(const std::string& name) const {
   return subject(name).mode.value_or(subject("").mode.value_or(write_mode::read_write));
+}
+
+bool store_state::validates_new_schemas(const std::string& name) const {
+  return subject(name).validates.value_or(subject("").validates.value_or(true));
+}
+
+int32_t store_state::id_of_guid(const std::string& guid) const {
+  const auto found = guids_.find(guid);
+  return found == guids_.end() ? 0 : found->second;
+}
+
+const topic_provenance& store_state::provenance_of(const std::string& topic) const {
+  static const topic_provenance none;
+  const auto found = provenance_.find(topic);
+  return found == provenance_.end() ? none : found->second;
 }
 
 outcome<subject_version> store_state::find_version(const std::string& name, int32_t version,

@@ -21,6 +21,7 @@ struct subject_entry {
   std::optional<compatibility> level;
   std::optional<write_mode> mode;
   bool guarded = false;
+  std::optional<bool> validates;
 
   // Ascending.
   [[nodiscard]] std::vector<int32_t> version_numbers(bool with_deleted) const;
@@ -31,6 +32,13 @@ struct subject_version {
   int32_t version = 0;
   int32_t id = 0;
   bool deleted = false;
+};
+
+struct id_entry {
+  id_origin origin = id_origin::unknown;
+  uint32_t source_cluster = 0;
+  int64_t offset = 0; // of the record that has defined it
+  std::string guid;
 };
 
 class store_state {
@@ -52,6 +60,14 @@ public:
   // The subject's own, else the global one, else BACKWARD and READWRITE.
   [[nodiscard]] compatibility level_of(const std::string& subject) const;
   [[nodiscard]] write_mode mode_of(const std::string& subject) const;
+  [[nodiscard]] bool validates_new_schemas(const std::string& subject) const;
+
+  // Requires: schemas() has the id.
+  [[nodiscard]] const id_entry& about(int32_t id) const { return ids_.at(id); }
+  // 0 if there is none.
+  [[nodiscard]] int32_t id_of_guid(const std::string& guid) const;
+  // By set_provenance::topic. An empty entry if there is none.
+  [[nodiscard]] const topic_provenance& provenance_of(const std::string& topic) const;
 
   // Refusals: subject_not_found, version_not_found.
   [[nodiscard]] outcome<subject_version> find_version(const std::string& subject, int32_t version,
@@ -71,11 +87,17 @@ private:
   void take(const set_compatibility& next);
   void take(const set_mode& next);
   void take(const set_guarded& next);
+  void take(const set_validation& next);
+  void take(const set_provenance& next);
 
   std::vector<std::string> tokens_; // by revision, from 1
   std::map<int32_t, schema_text> schemas_;
   std::map<std::string, subject_entry> subjects_;
   std::map<int32_t, size_t> uses_; // the number of versions by id
+  std::map<int32_t, id_entry> ids_;
+  std::map<std::string, int32_t> guids_;
+  std::map<std::string, topic_provenance> provenance_;
+  int64_t offset_ = 0; // of the last change
 };
 
 } // namespace pessoa::registry

@@ -93,6 +93,18 @@ class BucketRestore(BackupWorld):
         self.assertEqual([message.error() for message in messages if message.error()], [])
         return [message.value().decode() for message in messages]
 
+    def test_an_id_that_the_bucket_has_missed_decodes_nothing_until_it_is_trusted(self):
+        self.new_cluster()
+        self.ok("schema", "add", "names", "-", "--type", "avro", stdin=b'"string"')
+        self.ok("produce", "orders", "--create", "-p", "0", stdin=b"\0\0\0\0\1\2a\n\0\0\0\0\2\2\n")
+        self.await_uploads("orders", "__pessoa_schemas")
+        self.new_cluster()
+        self.restore()
+        self.ok("schema", "add", "orders-value", "-", "--type", "avro", stdin=SCHEMA)
+        self.fails(1, "offset 1: .*another schema store", "consume", "orders", "-e", "--decode")
+        self.ok("schema", "trust", "orders")
+        self.assertEqual(self.ok("consume", "orders", "-e", "--decode").out, b'"a"\n{"id":1}\n')
+
     def test_one_command_brings_back_topics_settings_and_groups(self):
         self.new_cluster(3)
         self.ok("topic", "create", "orders", "-p", "2", "-c", "retention.ms=86400000", "-c", "max.message.bytes=2000000")

@@ -76,7 +76,7 @@ class Open(SchemaWorld):
                          [(framed(self.name, avro("k")), framed(self.order, avro(LARGE, "tea"))), (framed(self.name, avro("l")), None)])
         self.api.call("POST", RECORDS + "encode=true", b"id,item\n7,8\n", {"Content-Type": "text/csv"})
         self.assertEqual(bytes_of(self.lines("offset=6")[0]["value"]), framed(self.order, avro(7, "8")))
-        self.ok("schema", "add", "loose", "-", "--type", "json", stdin=b'{"type": "object", "required": ["id"]}')
+        self.ok("schema", "add", "loose", "-", "--type", "json", stdin=b'{"type": "object", "format": "order"}')
         self.ok("topic", "create", "free")
         self.assertIn("not validated", self.api.call("POST", "topics/free/records?encode=loose", [{"value": {}}])["warnings"][0])
 

@@ -43,6 +43,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     if (previous)
       for (const auto& reason : normal->why_cannot_read(*previous))
         PESSOA_ASSERT(is_utf8(reason) && reason.find(": ") != std::string::npos, reason);
+    PESSOA_ASSERT(normal->outline(leeway::generated) == (*schema)->outline(leeway::generated), form);
+    if (std::string stored; previous)
+      if (const auto checked = previous->encode(line, "", stored, {.constraints = true}); !checked)
+        PESSOA_ASSERT(is_utf8(checked.error().message));
     if (!previous) references.push_back({"first", line});
     previous = *schema;
   }

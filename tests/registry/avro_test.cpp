@@ -93,7 +93,7 @@ const std::string order = record("Order", field("id", "'long'") + ","
 
 TEST_CASE("avro: an invalid schema is refused with the place and the reason") {
   const std::pair<std::string, std::string> cases[] = {
-      {"{'type':", "not JSON at byte 9"},
+      {"{'type':", "not JSON at line 1, column 9"},
       {std::string{"'int'\0x", 7}, "zero byte"},
       {"'int' // a comment", "not JSON"},
       {"{'type':'int','a':1e999}", "too large"},

@@ -98,7 +98,7 @@ class SchemaCommand(RegistryWorld):
         self.assertRegex(self.fails(1, "", *check, stdin=stricter).out, rb"not compatible.*BACKWARD\n  .*Order\.city")
         verdict = self.fails(1, "", *check, "--version", "1", "--output", "json", stdin=stricter).json()
         self.assertEqual((verdict["compatible"], len(verdict["reasons"])), (False, 1))
-        self.fails(1, r"Order\.city(.|\n)*--set LEVEL", "schema", "add", *check[2:], stdin=stricter)
+        self.fails(1, r"Order\.city(.|\n)*--set FORWARD", "schema", "add", *check[2:], stdin=stricter)
         self.ok("schema", "compatibility", "s", "--set", "forward")
         self.ok(*check, stdin=stricter)
         self.assertEqual(self.versions(), {"s": ([1], [])})
@@ -159,7 +159,7 @@ class SchemaCommand(RegistryWorld):
             self.assertNotRegex(shown, b"[\x1b\x9b]")
 
     def test_completion_knows_the_verbs(self):
-        self.assertIn(b'"schema") commands="add check list show delete compatibility mode require import"',
+        self.assertIn(b'"schema") commands="add check list show delete compatibility mode require import trust"',
                       self.ok("completion", "bash").out)
 
 

@@ -97,9 +97,16 @@ class Sinks(FileWorld):
 
 
 class Sources(FileWorld):
-    def test_a_json_schema_draws_a_warning(self):
-        self.add_schema("orders-value", {"type": "object", "required": ["id"]}, extension="json")
-        self.assertIn("in: warning: records are not validated", self.catch_up(self.source([{}])))
+    def test_a_json_schema_is_checked_as_far_as_it_can_be(self):
+        self.add_schema("orders-value", {"type": "object", "required": ["id"], "format": "order"}, extension="json")
+        self.is_blocked(self.source([{}]), "cannot be encoded.*'id'")
+        self.assertIn("in: warning: records are not validated", self.catch_up(self.source([{"id": 1}])))
+
+    def test_a_time_in_another_unit_needs_a_setting(self):
+        self.add_schema("orders-value", avro_record("Order", at={"type": "long", "logicalType": "timestamp-millis"}))
+        self.is_blocked(self.source([{"at": 1767607205}]), "looks like seconds.*literal_times = true")
+        self.catch_up(self.source([{"at": 1767607205}], literal_times=True))
+        self.assertEqual(self.stored(), [(None, framed(1, avro(1767607205)))])
 
     def test_a_guarded_topic_takes_encoded_lines_and_a_dead_letter_has_the_line(self):
         lines = [{"id": LARGE, "item": "tea"}, {"id": 2, "colour": "red", "item": "ink"}, {"id": -3, "item": "pen"}]

@@ -56,7 +56,7 @@ class Import(RegistryWorld):
 
     def changes(self):
         exists = self.run_command("topic", "describe", STORE).status == 0
-        return self.ok("consume", STORE, "-e").out.splitlines() if exists else []
+        return [each for each in self.ok("consume", STORE, "-e").out.splitlines() if json.loads(each)["steps"]] if exists else []
 
     def stops(self, reason):
         before = self.changes()

@@ -135,7 +135,7 @@ class Produce(Records):
                        stdin=table + b"1,1.5,true,,[]\n")
 
     def test_warnings_say_what_is_encoded_and_what_is_not_validated(self):
-        self.add_schema("loose", {"type": "object", "required": ["id"]}, "--type", "json")
+        self.add_schema("loose", {"type": "object", "format": "order"}, "--type", "json")
         self.assertIn(b"not validated", self.ok("produce", "orders", "--encode=loose", stdin=b"{}\n").err)
         with open(self.path("orders.json"), "w") as file:
             file.write('{"id":1,"shop":"Porto"}\n')

@@ -128,8 +128,8 @@ TEST_CASE("protobuf: imports come from references and built-in files only", "[pr
   const auto descriptor = *parsed(proto3 + "message A { int32 n = 1; }")->converted_text(true);
   check_both_ways(parsed(user, {{"a.proto", descriptor}}), "{'a':{'n':1}}", "0a 02 08 01");
 
-  const auto unknown = proto3 + "import 'google/type/money.proto'; import 'google/type/month.proto'; ";
-  const auto schema = parsed(unknown + "message M { google.type.Money m = 1; google.type.Month n = 2; }");
+  const auto unknown = proto3 + "import 'google/type/cash.proto'; import 'google/type/season.proto'; ";
+  const auto schema = parsed(unknown + "message M { google.type.Cash m = 1; google.type.Season n = 2; }");
   check_both_ways(schema, "{'m':'EAc=','n':3}", "0a 02 10 07 10 03");
   check_both_ways(schema, "{'m':null,'n':null}", "");
   CHECK_THAT(refusal(unknown + "message M { Mony m = 1; }"), Contains("\"Mony\" is not defined"));
@@ -179,12 +179,12 @@ TEST_CASE("protobuf: the normal form ignores spelling", "[protobuf]") {
 
 TEST_CASE("protobuf: either spelling converts to the other", "[protobuf]") {
   const auto text = GENERATE(proto3 + R"(package a.b;
-    import public "google/type/money.proto"; import "confluent/meta.proto"; option go_package = "x\n\"";
+    import public "google/type/cash.proto"; import "confluent/meta.proto"; option go_package = "x\n\"";
     message M {
       map<string, M> first = 1; message N { enum E { option allow_alias = true; A = 0; B = 0 [deprecated = true];
                                                      reserved 5 to max; reserved "C"; } }
       optional N n = 2 [json_name = "é", (confluent.field_meta) = { params: [{key: "b"}, {key: "a"}] }];
-      oneof o { string s = 4; google.type.Money m = 3; } map<int64, N.E> second = 5; message O {}
+      oneof o { string s = 4; google.type.Cash m = 3; } map<int64, N.E> second = 5; message O {}
       repeated int32 r = 6 [packed = false]; reserved 9, 20 to max; }
     service S { rpc Call(stream M) returns (M.N) { option deprecated = true; } })",
                              proto2 + R"(

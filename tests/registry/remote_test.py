@@ -91,7 +91,7 @@ class Mock(RecordsWorld):
         self.fails(5, "denies access", "streams", "run", "app", "--from", "orders", "--to", "copy", "--decode", "--on-bad-record", "skip")
         self.fails(5, "denies access", "sql", "--decode", "--on-bad-record", "skip", "INSERT INTO ids SELECT id FROM orders")
         self.fails(5, "denies access", "queue", "work", "jobs", "--from", "orders", "--decode", "--", "true")
-        self.assertEqual({path for path, _ in self.requests}, {"/schemas/ids/7"})
+        self.assertEqual({path for path, _ in self.requests}, {"/schemas/ids/7?subject=orders-value"})
         for answer in (MISSING, (200, {"schema": "{"}), (200, {"schema": "", "schemaType": "XML"})):
             self.answer = lambda path, answer=answer: answer
             self.assertIn(b"bad records skipped: 1", self.ok(*skipping).err)
@@ -116,12 +116,20 @@ class Mock(RecordsWorld):
         self.ok("produce", "orders", "--key", "c", "--encode=:.eu:outer", stdin=b'{"id":{"n":1}}')
         self.assertEqual(self.stored("orders")[-1], (b"c", framed(8, b"\2")))
 
-    def test_a_schema_id_in_a_header_is_named(self):
+    def test_an_id_is_sought_in_the_context_of_its_topic_and_then_anywhere(self):
         self.serve()
-        for value, warns in (('{"id":1}', False), ("\2\nPorto", True)):
+        payment = (200, {"schema": json.dumps(avro_record("Payment", cents="long", bank="string"))})
+        for with_subject, without in (SCHEMA, payment), (MISSING, SCHEMA):
+            self.answer = {"/schemas/ids/7?subject=orders-value": with_subject, "/schemas/ids/7": without}.get
+            self.assertEqual(self.ok("consume", "orders", "-e", "--decode").out, b'{"id":0}\n' + LINE)
+
+    def test_an_unknown_guid_in_a_header_is_named(self):
+        self.serve()
+        self.answer = lambda path: (404, b"") if "/guids/" in path else SCHEMA
+        for value, is_named in (('{"id":1}', False), ("\2\nPorto", True)):
             record = {"key": "c", "value": value, "headers": [{"key": "__value_schema_id", "value": "\1" + "g" * 16}]}
             self.ok("produce", "orders", "-f", "json", stdin=json.dumps(record).encode())
-            self.assertEqual(b"__value_schema_id" in self.ok("consume", "orders", "-e", "--decode").err, warns)
+            self.assertEqual(b"__value_schema_id" in self.run_command("consume", "orders", "-e", "--decode").err, is_named)
 
     def test_every_reader_waits_out_an_outage(self):
         self.serve()
@@ -174,7 +182,8 @@ class Mock(RecordsWorld):
         self.answer = lambda path: schemas.get(name_in(path), MISSING)
         self.assertIn(base64.b64encode(b"\x0aPorto"), self.ok("consume", "orders", "-e", "--decode").out)
         self.assertEqual([path for path, _ in self.requests],
-                         ["/schemas/ids/7", "/subjects/Shop/versions/1?deleted=true", "/subjects/Unused/versions/1?deleted=true"])
+                         ["/schemas/ids/7?subject=orders-value", "/subjects/Shop/versions/1?deleted=true",
+                          "/subjects/Unused/versions/1?deleted=true"])
         schemas["Unused"] = referring(avro_record("Unused"), "Shop")
         self.refuses(1, "Shop. needs itself")
         del schemas["Unused"]
@@ -189,7 +198,7 @@ class Mock(RecordsWorld):
         self.ok("consume", "orders", "-e", "--decode", "--registry", url)
         self.answer = lambda path: (401, b"hunter:3 is wrong")
         said = self.refuses(5, "PESSOA_REGISTRY_LOGIN", "--registry", url, env={"PESSOA_REGISTRY_LOGIN": "rui:hunter:3"}).err
-        self.assertEqual(self.requests, [("/base/schemas/ids/7", "Basic " + base64.b64encode(login).decode())
+        self.assertEqual(self.requests, [("/base/schemas/ids/7?subject=orders-value", "Basic " + base64.b64encode(login).decode())
                                          for login in (b"ana:hunter/2", b"rui:hunter:3")])
         for wrong in (url.replace("%2F", "/"), url + "?a", url.removeprefix("http://"), url.replace("http", "ftp"), ""):
             said += self.refuses(2, "the registry's URL", "--registry", wrong).err

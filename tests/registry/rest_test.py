@@ -6,6 +6,7 @@ import signal
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from unittest.mock import ANY
 from urllib.parse import quote
 
 from registry_world import STORE, avro_record
@@ -49,9 +50,10 @@ class Routes(RestWorld):
         api = self.api
         self.assertEqual([api.register("a", FIRST), api.register("a", SECOND), api.register("a", FIRST), api.register("b", SECOND),
                           api.register("ab", "{}", schemaType="JSON")], [1, 2, 1, 2, 3])
-        first = {"subject": "a", "version": 1, "id": 1, "schema": json.dumps(FIRST)}
-        second = {"subject": "a", "version": 2, "id": 2, "schema": json.dumps(SECOND)}
-        other = {"subject": "ab", "version": 1, "id": 3, "schemaType": "JSON", "schema": "{}"}
+        live = {"deleted": False, "guid": ANY}
+        first = live | {"subject": "a", "version": 1, "id": 1, "schema": json.dumps(FIRST)}
+        second = live | {"subject": "a", "version": 2, "id": 2, "schema": json.dumps(SECOND)}
+        other = live | {"subject": "ab", "version": 1, "id": 3, "schemaType": "JSON", "schema": "{}"}
         for route, expected in {
                 "subjects": ["a", "ab", "b"], "subjects/": ["a", "ab", "b"], "/subjects?unknown=1": ["a", "ab", "b"],
                 "subjects?subjectPrefix=a": ["a", "ab"], "subjects?subjectPrefix=:*:": ["a", "ab", "b"],
@@ -59,8 +61,8 @@ class Routes(RestWorld):
                 "subjects/a/versions": [1, 2], "subjects/:.:a/versions/?offset=1": [2], "contexts/./subjects/a/versions": [1, 2],
                 "subjects/a/versions/1": first, "subjects/a/versions/latest": second, "subjects/a/versions/-1": second,
                 "subjects/a/versions/1/schema": FIRST, "subjects/a/versions/1?format=serialized": first,
-                "schemas/ids/1?subject=b": {"schema": json.dumps(FIRST)}, "schemas/ids/1/schema": FIRST,
-                "schemas/ids/3?fetchMaxId=True": {"schemaType": "JSON", "schema": "{}", "maxId": 3},
+                "schemas/ids/1?subject=b": first, "schemas/ids/1/schema": FIRST,
+                "schemas/ids/3?fetchMaxId=True": other | {"maxId": 3}, "schemas/ids/2?subject=b": second | {"subject": "b", "version": 1},
                 "schemas/ids/2/subjects": ["a", "b"], "schemas/ids/2/versions?limit=1": [{"subject": "a", "version": 2}],
                 "schemas?subjectPrefix=a": [first, second, other], "schemas?latestOnly=true&limit=2": [second, other]}.items():
             self.assertEqual(api.get(route), expected, route)
@@ -158,7 +160,8 @@ class Routes(RestWorld):
         self.fails_with(42205, "PUT", "mode/s", {"mode": "IMPORT"})
         api.call("PUT", "mode/s?force=true", {"mode": "IMPORT"})
         self.assertEqual(api.get("mode/s"), {"mode": "IMPORT"})
-        self.assertEqual(api.call("POST", "subjects/s/versions", schema_body(BREAKING, id=70, version=7)), {"id": 70, "version": 7})
+        self.assertEqual(api.call("POST", "subjects/s/versions", schema_body(BREAKING, id=70, version=7)),
+                         {"id": 70, "version": 7, "guid": ANY})
         self.fails_with(42205, "POST", "subjects/s/versions", schema_body(SECOND, id=70))
         self.fails_with(42207, "POST", "subjects/s/versions", schema_body(SECOND, id=71, version=7))
         self.assertEqual(api.call("DELETE", "mode/s"), {"mode": "IMPORT"})
@@ -177,7 +180,7 @@ class Routes(RestWorld):
         for references in [], {}, [{"name": "Order"}], [7], [{**reference, "version": 2}], [{**reference, "version": 0}], [reference] * 101:
             self.fails_with(42201, "POST", "subjects/parcel/versions", schema_body(parcel, references=references))
         self.assertEqual(api.register("parcel", parcel, references=[{**reference, "subject": ":.:order", "version": -1}]), 2)
-        self.assertEqual(api.get("schemas/ids/2"), schema_body(parcel, references=[reference]))
+        self.assertEqual(api.get("schemas/ids/2")["references"], [reference])
         self.fails_with(42210, "GET", "schemas/ids/2?format=resolved")
         self.assertEqual(api.get("subjects/order/versions/latest/referencedby"), [2])
         self.fails_with(42206, "DELETE", "subjects/order/versions/1", pattern="parcel")

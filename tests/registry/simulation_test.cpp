@@ -165,12 +165,12 @@ TEST_CASE("schema store: a decoder follows a store that is deleted and filled ag
   const std::string bytes{0, 0, 0, 0, 1, 2, 'a'};
   std::string json;
   REQUIRE(store.add({"s", {registry::schema_format::avro, R"("string")"}}));
-  REQUIRE(decoder.decode(bytes, json).value());
+  REQUIRE(decoder.decode({bytes}, json).value());
   CHECK(json == R"("a")");
   client::admin{w.cluster()}.delete_topic(store_topic).value();
   REQUIRE(store.add(numbered("s", 2))->id == 1);
   w.run_for(7s);
-  REQUIRE(decoder.decode(bytes, json).value());
+  REQUIRE(decoder.decode({bytes}, json).value());
   CHECK(json == R"("AmE=")");
 }
 

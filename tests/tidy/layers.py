@@ -42,7 +42,7 @@ LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), 
              "pg_query": ("pg_query",), "cctz": ("cctz/",)}
 
 # Libraries that a single source wraps for each purpose; no other file includes them.
-WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "sql/evaluator/patterns.cpp"),
+WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "sql/evaluator/patterns.cpp", "registry/json_schema/value_rules.cpp"),
               "sqlite": ("tools/common/worker/record_query.cpp",), "libpq": ("connect/connectors/postgres/pg_connection.cpp",),
               "curl": ("schema/http/http_transport_posix.cpp",), "pg_query": ("sql/parser/parser.cpp",),
               "boost": ("tools/console/http/request_parser.cpp", "sql/values/decimal.cpp"), "cctz": ("sql/text/time_zone.cpp",)}

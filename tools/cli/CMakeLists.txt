@@ -78,6 +78,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     txn/txn.cpp
     version.cpp
     view_check.cpp
+    schema/schema_trust.cpp
   LINK pessoa_cli_backup pessoa_cli_mirror pessoa_cli_reports pessoa_cli_schemas pessoa_cli_dev pessoa_node)
 
 # `pessoa backup` and `pessoa restore`.
@@ -149,6 +150,7 @@ pessoa_library(pessoa_cli_mirror PRECOMPILED pessoa_cli_headers
     mirror/tail_comparison.cpp
     mirror/topic_copier.cpp
     mirror/topic_rules.cpp
+    mirror/foreign_schemas.cpp
   LINK pessoa_cli_backup pessoa_cli_mirror_source)
 
 add_executable(pessoa main.cpp)

@@ -98,7 +98,8 @@ void note_archive_limits(archive_plan& plan) {
                                 "once, unless you give --no-retention"));
   if (!plan.topics.empty() && plan.topics.front().topic.name == schemas_topic)
     plan.notes.emplace_back("if schemas were registered after the last upload, register them again first, in "
-                            "their order: their ids are free now");
+                            "their order: their ids are free now. Then 'pessoa schema trust TOPIC' lets them "
+                            "decode restored records");
   plan.notes.emplace_back(
       "each partition ends with its last upload, so a transaction may have only a part of "
       "its records");

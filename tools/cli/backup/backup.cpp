@@ -197,6 +197,7 @@ private:
     if (earlier != next_.topics.end() && kept != next_.topics.end())
       PESSOA_CHECK(check_store_replaceable(cluster_, directory_, earlier->second, kept->first));
     plan.front().entry.cut = cut_;
+    if (!cut_.empty()) plan.front().entry.origins = plan.front().described.topic.origins;
     PESSOA_CHECK(plan_ranges(access_, plan));
     return copy(plan, nullptr);
   }

@@ -219,13 +219,16 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
   const auto& saved = directory.finished()->topics;
   const auto store = saved.find(std::string{schemas_topic});
   const bool with_schemas = store != saved.end() && !o.without_schemas;
+  std::vector<registry::set_provenance> earlier_records;
   if (with_schemas) {
     PESSOA_TRY(const bool is_needed, needs_schema_store(cluster, directory, store->second, report));
+    PESSOA_TRY(earlier_records, find_records_before_store(cluster, directory));
     if (is_needed)
       topics.insert(topics.begin(), &store->second); // so that no record can be read before its schema
   }
   restore_run run{cluster, directory, report};
   PESSOA_CHECK(run.run(topics, o.patterns.empty()));
+  PESSOA_CHECK(note_restored_ids(cluster, directory, topics, std::move(earlier_records), report));
   PESSOA_CHECK(update_restored_guards(cluster, topics, with_schemas, report));
   // After the topics, so that no restored rule or quota gets in their way.
   if (o.with_access) return restore_access(cluster, std::move(missing), report);

@@ -1,6 +1,7 @@
 // The schema store of a backup beside that of a cluster. Records name their schemas by id, so an id must keep its meaning.
 #pragma once
 
+#include "registry/store/change.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/backup/report.hpp"
 
@@ -20,5 +21,14 @@ client::result<bool> needs_schema_store(const client::cluster& cluster, const ba
 client::result<void> update_restored_guards(const client::cluster& cluster,
                                             const std::vector<const saved_topic*>& topics,
                                             bool has_saved_schemas, transfer_report& report);
+
+// For a cluster that is about to get the saved store: which of its ids do not hold for the records that are there already.
+client::result<std::vector<registry::set_provenance>>
+find_records_before_store(const client::cluster& cluster, const backup_directory& directory);
+
+// Tells the cluster's store, if there is one, which of its ids do not hold for these restored topics, and adds `notes`.
+client::result<void> note_restored_ids(const client::cluster& cluster, const backup_directory& directory,
+                                       const std::vector<const saved_topic*>& topics,
+                                       std::vector<registry::set_provenance> notes, transfer_report& report);
 
 } // namespace pessoa::cli

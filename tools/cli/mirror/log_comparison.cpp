@@ -9,6 +9,19 @@ namespace {
 
 constexpr int32_t compared_bytes = 256 << 10;
 
+client::result<std::optional<int64_t>> last_time_before(const copied_batches& read, int64_t end) {
+  std::optional<int64_t> out;
+  for (const auto& request : read.requests) {
+    PESSOA_TRY(const auto batches, split_stored_batches(request));
+    for (const auto& batch : batches)
+      if (batch.header.record_count != 0 && batch.header.base_offset.value() < end)
+        out = batch.header.max_timestamp.value();
+  }
+  return out;
+}
+
+} // namespace
+
 client::result<copied_batches> read_at_source(mirror_context& mirror, const source_place& place,
                                               int64_t from) {
   // Records that are in the source's bucket come only to a fetch that waits.
@@ -25,19 +38,6 @@ client::result<copied_batches> read_at_source(mirror_context& mirror, const sour
   return {ec::leader_not_available,
           joined("the source returns no batch at offset ", from, ", below its end")};
 }
-
-client::result<std::optional<int64_t>> last_time_before(const copied_batches& read, int64_t end) {
-  std::optional<int64_t> out;
-  for (const auto& request : read.requests) {
-    PESSOA_TRY(const auto batches, split_stored_batches(request));
-    for (const auto& batch : batches)
-      if (batch.header.record_count != 0 && batch.header.base_offset.value() < end)
-        out = batch.header.max_timestamp.value();
-  }
-  return out;
-}
-
-} // namespace
 
 client::result<tail_comparison> compare_with_source(mirror_context& mirror, const client::topic_info& copy,
                                                     const source_place& place, int64_t start, int64_t end,

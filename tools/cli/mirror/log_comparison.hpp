@@ -6,6 +6,10 @@
 
 namespace pessoa::cli {
 
+// Some committed batches from this offset on; none at the end.
+client::result<copied_batches> read_at_source(mirror_context& mirror, const source_place& place,
+                                              int64_t from);
+
 // As compare_tails().
 client::result<tail_comparison> compare_with_source(mirror_context& mirror, const client::topic_info& copy,
                                                     const source_place& place, int64_t start, int64_t end,

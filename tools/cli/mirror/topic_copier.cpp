@@ -5,6 +5,7 @@
 #include "schema/internal_topics.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/backup/report.hpp"
+#include "tools/cli/mirror/foreign_schemas.hpp"
 #include "tools/cli/mirror/hidden_names.hpp"
 #include "tools/cli/mirror/log_comparison.hpp"
 #include "tools/cli/mirror/partition_check.hpp"
@@ -69,8 +70,8 @@ private:
     if (has_all) return {};
     return with_hint({ec::topic_exists,
                       "the source's schemas have changed since they were promoted here, so records "
-                      "may be decoded with the wrong schema"},
-                     "give --no-schemas if the remaining topics need none of the newer schemas");
+                      "with the newer ones cannot be decoded"},
+                     "give --no-schemas, and decode those records with --registry URL of the source");
   }
 
   bool is_to_follow(const source_topic& topic) {
@@ -92,7 +93,8 @@ private:
           topic.name,
           with_hint({ec::topic_exists, "it exists in the destination, and is no mirror of the source's"},
                     topic.name == schemas_topic
-                        ? "delete it if no record here needs its schemas, or give --no-schemas"
+                        ? "give --no-schemas, and decode the copies with --registry URL of the source; or "
+                          "delete it if no record here has a schema"
                         : "a mirror never overwrites: delete the topic, or choose the others with --topic"));
     }
     return false;
@@ -128,7 +130,18 @@ private:
     PESSOA_CHECK(mirror_.destination.topic(topic.name));
     mirror_.say("mirroring topic " + topic.name + " with " + counted(topic.partitions.size(), "partition"));
     attach(*created);
+    if (topic.name == schemas_topic) warn_of_own_topics();
     return {};
+  }
+
+  // A store that is a mirror can keep no note about them.
+  void warn_of_own_topics() {
+    const auto own = std::ranges::find_if(
+        present_, [](const auto& each) { return !each.second.mirror && !is_hidden_topic(each.first); });
+    if (own != present_.end())
+      mirror_.warn(joined("the source's schemas now also decode the destination's own topics, such as ",
+                          own->first, ". If their records have ids of another store, delete topic ",
+                          schemas_topic, " here, and give --no-schemas"));
   }
 
   client::result<void> update(const source_topic& topic, const setting_map& settings) {
@@ -275,6 +288,8 @@ client::result<void> check_nothing_is_hidden(const mirror_context& mirror) {
 client::result<topic_pass> copy_topics(mirror_context& mirror, missing_topics missing) {
   auto pass = topic_copier{mirror, missing}.run();
   if (!pass) return pass;
+  (void)note_mirrored_ids(
+      mirror, pass->source); // a failure only makes readers refuse more, and must not stop the copy
   if (const auto listed = check_nothing_is_hidden(mirror); !listed) pass->problems.push_back(listed.error());
   return pass;
 }

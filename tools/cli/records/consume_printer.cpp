@@ -45,22 +45,22 @@ consume_printer::consume_printer(console& term, const print_options& o, const de
 
 void consume_printer::add_sample(const client::received& record) {
   if (!table_ || !record.value) return;
-  const auto text = decoding_.to_text(record_decoding::part::value, *record.value);
+  const auto text = decoding_.to_text(registry::record_part::of(record, false));
   table_->add_sample(text ? *text : *record.value);
 }
 
 client::result<void> consume_printer::decode(const client::received& record, record_view& view,
                                              placed_record& placed) {
-  using enum record_decoding::part;
+  const auto key = registry::record_part::of(record, true), value = registry::record_part::of(record, false);
   if (table_ && record.key) {
-    PESSOA_TRY(const auto cell, decoding_.to_text(key, *record.key));
+    PESSOA_TRY(const auto cell, decoding_.to_text(key));
     view.key = as_bytes(cell);
   } else {
-    PESSOA_TRY(const auto decoded_key, decoding_.to_json(key, record.key));
+    PESSOA_TRY(const auto decoded_key, decoding_.to_json(key));
     view.key = bytes_or(decoded_key, view.key);
     placed.has_decoded_key = decoded_key.has_value();
   }
-  PESSOA_TRY(const auto decoded_value, decoding_.to_json(value, record.value));
+  PESSOA_TRY(const auto decoded_value, decoding_.to_json(value));
   view.value = bytes_or(decoded_value, view.value);
   placed.has_decoded_value = decoded_value.has_value();
   return {};

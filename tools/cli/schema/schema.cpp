@@ -26,8 +26,7 @@ int fail(console& term, const registry::refusal& why) {
   using enum registry::refusal_code;
   auto e = why.to_error();
   e.message = for_terminal(e.message);
-  if (why.code == incompatible)
-    e.hint = "change the schema, or the level with 'pessoa schema compatibility SUBJECT --set LEVEL'";
+  if (why.code == incompatible) e.hint = "change the schema, or set that level";
   if (why.code == invalid_schema || why.code == schema_too_large)
     e.hint = "check the file, its --type and its --reference flags";
   if (why.code == not_permitted) e.hint = "'pessoa schema mode --help' shows how to see and set the mode";
@@ -57,6 +56,7 @@ void add_schema(command root, invocation& inv) {
   add_schema_delete(app, inv);
   add_schema_settings(app, inv);
   add_schema_import(app, inv);
+  add_schema_trust(app, inv);
 }
 
 } // namespace pessoa::cli

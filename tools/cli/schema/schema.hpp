@@ -12,6 +12,7 @@ void add_schema_listing(command schema, invocation& inv);      // list, show
 void add_schema_delete(command schema, invocation& inv);
 void add_schema_settings(command schema, invocation& inv); // compatibility, mode, require
 void add_schema_import(command schema, invocation& inv);
+void add_schema_trust(command schema, invocation& inv);
 
 struct schema_verb_options {
   connection_options connection;

@@ -2,6 +2,7 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "registry/formats/doubts.hpp"
+#include "registry/store/provenance_notes.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
@@ -82,6 +83,9 @@ result<registry::schema_text> read_schema(console& term, const registration_opti
   PESSOA_TRY(auto text, read_text(term, o.file));
   constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
   if (text.starts_with(byte_order_mark)) text.erase(0, byte_order_mark.size());
+  // Protobuf ends a comment only at a line feed.
+  for (size_t at = 0; format == schema_format::protobuf && at < text.size(); ++at)
+    if (text[at] == '\r' && text[at + 1] != '\n') text[at] = '\n';
   return registry::schema_text{format, std::move(text), o.references};
 }
 
@@ -119,6 +123,24 @@ void warn_of_schema_doubts(console& term, const std::vector<std::string>& doubts
     term.warn("the compatibility rules do not cover " + for_terminal(each));
 }
 
+// While the user can still choose another schema.
+void warn_of_dead_ends(console& term, const registry::store_view& view, const std::string& subject,
+                       int32_t id) {
+  using enum registry::compatibility;
+  const auto parsed = view.cache.parsed(view.state, id);
+  if (!parsed) return;
+  const auto& schema = **parsed;
+  if (!schema.check_message(""))
+    term.warn("the schema defines no message, so it can be imported, but no record can have it");
+  const auto level = view.state.level_of(subject);
+  if (schema.format() == schema_format::json && view.state.subject(subject).version_numbers(false).size() == 1
+      && level != none && level != forward && level != forward_transitive
+      && registry::is_open_json_object(schema))
+    term.warn(joined("the object is open, so at the level ", to_string(level),
+                     " no later version can add a property. To allow that, set the level FORWARD; or delete "
+                     "this version now, and add it with \"additionalProperties\": false"));
+}
+
 int register_schema(console& term, const registration_options& o) {
   const auto schema = read_schema(term, o);
   if (!schema) return fail_to_read(term, schema.error());
@@ -130,9 +152,14 @@ int register_schema(console& term, const registration_options& o) {
         return find_schema_doubts(view, o.subject, *schema, registry::latest_version);
       });
   if (!doubts) return fail_for_file(term, o, doubts.error());
-  const auto added = schemas.add({o.subject, *schema});
+  const auto added = registry::register_schema(schemas, {o.subject, *schema});
   if (!added) return fail_for_file(term, o, added.error());
   if (added->is_new) warn_of_schema_doubts(term, *doubts);
+  if (added->is_new)
+    (void)schemas.recall([&](const registry::store_view& view) {
+      warn_of_dead_ends(term, view, o.subject, added->id);
+      return true;
+    });
   if (o.as_json)
     term.line(print({{"subject", o.subject},
                      {"version", added->version},

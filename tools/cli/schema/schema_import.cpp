@@ -2,6 +2,7 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "registry/import/import_plan.hpp"
+#include "registry/store/provenance_notes.hpp"
 #include "schema/base/joined.hpp"
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/topic/topic.hpp"
@@ -136,7 +137,9 @@ outcome<import_summary> summarize(const registry::import_source& source, const s
 
 outcome<> carry_out(registry::store& store, const registry::import_source& source,
                     const import_summary& summary) {
+  PESSOA_TRY(const auto earlier, registry::find_earlier_records(store));
   PESSOA_CHECK(write_all_changes(store, source));
+  if (summary.schemas > 0) PESSOA_CHECK(registry::add_provenance(store, earlier));
   for (const auto& subject : summary.subjects)
     PESSOA_CHECK(store.update_guard(subject));
   return {};
@@ -174,7 +177,10 @@ int import_schemas(console& term, const import_options& o) {
                        "nothing was imported; --skip-invalid imports the other records");
   if (!invalid.empty()) term.warn(invalid_text);
 
-  const registry::import_source source{folded};
+  const auto topic = cluster->topic(o.topic);
+  if (!topic) return fail(term, topic.error());
+  registry::import_source source{folded};
+  source.source_cluster = registry::mirrored_cluster(*topic);
   registry::store store{*cluster};
   const auto summary = store.read([&](const store_view& view) { return summarize(source, view); });
   if (!summary && summary.error().code == registry::refusal_code::id_mismatch)

@@ -12,9 +12,10 @@ std::string describe_conversions(const schema_flags& flags, const sql::time_zone
 
 class stream_schemas {
 public:
-  stream_schemas(const record_schemas& opened, std::function<void(const std::string&)> warn)
-      : decoding(opened.decoding, std::move(warn)), encoders(opened.encoders),
-        source_(opened.decoding.source) {}
+  stream_schemas(const record_schemas& opened, const registry::warning_handler& warn)
+      : decoding(opened.decoding, warn), encoders(opened.encoders), source_(opened.decoding.source) {
+    if (opened.target_exists) encoders.spare_earlier_worker(warn);
+  }
 
   record_decoding decoding;
   topic_encoders encoders;

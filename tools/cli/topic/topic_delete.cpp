@@ -35,7 +35,7 @@ int remove(console& term, const delete_options& o) {
     return fail(term, deleted.error());
   term.say("topic " + o.name + " is deleted");
   if (o.name == schemas_topic)
-    term.warn("new schemas get the ids of the deleted ones, so earlier records would be decoded wrongly: "
+    term.warn("new schemas get the ids of the deleted ones, so earlier records cannot be decoded by them: "
               "restore the schemas from a backup, or delete those records");
   for (const auto& queue : queues)
     if (std::ranges::count(queue.topics(), o.name) > 0)

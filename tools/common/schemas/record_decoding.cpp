@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <future>
-#include <set>
 #include <thread>
 
 namespace pessoa::cli {
@@ -16,7 +15,7 @@ public:
   answers(std::shared_ptr<schema_source> source, std::function<void(const std::string&)> warn)
       : source_(std::move(source)), warn_(std::move(warn)) {}
 
-  client::result<registry::schema_ptr> find(int32_t id) override {
+  client::result<registry::found_schema> find(const registry::schema_name& id) override {
     const auto known = entries_.find(id);
     return known != entries_.end() && known->second.answer ? *known->second.answer : source_->find(id);
   }
@@ -24,13 +23,7 @@ public:
     return source_->latest(subject);
   }
 
-  void warn_of_header(std::optional<std::string_view> name) {
-    if (name && told_headers_.insert(*name).second)
-      warn_(joined("records with a schema id in the header ", *name,
-                   " are not decoded by it; let their producer put the id in front of the data"));
-  }
-
-  bool are_ready(std::optional<int32_t> first, std::optional<int32_t> second) {
+  bool are_ready(const registry::schema_name* first, const registry::schema_name* second) {
     if (!first && !second) return true;
     if (entries_.size() > entries_max) entries_.clear();
     const auto now = clock::now();
@@ -44,7 +37,7 @@ public:
 
 private:
   using clock = std::chrono::steady_clock;
-  using outcome = client::result<registry::schema_ptr>;
+  using outcome = client::result<registry::found_schema>;
 
   static constexpr size_t entries_max = 2000;
   // A missing id may be registered at any moment, and a store may be deleted and filled again.
@@ -60,7 +53,7 @@ private:
     bool told_of_wait = false, told_of_outage = false;
   };
 
-  bool is_ready(int32_t id, entry& at, clock::time_point now) {
+  bool is_ready(const registry::schema_name& id, entry& at, clock::time_point now) {
     collect(at, now);
     const bool has_schema = at.answer && at.answer->ok();
     if (at.answer
@@ -69,14 +62,14 @@ private:
     if (!at.pending.valid() && now >= at.retry_at) ask(id, at, now);
     if (has_schema) return !at.outage.empty() || now - at.asked_at > renewal_wait;
     if (!at.outage.empty() && !std::exchange(at.told_of_outage, true))
-      warn_(joined("waiting for schema ", id, ": ", at.outage));
+      warn_(joined("waiting for schema ", id.text(), ": ", at.outage));
     if (at.outage.empty() && now - at.asked_at > silent_wait && !std::exchange(at.told_of_wait, true))
-      warn_(joined("waiting for schema ", id, ": the registry has not answered yet"));
+      warn_(joined("waiting for schema ", id.text(), ": the registry has not answered yet"));
     return false;
   }
 
   // Nothing can break a request off, so its thread is left behind if the reader ends first.
-  void ask(int32_t id, entry& at, clock::time_point now) {
+  void ask(const registry::schema_name& id, entry& at, clock::time_point now) {
     std::packaged_task<outcome()> request{[source = source_, id] { return source->find(id); }};
     at.pending = request.get_future();
     at.asked_at = now;
@@ -99,21 +92,19 @@ private:
 
   std::shared_ptr<schema_source> source_;
   std::function<void(const std::string&)> warn_;
-  std::unordered_map<int32_t, entry> entries_;
-  std::set<std::string_view> told_headers_;
+  std::map<registry::schema_name, entry> entries_;
 };
 
 record_decoding::record_decoding(const decoding_setup& setup, std::function<void(const std::string&)> warn)
-    : parts_(setup.parts), answers_(std::make_shared<answers>(setup.source, std::move(warn))),
-      decoder_(answers_) {}
+    : parts_(setup.parts), answers_(std::make_shared<answers>(setup.source, warn)),
+      decoder_(answers_, std::move(warn)) {}
 
 bool record_decoding::is_ready(const client::received& record) {
-  if (parts_.keys) answers_->warn_of_header(registry::unread_id_header(record, true));
-  if (parts_.values) answers_->warn_of_header(registry::unread_id_header(record, false));
-  return !parts_.any()
-         || answers_->are_ready(parts_.keys && record.key ? registry::framed_id(*record.key) : std::nullopt,
-                                parts_.values && record.value ? registry::framed_id(*record.value)
-                                                              : std::nullopt);
+  if (!parts_.any()) return true;
+  last_parts_ = {registry::record_part::of(record, false), registry::record_part::of(record, true)};
+  return answers_->are_ready(
+      parts_.keys && read_schema_name(last_part(true), key_name_) ? &key_name_ : nullptr,
+      parts_.values && read_schema_name(last_part(false), value_name_) ? &value_name_ : nullptr);
 }
 
 bool record_decoding::await(const client::received& record, const std::function<bool()>& goes_on) {
@@ -125,12 +116,11 @@ bool record_decoding::await(const client::received& record, const std::function<
   return true;
 }
 
-client::result<std::optional<std::string_view>>
-record_decoding::to_json(part which, std::optional<std::string_view> bytes) {
-  const bool is_key = which == part::key;
-  if (!bytes || !(is_key ? parts_.keys : parts_.values)) return std::optional<std::string_view>{};
+client::result<std::optional<std::string_view>> record_decoding::to_json(const registry::record_part& part) {
+  const bool is_key = part.is_key;
+  if (!(is_key ? parts_.keys : parts_.values)) return std::optional<std::string_view>{};
   auto& text = is_key ? key_ : value_;
-  const auto decoded = decoder_.decode(*bytes, text);
+  const auto decoded = decoder_.decode(part, text);
   if (decoded) return *decoded ? std::optional<std::string_view>{text} : std::nullopt;
   auto why = decoded.error();
   if (registry::is_bad_record(why))
@@ -140,20 +130,19 @@ record_decoding::to_json(part which, std::optional<std::string_view> bytes) {
   return why;
 }
 
-client::result<std::string_view> record_decoding::to_text(part which, std::string_view bytes) {
-  PESSOA_TRY(const auto decoded, to_json(which, bytes));
-  if (decoded && which == part::key && decoded->starts_with('"'))
-    return std::string_view{key_ = json_text(key_)};
-  return decoded.value_or(bytes);
+client::result<std::string_view> record_decoding::to_text(const registry::record_part& part) {
+  PESSOA_TRY(const auto decoded, to_json(part));
+  if (decoded && part.is_key && decoded->starts_with('"')) return std::string_view{key_ = json_text(key_)};
+  return decoded.value_or(part.bytes);
 }
 
 client::result<client::received> record_decoding::to_text(const client::received& record) {
   auto out = record;
   if (record.key) {
-    PESSOA_TRY(out.key, to_text(part::key, *record.key));
+    PESSOA_TRY(out.key, to_text(registry::record_part::of(record, true)));
   }
   if (record.value) {
-    PESSOA_TRY(out.value, to_text(part::value, *record.value));
+    PESSOA_TRY(out.value, to_text(registry::record_part::of(record, false)));
   }
   return out;
 }

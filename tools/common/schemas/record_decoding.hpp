@@ -6,6 +6,8 @@
 #include "pessoa/record.hpp"
 #include "tools/common/schemas/schema_options.hpp"
 
+#include <array>
+
 namespace pessoa::cli {
 
 struct decoding_setup {
@@ -16,9 +18,7 @@ struct decoding_setup {
 // For one thread at a time.
 class record_decoding {
 public:
-  enum class part : uint8_t { key, value };
-
-  // `warn` hears why a record has to wait.
+  // `warn` hears why a record has to wait, and doubts about its schema.
   record_decoding(const decoding_setup& setup, std::function<void(const std::string&)> warn);
 
   [[nodiscard]] const decode_options& parts() const { return parts_; }
@@ -30,9 +30,13 @@ public:
 
   // The JSON of a chosen part that is framed, valid until that part is decoded again; else none. It may block unless the
   // record was ready. Errors: invalid_record ("in its value, ..."), and those of a source that has refused.
-  client::result<std::optional<std::string_view>> to_json(part which, std::optional<std::string_view> bytes);
+  client::result<std::optional<std::string_view>> to_json(const registry::record_part& part);
   // The same for expressions, but other bytes stay as they are, and a key that is a string has no quotes.
-  client::result<std::string_view> to_text(part which, std::string_view bytes);
+  client::result<std::string_view> to_text(const registry::record_part& part);
+  // Of the record that is_ready() has seen last, and valid as long as that.
+  [[nodiscard]] const registry::record_part& last_part(bool is_key) const {
+    return last_parts_.at(is_key ? 1 : 0);
+  }
   // With both parts as to_text() gives them.
   client::result<client::received> to_text(const client::received& record);
 
@@ -43,6 +47,8 @@ private:
   std::shared_ptr<answers> answers_;
   registry::record_decoder decoder_;
   std::string key_, value_;
+  std::array<registry::record_part, 2> last_parts_;
+  registry::schema_name key_name_, value_name_;
 };
 
 } // namespace pessoa::cli

@@ -17,6 +17,7 @@ struct schema_flags {
 struct record_schemas {
   decoding_setup decoding; // has a source also if only encoding is asked for
   topic_encoders encoders;
+  bool target_exists = false; // known only with encoders
 };
 
 // Asks nobody unless a flag is given. `target` is the topic that is written. Errors: those of open_schemas() and

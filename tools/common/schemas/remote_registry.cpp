@@ -17,7 +17,7 @@ namespace {
 
 // An escape has up to six bytes.
 constexpr size_t answer_bytes_max = 8 * registry::schema_bytes_max;
-constexpr size_t remote_schemas_max = 1000;
+constexpr size_t remote_schemas_max = 3000;
 constexpr std::chrono::seconds answer_time_max{30};
 
 struct remote_schema {
@@ -95,14 +95,14 @@ public:
         transport_({"pessoa/" PESSOA_VERSION, where_.ca_file, "the registry's CA file (--registry-ca)",
                     answer_bytes_max, answer_time_max}) {}
 
-  client::result<registry::schema_ptr> find(int32_t id) override {
-    if (const std::lock_guard lock{known_mutex_}; known_.contains(id)) return known_[id];
-    const auto what = "schema " + std::to_string(id);
-    PESSOA_TRY(const auto found, get("/schemas/ids/" + std::to_string(id), what));
+  client::result<registry::found_schema> find(const registry::schema_name& name) override {
+    if (const std::lock_guard lock{known_mutex_}; known_.contains(name))
+      return registry::found_schema{known_[name]};
+    const auto what = "schema " + name.text();
+    PESSOA_TRY(const auto found, get_named(name, what));
     PESSOA_TRY(auto parsed, parse(found, what));
-    const std::lock_guard lock{known_mutex_};
-    if (known_.size() >= remote_schemas_max) known_.clear();
-    return known_[id] = std::move(parsed);
+    remember(name, parsed);
+    return registry::found_schema{std::move(parsed)};
   }
 
   client::result<registry::identified_schema> latest(const std::string& subject) override {
@@ -110,6 +110,7 @@ public:
     PESSOA_TRY(const auto found, get(version_path(subject, "latest"), what));
     if (!found.id) return not_a_registry("an answer without an id");
     PESSOA_TRY(auto parsed, parse(found, what));
+    remember({*found.id}, parsed);
     return registry::identified_schema{*found.id, std::move(parsed), found.writers_rule};
   }
 
@@ -119,6 +120,25 @@ private:
     std::deque<std::string> texts;
     std::vector<registry::dependency> dependencies;
   };
+
+  // Also without the topic, for the results of a preview.
+  void remember(const registry::schema_name& name, const registry::schema_ptr& schema) {
+    const std::lock_guard lock{known_mutex_};
+    if (known_.size() >= remote_schemas_max) known_.clear();
+    known_[name] = schema;
+    for (const bool is_key : {false, true})
+      known_.try_emplace({name.id, is_key, name.guid}, schema);
+  }
+
+  // An id is unique only within a context, which Confluent's registry finds by the subject. Others take that for a filter.
+  client::result<remote_schema> get_named(const registry::schema_name& name, const std::string& what) {
+    if (name.id == 0) return get("/schemas/guids/" + name.guid, what, true);
+    const auto path = "/schemas/ids/" + name.text();
+    if (name.topic.empty()) return get(path, what);
+    auto found =
+        get(joined(path, "?subject=", percent_encode(name.topic), name.is_key ? "-key" : "-value"), what);
+    return found || found.error().code != ec::not_found ? found : get(path, what);
+  }
 
   [[nodiscard]] client::error not_a_registry(const std::string& answer) const {
     return client::with_remedy(ec::invalid_config, name_ + " gives " + answer,
@@ -144,7 +164,8 @@ private:
                                                : status + " for " + what);
   }
 
-  client::result<remote_schema> get(const std::string& path, const std::string& what) {
+  client::result<remote_schema> get(const std::string& path, const std::string& what,
+                                    bool may_lack_route = false) {
     const std::lock_guard lock{transport_mutex_};
     const auto answer =
         transport_.send({.method = "GET",
@@ -156,6 +177,7 @@ private:
     if (!answer)
       return client::with_remedy(answer.error().code, "the registry at " + answer.error().message,
                                  transport_.remedy_for(answer.error()));
+    if (may_lack_route && answer->status == 404) return {ec::not_found, name_ + " has no " + what};
     if (!answer->succeeded()) return failure(*answer, what);
     auto parsed = parse_answer(answer->body);
     if (!parsed) return not_a_registry("something else than a schema for " + what);
@@ -196,7 +218,7 @@ private:
   const std::string name_;
   std::mutex transport_mutex_, known_mutex_;
   http_transport transport_;
-  std::map<int32_t, registry::schema_ptr> known_;
+  std::map<registry::schema_name, registry::schema_ptr> known_;
 };
 
 // Returns USER:PASSWORD as it was written, or nothing.

@@ -32,7 +32,7 @@ client::result<std::shared_ptr<registry::schema_source>> open_other_registry(con
 client::result<std::shared_ptr<registry::schema_source>>
 open_schemas(const registry_options& options, const client::cluster& cluster, console& term) {
   PESSOA_TRY(auto other, open_other_registry(options, term));
-  return other ? other : registry::make_store_source(cluster);
+  return other ? registry::make_checked_source(other, cluster) : registry::make_store_source(cluster);
 }
 
 void add_decode_option(command app, decode_options& options) {
@@ -59,6 +59,8 @@ void add_encode_options(command app, encode_options& options) {
   app.add_text("--message", options.message, "The Protobuf message of --encode (the schema's first)");
   app.add_flag_with_value("--encode-keys", take_subject(options.keys),
                           "Write keys by the newest schema of TOPIC-key, or of --encode-keys=SUBJECT");
+  app.add_flag("--literal-times", options.has_literal_times,
+               "Encode a number as a time in the schema's unit, even if it looks like one in another");
 }
 
 client::result<topic_encoders> make_encoders(const encode_options& options, registry::schema_source& source,
@@ -67,13 +69,29 @@ client::result<topic_encoders> make_encoders(const encode_options& options, regi
   if (!options.message.empty() && !options.values) return {ec::invalid_argument, "--message needs --encode"};
   topic_encoders out;
   if (const auto& subject = options.keys) {
-    PESSOA_TRY(out.keys, record_encoder::make(source, subject->empty() ? topic + "-key" : *subject));
+    PESSOA_TRY(out.keys, record_encoder::make(source, subject->empty() ? topic + "-key" : *subject, {},
+                                              options.has_literal_times));
   }
   if (const auto& subject = options.values) {
-    PESSOA_TRY(out.values,
-               record_encoder::make(source, subject->empty() ? topic + "-value" : *subject, options.message));
+    PESSOA_TRY(out.values, record_encoder::make(source, subject->empty() ? topic + "-value" : *subject,
+                                                options.message, options.has_literal_times));
   }
   return out;
+}
+
+void topic_encoders::spare_earlier_worker(const registry::warning_handler& warn) {
+  if (keys) keys->spare_earlier_worker(warn);
+  if (values) values->spare_earlier_worker(warn);
+}
+
+client::result<void> prepare_writing(const topic_encoders& by, registry::schema_source& source,
+                                     const std::string& topic, const registry::warning_handler& warn) {
+  for (const auto& encoder : {by.keys, by.values}) {
+    if (!encoder) continue;
+    if (const auto warning = encoder->describe_unchecked()) warn(*warning);
+    if (!topic.empty()) PESSOA_CHECK(source.announce_writer(topic, encoder->id(), encoder->schema(), warn));
+  }
+  return {};
 }
 
 } // namespace pessoa::cli

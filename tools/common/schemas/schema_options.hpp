@@ -29,16 +29,24 @@ void add_decode_option(command app, decode_options& options);
 // --encode[=SUBJECT], --message NAME, --encode-keys[=SUBJECT]. An empty subject stands for TOPIC-value or TOPIC-key.
 struct encode_options {
   std::optional<std::string> values, keys;
-  std::string message; // of values
+  std::string message;            // of values
+  bool has_literal_times = false; // --literal-times
   [[nodiscard]] bool any() const { return keys || values; }
 };
 void add_encode_options(command app, encode_options& options);
 
 struct topic_encoders {
   std::optional<registry::record_encoder> keys, values;
+
+  // See record_encoder.
+  void spare_earlier_worker(const registry::warning_handler& warn);
 };
 // Errors: invalid_argument (--message without --encode), and those of record_encoder::make().
 client::result<topic_encoders> make_encoders(const encode_options& options, registry::schema_source& source,
                                              const std::string& topic);
+
+// Before `topic` is written: warns of what is not checked, and calls schema_source::announce_writer() unless it is empty.
+client::result<void> prepare_writing(const topic_encoders& by, registry::schema_source& source,
+                                     const std::string& topic, const registry::warning_handler& warn);
 
 } // namespace pessoa::cli

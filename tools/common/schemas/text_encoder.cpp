@@ -1,5 +1,6 @@
 #include "tools/common/schemas/text_encoder.hpp"
 
+#include "registry/formats/value_fault.hpp"
 #include "schema/base/json_string.hpp"
 #include "tools/common/formats/csv_numbers.hpp"
 #include "tools/common/formats/json_members.hpp"
@@ -31,6 +32,24 @@ std::string cell_as_json(std::string_view cell) {
   return is_nested ? text : std::string{cell};
 }
 
+// The column's own name, unless exactly one field and no other column has the same letters.
+std::string field_of_column(const std::string& column, const std::vector<json_member>& cells,
+                            const std::vector<std::string>& fields) {
+  const auto is_alike = [letters = lower_case(column)](const std::string& name) {
+    return name.size() == letters.size() && lower_case(name) == letters;
+  };
+  std::set<std::string> alike;
+  std::ranges::copy_if(fields, std::inserter(alike, alike.end()), is_alike);
+  return alike.size() == 1 && std::ranges::count_if(cells, is_alike, &json_member::name) == 1 ? *alike.begin()
+                                                                                              : column;
+}
+
+// As a reason begins with it.
+std::string path_of_member(const std::string& name) {
+  const auto step = registry::member_step(name);
+  return "): " + step.substr(step.starts_with('.') ? 1 : 0) + ": ";
+}
+
 } // namespace
 
 client::result<void> encode_key(const registry::record_encoder& by, std::string_view text,
@@ -51,10 +70,16 @@ client::result<void> encode_string(const registry::record_encoder& by, std::stri
 
 client::result<void> csv_row_encoder::encode(const registry::record_encoder& by, std::string_view row,
                                              std::string& bytes) {
-  const auto cells = json_members(row);
+  auto cells = json_members(row);
+  for (const auto& cell : cells)
+    if (!fields_.contains(cell.name))
+      fields_[cell.name] = field_of_column(cell.name, cells, by.member_names());
+  for (auto& cell : cells)
+    cell.name = fields_[cell.name];
   for (;;) {
     std::string object = "{";
     for (const auto& [name, text] : cells) {
+      if (text == R"("")" && omitted_.contains(name)) continue;
       append_json_string(object.size() > 1 ? object += ',' : object, name);
       (object += ':') += columns_of(text).contains(name) ? cell_as_json(text) : std::string{text};
     }
@@ -62,9 +87,20 @@ client::result<void> csv_row_encoder::encode(const registry::record_encoder& by,
     if (encoded) return encoded;
     // The reason begins with the path of the refused member.
     const auto refused = std::ranges::find_if(cells, [&](const json_member& cell) {
-      return encoded.error().message.find("): " + cell.name + ": ") != std::string::npos;
+      return encoded.error().message.find(path_of_member(cell.name)) != std::string::npos;
     });
-    if (refused == cells.end() || !columns_of(refused->text).insert(refused->name).second) return encoded;
+    if (refused == cells.end()) return encoded;
+    if (columns_of(refused->text).insert(refused->name).second) continue;
+    if (refused->text != R"("")") return encoded;
+    if (by.schema().format() == registry::schema_format::json && omitted_.insert(refused->name).second)
+      continue;
+    auto why = encoded.error();
+    const auto path = path_of_member(refused->name);
+    if (const auto at = why.message.find(path + "null does"); at != std::string::npos) {
+      why.message.replace(at + path.size(), 4, "an empty cell");
+      why.hint = "fill the cell, or register a version in which the field may be null";
+    }
+    return why;
   }
 }
 

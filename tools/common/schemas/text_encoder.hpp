@@ -18,7 +18,7 @@ client::result<void> encode_string(const registry::record_encoder& by, std::stri
                                    std::string& bytes);
 
 // The rows of a table, as JSON objects. In a column whose strings the schema refuses, cells such as 7 and true are taken as
-// JSON, and empty ones as null.
+// JSON, and empty ones as null, or as absent where a JSON Schema refuses that. A column's name may differ from its field's in case.
 class csv_row_encoder {
 public:
   client::result<void> encode(const registry::record_encoder& by, std::string_view row, std::string& bytes);
@@ -27,7 +27,9 @@ private:
   std::set<std::string>& columns_of(std::string_view cell) { return cell == R"("")" ? nullable_ : typed_; }
 
   std::set<std::string> typed_,
-      nullable_; // the columns in which a cell with text, or an empty one, was refused
+      nullable_;                  // the columns in which a cell with text, or an empty one, was refused
+  std::set<std::string> omitted_; // those in which null was refused too
+  std::map<std::string, std::string> fields_; // by column
 };
 
 } // namespace pessoa::cli

@@ -13,9 +13,10 @@ public:
   explicit source_with_recent_failures(std::shared_ptr<registry::schema_source> source)
       : source_(std::move(source)) {}
 
-  client::result<registry::schema_ptr> find(int32_t id) override {
+  client::result<registry::found_schema> find(const registry::schema_name& id) override {
+    const registry::schema_name every_id;
     if (std::chrono::steady_clock::now() > forget_at_) failures_.clear();
-    for (const auto key : {id, every_id})
+    for (const auto& key : {id, every_id})
       if (const auto known = failures_.find(key); known != failures_.end()) return known->second;
     auto found = source_->find(id);
     if (found) return found;
@@ -30,16 +31,16 @@ public:
   }
 
 private:
-  static constexpr int32_t every_id = 0;
   static constexpr std::chrono::seconds remembered_for{3};
 
   std::shared_ptr<registry::schema_source> source_;
-  std::map<int32_t, client::error> failures_;
+  std::map<registry::schema_name, client::error> failures_;
   std::chrono::steady_clock::time_point forget_at_;
 };
 
 void append_part_members(std::string& out, std::string_view name, const decoded_part& part) {
   if (part.schema_id) out += joined(",\"", name, "SchemaId\":", *part.schema_id);
+  if (!part.schema_guid.empty()) out += joined(",\"", name, "SchemaGuid\":\"", part.schema_guid, '"');
   if (part.failure) out += joined(",\"", name, "Error\":", print(json(part.failure->message)));
 }
 
@@ -67,18 +68,21 @@ result<decode_options> parse_decode_choice(const std::string& text) {
 request_decoder::request_decoder(decode_options parts, std::shared_ptr<registry::schema_source> source)
     : parts_(parts), decoder_(std::make_shared<source_with_recent_failures>(std::move(source))) {}
 
-decoded_part request_decoder::decode_part(const std::optional<std::string_view>& bytes,
-                                          std::string& json_text) {
-  decoded_part out{registry::framed_id(bytes.value_or(""))};
-  if (!out.schema_id) return out;
-  if (const auto decoded = decoder_.decode(bytes.value_or(""), json_text); !decoded)
+decoded_part request_decoder::decode_part(const registry::record_part& part, std::string& json_text) {
+  decoded_part out{registry::framed_id(part.id_header.value_or(part.bytes))};
+  if (const auto decoded = decoder_.decode(part, json_text))
+    out.is_decoded = *decoded;
+  else
     out.failure = decoded.error();
+  if (registry::schema_name name;
+      !out.schema_id && (out.is_decoded || out.failure) && read_schema_name(part, name))
+    out.schema_guid = name.guid;
   return out;
 }
 
 decoded_record request_decoder::decode(const client::received& stored) {
-  auto key = parts_.keys ? decode_part(stored.key, key_) : decoded_part{};
-  auto value = parts_.values ? decode_part(stored.value, value_) : decoded_part{};
+  auto key = parts_.keys ? decode_part(registry::record_part::of(stored, true), key_) : decoded_part{};
+  auto value = parts_.values ? decode_part(registry::record_part::of(stored, false), value_) : decoded_part{};
   if (!key.is_json() && !value.is_json()) return {stored, stored, std::move(key), std::move(value)};
   readable_ = stored;
   if (key.is_json()) readable_.key = key_;

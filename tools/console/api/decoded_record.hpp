@@ -7,10 +7,12 @@
 namespace pessoa::cli::web {
 
 struct decoded_part {
-  std::optional<int32_t> schema_id;     // none: it has none, or was not to be decoded
+  std::optional<int32_t> schema_id;     // none: it has none or a GUID, or was not to be decoded
   std::optional<client::error> failure; // it has kept its bytes; of record_decoder::decode()
+  bool is_decoded = false;
+  std::string schema_guid = {}; // if it has one in place of an id
 
-  [[nodiscard]] bool is_json() const { return schema_id && !failure; }
+  [[nodiscard]] bool is_json() const { return is_decoded; }
 };
 
 struct decoded_record {
@@ -36,7 +38,7 @@ public:
   decoded_record decode(const client::received& stored);
 
 private:
-  decoded_part decode_part(const std::optional<std::string_view>& bytes, std::string& json_text);
+  decoded_part decode_part(const registry::record_part& part, std::string& json_text);
 
   decode_options parts_;
   registry::record_decoder decoder_;

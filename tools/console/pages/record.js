@@ -45,7 +45,7 @@ export function jsonView(text) {
 function viewer(title, part, stored, decoded, fileName) {
   if (stored[part] === null) return h('section.viewer', h('header', h('h3', title), inline(null)));
   const data = decoded[part], id = decoded[part + 'SchemaId'], error = decoded[part + 'Error'], isText = typeof data === 'string' && !error;
-  const raw = toBytes(stored[part]), readable = id ? toBytes(data) : raw;
+  const raw = toBytes(stored[part]), readable = id || decoded[part + 'SchemaGuid'] ? toBytes(data) : raw;
   const isJson = isText && readable.length <= SHOWN_BYTES_MAX && indentJson(data) !== null;
   const views = {
     ...isJson && {JSON: () => jsonView(data)},
@@ -65,7 +65,7 @@ function viewer(title, part, stored, decoded, fileName) {
   return box;
 }
 
-const hasSchema = record => Boolean(record.keySchemaId || record.valueSchemaId);
+const hasSchema = record => Boolean(record.keySchemaId || record.valueSchemaId || record.keySchemaGuid || record.valueSchemaGuid);
 export const isDecoded = record => hasSchema(record) && !record.keyError && !record.valueError;
 
 export async function showRecord(page, {topic, partition, offset}, resent) {

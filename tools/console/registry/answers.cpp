@@ -20,6 +20,7 @@ outcome<std::string> text_of(const registry::known_schema& schema, text_form for
 }
 
 outcome<json> with_schema(json out, const registry::known_schema& schema, text_form form) {
+  out["guid"] = schema.guid;
   if (schema.source.format != schema_format::avro) out["schemaType"] = to_string(schema.source.format);
   for (const auto& each : schema.source.references)
     out["references"].push_back({{"name", each.name}, {"subject", each.subject}, {"version", each.version}});
@@ -29,20 +30,16 @@ outcome<json> with_schema(json out, const registry::known_schema& schema, text_f
 
 } // namespace
 
-outcome<json> schema_json(const registry::known_schema& schema, text_form form) {
-  return with_schema(json::object(), schema, form);
-}
-
 outcome<json> version_json(const registry::store_view& store, const registry::subject_version& which,
                            text_form form) {
   const auto source = store.state.schemas().find(which.id);
   if (source == store.state.schemas().end())
     return refusal{refusal_code::schema_not_found, "the store has no schema " + std::to_string(which.id)};
-  registry::known_schema schema{which.id, source->second, true, {}};
+  registry::known_schema schema{which.id, source->second, true, {}, store.state.about(which.id).guid};
   if (schema.source.format == schema_format::protobuf)
     schema.parsed = store.cache.parsed(store.state, which.id);
-  json out{{"subject", which.subject}, {"version", which.version}, {"id", which.id}};
-  if (which.deleted) out["deleted"] = true;
+  json out{
+      {"subject", which.subject}, {"version", which.version}, {"id", which.id}, {"deleted", which.deleted}};
   return with_schema(std::move(out), schema, form);
 }
 

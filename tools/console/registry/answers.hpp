@@ -6,9 +6,8 @@
 
 namespace pessoa::cli::web::rest {
 
-// {"schemaType","references","schema"}. The first is left out for Avro, the second if there are none.
-outcome<json> schema_json(const registry::known_schema& schema, text_form form);
-// The same after {"subject","version","id"}.
+// {"subject","version","id","deleted","guid","schemaType","references","schema"}. The type is left out for Avro, and the
+// references if there are none.
 outcome<json> version_json(const registry::store_view& store, const registry::subject_version& which,
                            text_form form);
 

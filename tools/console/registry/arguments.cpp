@@ -201,7 +201,7 @@ outcome<registry::registration> registration_in(const request& from) {
   return out;
 }
 
-outcome<std::optional<registry::compatibility>> compatibility_in(const request& from) {
+outcome<config_change> config_in(const request& from) {
   PESSOA_TRY(const auto body, object_in(from));
   PESSOA_CHECK(
       refuse_members(body, {"alias", "aliasForDeks", "compatibilityGroup", "validateFields",
@@ -209,11 +209,18 @@ outcome<std::optional<registry::compatibility>> compatibility_in(const request& 
   if (const auto& policy = member(body, "compatibilityPolicy"); !is_blank(policy) && policy != "STRICT")
     return unsupported("a compatibilityPolicy other than STRICT");
   const auto& name = member(body, "compatibility");
-  if (name.is_null() && member(body, "normalize").is_boolean()
-      && member(body, "compatibilityLevel").is_null())
-    return std::optional<registry::compatibility>{};
-  if (name.is_string())
-    if (const auto level = registry::parse_compatibility(name.get<std::string>())) return level;
+  config_change out{{}, {}, json::object()};
+  if (name.is_string()) out.level = registry::parse_compatibility(name.get<std::string>());
+  if (out.level) out.answer["compatibility"] = to_string(*out.level);
+  if (const auto& validates = member(body, "validateNewSchemas"); !validates.is_null()) {
+    if (!validates.is_boolean()) return http_refusal(400, "validateNewSchemas must be true or false");
+    out.answer["validateNewSchemas"] = out.validates.emplace(validates.get<bool>());
+  }
+  if (out.level) return out;
+  if (member(body, "normalize").is_boolean()) out.answer["normalize"] = true;
+  for (const auto* setting : {"validateFields", "compatibilityPolicy"})
+    if (!member(body, setting).is_null()) out.answer[setting] = member(body, setting);
+  if (name.is_null() && member(body, "compatibilityLevel").is_null() && !out.answer.empty()) return out;
   return refusal{refusal_code::invalid_compatibility,
                  "the field compatibility must be NONE, BACKWARD, BACKWARD_TRANSITIVE, FORWARD, "
                  "FORWARD_TRANSITIVE, FULL or FULL_TRANSITIVE"};

@@ -55,8 +55,12 @@ outcome<text_form> text_form_of(const request& from);
 
 // The subject is left empty.
 outcome<registry::registration> registration_in(const request& from);
-// None if the body only sets `normalize`, which is always in force.
-outcome<std::optional<registry::compatibility>> compatibility_in(const request& from);
+struct config_change {
+  std::optional<registry::compatibility> level;
+  std::optional<bool> validates;
+  json answer; // also with the settings that are always in force
+};
+outcome<config_change> config_in(const request& from);
 outcome<registry::write_mode> mode_in(const request& from);
 
 } // namespace pessoa::cli::web::rest

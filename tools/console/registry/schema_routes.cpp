@@ -1,4 +1,5 @@
 // schemas and contexts: the list of all versions, and schemas by their id.
+#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/console/api/arguments.hpp"
@@ -15,7 +16,7 @@ refusal no_such_schema(std::string_view id) {
   return {refusal_code::schema_not_found, "Schema " + pessoa::quoted(id) + " not found"};
 }
 
-// The parameter `subject` only chooses the context.
+// The parameter `subject` is no filter.
 outcome<int32_t> id_of(const call& c) {
   PESSOA_CHECK(unqualified(text_parameter(c.http, "subject").value_or("")));
   const auto id = parse_integer(c.names[0], 0, INT32_MAX, "an id");
@@ -23,12 +24,31 @@ outcome<int32_t> id_of(const call& c) {
   return static_cast<int32_t>(*id);
 }
 
+// As a version of the parameter `subject` if it is one, and as a deleted one only if there is no other.
+outcome<json> find_schema_by(const call& c,
+                             const std::function<int32_t(const registry::store_state&)>& find_id) {
+  PESSOA_TRY(const auto form, text_form_of(c.http));
+  PESSOA_TRY(const auto subject, unqualified(text_parameter(c.http, "subject").value_or("")));
+  const auto rank = [&](const subject_version& each) {
+    return std::pair{each.subject != subject, each.deleted};
+  };
+  outcome<json> answer = no_such_schema(c.names[0]);
+  PESSOA_CHECK(c.store.recall([&](const store_view& view) {
+    const auto versions = view.state.versions_with_id(find_id(view.state), true);
+    if (!versions.empty()) answer = version_json(view, std::ranges::min(versions, {}, rank), form);
+    return !versions.empty();
+  }));
+  return answer;
+}
+
 outcome<json> find_schema(const call& c) {
   PESSOA_TRY(const auto id, id_of(c));
-  PESSOA_TRY(const auto form, text_form_of(c.http));
-  PESSOA_TRY(const auto schema, c.store.find(id));
-  if (!schema.is_in_use) return no_such_schema(c.names[0]);
-  return schema_json(schema, form);
+  return find_schema_by(c, [id](const registry::store_state&) { return id; });
+}
+
+reply get_schema_by_guid(const call& c) {
+  return printed(find_schema_by(
+      c, [&](const registry::store_state& state) { return state.id_of_guid(lower_case(c.names[0])); }));
 }
 
 reply get_schema(const call& c) {
@@ -125,6 +145,7 @@ void add_schema_routes(route_table& routes) {
                                {"GET", "schemas/ids/{id}/schema", get_schema_text},
                                {"GET", "schemas/ids/{id}/subjects", list_subjects_with_id},
                                {"GET", "schemas/ids/{id}/versions", list_versions_with_id},
+                               {"GET", "schemas/guids/{guid}", get_schema_by_guid},
                                {"GET", "contexts", list_contexts}});
 }
 

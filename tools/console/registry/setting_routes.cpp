@@ -19,9 +19,10 @@ refusal not_configured(refusal_code code, const std::string& subject, const std:
 }
 
 outcome<registry::compatibility> store_level(const call& c, const std::string& subject,
-                                             std::optional<registry::compatibility> level) {
+                                             std::optional<registry::compatibility> level,
+                                             std::optional<bool> validates = {}) {
   return c.store.write(
-      [&](const store_view& view) { return registry::decide_compatibility(view.state, subject, level); });
+      [&](const store_view& view) { return registry::decide_config(view.state, subject, level, validates); });
 }
 
 outcome<registry::write_mode> store_mode(const call& c, std::optional<registry::write_mode> mode) {
@@ -35,18 +36,21 @@ reply get_level(const call& c) {
   PESSOA_TRY(const auto subject, owner_of_setting(c));
   PESSOA_TRY(const bool inherits, flag(c.http, "defaultToGlobal"));
   return c.store.read([&](const store_view& view) -> reply {
-    if (!subject.empty() && !inherits && !view.state.subject(subject).level)
+    const auto& own = view.state.subject(subject);
+    if (!subject.empty() && !inherits && !own.level && !own.validates)
       return not_configured(refusal_code::compatibility_not_configured, subject, "compatibility level");
-    return print({{"compatibilityLevel", to_string(view.state.level_of(subject))}});
+    json answer{{"compatibilityLevel", to_string(view.state.level_of(subject))}};
+    if (own.validates || view.state.subject("").validates)
+      answer["validateNewSchemas"] = view.state.validates_new_schemas(subject);
+    return print(answer);
   });
 }
 
 reply put_level(const call& c) {
   PESSOA_TRY(const auto subject, owner_of_setting(c));
-  PESSOA_TRY(const auto level, compatibility_in(c.http));
-  if (!level) return print({{"normalize", true}});
-  PESSOA_CHECK(store_level(c, subject, level));
-  return print({{"compatibility", to_string(*level)}});
+  PESSOA_TRY(const auto change, config_in(c.http));
+  if (change.level || change.validates) PESSOA_CHECK(store_level(c, subject, change.level, change.validates));
+  return print(change.answer);
 }
 
 reply delete_level(const call& c) {

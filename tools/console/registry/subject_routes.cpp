@@ -1,4 +1,5 @@
 // subjects and compatibility: the versions of a subject, and whether a schema could be the next one.
+#include "registry/store/provenance_notes.hpp"
 #include "tools/console/registry/routes.hpp"
 
 namespace pessoa::cli::web::rest {
@@ -13,6 +14,8 @@ outcome<registry::registration> registration_of(const call& c) {
   PESSOA_TRY(auto subject, subject_in(c.names[0]));
   PESSOA_TRY(auto request, registration_in(c.http));
   request.subject = std::move(subject);
+  PESSOA_TRY(request.normalizes, flag(c.http, "normalize"));
+  PESSOA_TRY(request.is_forced, flag(c.http, "force"));
   return request;
 }
 
@@ -99,9 +102,10 @@ outcome<registry::registered> register_without_change(registry::store& store,
 reply register_schema(const call& c) {
   PESSOA_TRY(const auto request, registration_of(c));
   PESSOA_CHECK(text_form_of(c.http));
-  PESSOA_TRY(const auto done,
-             c.is_read_only ? register_without_change(c.store, request) : c.store.add(request));
-  return print({{"id", done.id}, {"version", done.version}});
+  PESSOA_TRY(const auto done, c.is_read_only ? register_without_change(c.store, request)
+                                             : registry::register_schema(c.store, request));
+  PESSOA_TRY(const auto stored, c.store.find(done.id));
+  return print({{"id", done.id}, {"version", done.version}, {"guid", stored.guid}});
 }
 
 reply delete_subject(const call& c) {

@@ -1,0 +1,191 @@
+// The cluster's store and another registry as sources of schemas. Each refuses the records that were written with the other.
+#include "client/worker/remedy.hpp"
+#include "registry/record_codec.hpp"
+#include "registry/store/provenance_notes.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/internal_topics.hpp"
+#include "schema/topic_config.hpp"
+
+#include <algorithm>
+#include <atomic>
+
+namespace pessoa::registry {
+
+namespace {
+
+// One without an id if it does not exist.
+client::result<client::topic_info> topic_or_name(const client::cluster& cluster, std::string_view name) {
+  auto found = name.empty() ? client::topic_info{} : cluster.topic(name);
+  if (!found && found.error().code == ec::unknown_topic) return client::topic_info{.name = std::string{name}};
+  return found;
+}
+
+// The store's knowledge of the schema that a record names.
+struct stored_meaning {
+  outcome<schema_ptr> schema = refusal{refusal_code::schema_not_found, "Schema not found"};
+  record_prefix foreign_records;
+  bool is_topics_own = false, is_store_empty = true;
+  std::optional<std::string> other_subject;
+  std::string topic_id;
+};
+
+client::result<stored_meaning> find_meaning(store& schemas, const schema_name& name) {
+  // A GUID follows from the schema's text, so it means the same everywhere.
+  PESSOA_TRY(const auto topic, topic_or_name(schemas.cluster(), name.id != 0 ? name.topic : ""));
+  PESSOA_TRY(const auto store_topic,
+             topic_or_name(schemas.cluster(), topic.origins.empty() ? "" : schemas_topic));
+  stored_meaning out;
+  const auto looked = schemas.recall([&](const store_view& view) {
+    const auto& state = view.state;
+    const auto id = name.id != 0 ? name.id : state.id_of_guid(name.guid);
+    out = {.is_store_empty = state.schemas().empty(), .topic_id = topic.id};
+    if (!state.schemas().contains(id)) return false;
+    out.schema = view.cache.parsed(state, id);
+    if (topic.name.empty()) return true;
+    out.foreign_records = find_foreign_records(state, id, topic, store_topic);
+    out.is_topics_own = is_of_topic(state, id, topic.name);
+    if (!state.provenance_of(topic.id).is_trusted)
+      out.other_subject = subject_of_other_topic(state, id, topic.name);
+    return out.foreign_records.empty();
+  });
+  if (!looked) return looked.error().to_error();
+  return out;
+}
+
+std::string describe_record(const schema_name& name, int32_t partition, int64_t offset) {
+  return joined("topic ", name.topic, ", partition ", partition, ", offset ", offset, ": ");
+}
+
+class store_source : public schema_source {
+public:
+  explicit store_source(std::shared_ptr<store> from) : store_(std::move(from)) {}
+
+  client::result<found_schema> find(const schema_name& name) override {
+    PESSOA_TRY(const auto meaning, find_meaning(*store_, name));
+    if (!meaning.schema) return meaning.schema.error().to_error();
+    found_schema out{*meaning.schema};
+    const auto remedy = joined("name the registry of the record's writer with --registry URL; if the topic's "
+                               "ids are those of this cluster, run 'pessoa schema trust ",
+                               name.topic, "'");
+    if (!meaning.foreign_records.empty())
+      out.check_record = [name, remedy, foreign = meaning.foreign_records](
+                             int32_t partition, int64_t offset) -> client::result<void> {
+        if (!foreign.contains(partition, offset)) return {};
+        return client::with_remedy(ec::wrong_cluster,
+                                   joined(describe_record(name, partition, offset),
+                                          "the record was written with another schema store, so schema ",
+                                          name.id, " of this cluster could misread it"),
+                                   remedy);
+      };
+    else if (meaning.other_subject)
+      out.doubt = joined("topic ", name.topic, " is decoded by schema ", name.id, ", which belongs to ",
+                         *meaning.other_subject, ". If that is wrong, ", remedy);
+    return out;
+  }
+
+  client::result<identified_schema> latest(const std::string& subject) override {
+    const auto found = store_->read([&](const store_view& view) -> outcome<identified_schema> {
+      PESSOA_TRY(const auto version, view.state.find_version(subject, latest_version));
+      PESSOA_TRY(auto parsed, view.cache.parsed(view.state, version.id));
+      const bool is_older = std::ranges::any_of(view.state.subject(subject).versions, [&](const auto& each) {
+        return view.state.about(each.second.id).origin == id_origin::unknown;
+      });
+      return identified_schema{version.id, std::move(parsed), {}, is_older};
+    });
+    if (found) return *found;
+    if (found.error().code != refusal_code::subject_not_found) return found.error().to_error();
+    return client::with_remedy(
+        ec::not_found, "subject " + pessoa::quoted(subject, 300) + " has no schema",
+        "register one with 'pessoa schema add SUBJECT FILE'; 'pessoa schema list' shows the subjects");
+  }
+
+private:
+  std::shared_ptr<store> store_;
+};
+
+class checked_source : public schema_source {
+public:
+  checked_source(std::shared_ptr<schema_source> other, std::shared_ptr<store> own)
+      : other_(std::move(other)), own_(std::move(own)) {}
+
+  client::result<found_schema> find(const schema_name& name) override {
+    PESSOA_TRY(auto found, other_->find(name));
+    if (name.id == 0 || name.topic.empty()) return found;
+    PESSOA_TRY(const auto meaning, find_own(name));
+    if (meaning.is_topics_own && !agrees(meaning, *found.schema))
+      found.check_record = [name, foreign = meaning.foreign_records](int32_t partition,
+                                                                     int64_t offset) -> client::result<void> {
+        if (foreign.contains(partition, offset)) return {};
+        return conflict(describe_record(name, partition, offset), name);
+      };
+    return found;
+  }
+
+  client::result<identified_schema> latest(const std::string& subject) override {
+    return other_->latest(subject);
+  }
+
+  client::result<void> announce_writer(const std::string& topic, int32_t id, const parsed_schema& schema,
+                                       const warning_handler& warn) override {
+    const schema_name name{.id = id, .topic = topic};
+    PESSOA_TRY(const auto meaning, find_own(name));
+    if (meaning.is_store_empty || agrees(meaning, schema) || meaning.foreign_records.contains(0, INT64_MAX))
+      return {};
+    if (meaning.is_topics_own) return conflict("", name);
+    const auto noted =
+        add_provenance(*own_, {{meaning.topic_id.empty() ? topic : meaning.topic_id, {{}, {id}, {}}}});
+    if (!noted)
+      warn(joined("readers without this registry could misread topic ", topic,
+                  " until somebody runs 'pessoa schema trust ", topic, " --off': ", noted.error().message));
+    return {};
+  }
+
+private:
+  static bool agrees(const stored_meaning& own, const parsed_schema& other) {
+    return own.schema && are_alike(**own.schema, other);
+  }
+
+  static client::error conflict(const std::string& place, const schema_name& name) {
+    return client::with_remedy(ec::wrong_cluster,
+                               joined(place, "the cluster has a schema ", name.id, " of its own for topic ",
+                                      name.topic, ", and the other registry's differs from it"),
+                               joined("name no other registry, neither in PESSOA_REGISTRY; if the topic's "
+                                      "ids are that registry's, run 'pessoa schema trust ",
+                                      name.topic, " --off'"));
+  }
+
+  // The users of another registry need no right on the cluster's store.
+  client::result<stored_meaning> find_own(const schema_name& name) {
+    if (is_unreadable_) return stored_meaning{};
+    auto found = find_meaning(*own_, name);
+    if (found || is_outage(found.error())) return found;
+    is_unreadable_ = true;
+    return stored_meaning{};
+  }
+
+  std::shared_ptr<schema_source> other_;
+  std::shared_ptr<store> own_;
+  std::atomic<bool> is_unreadable_ = false;
+};
+
+} // namespace
+
+std::shared_ptr<schema_source> make_store_source(std::shared_ptr<store> from) {
+  return std::make_shared<store_source>(std::move(from));
+}
+
+std::shared_ptr<schema_source> make_store_source(client::cluster cluster) {
+  return make_store_source(std::make_shared<store>(std::move(cluster)));
+}
+
+std::shared_ptr<schema_source> make_checked_source(std::shared_ptr<schema_source> other,
+                                                   std::shared_ptr<store> own) {
+  return std::make_shared<checked_source>(std::move(other), std::move(own));
+}
+
+std::shared_ptr<schema_source> make_checked_source(std::shared_ptr<schema_source> other,
+                                                   client::cluster own) {
+  return make_checked_source(std::move(other), std::make_shared<store>(std::move(own)));
+}
+
+} // namespace pessoa::registry

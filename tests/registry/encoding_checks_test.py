@@ -1,0 +1,108 @@
+"""--encode refuses records that break a JSON Schema, and times in another unit."""
+import json
+import unittest
+
+from records_world import RecordsWorld, json_lines, parse_lines
+from registry_world import STORE, avro_record
+
+PAY = {"type": "object", "properties": {"amount": {"type": "number"}, "count": {"type": "integer"}}, "required": ["amount"],
+       "additionalProperties": False}
+SECONDS, TIME = 1767607205, "2026-01-05T10:00:05Z"
+ENCODE = ("produce", "t", "--encode")
+
+
+def timed(logical):
+    return avro_record("Event", at=["null", {"type": "long" if "stamp" in logical else "int", "logicalType": logical}])
+
+
+class EncodingChecks(RecordsWorld):
+    def setUp(self):
+        super().setUp()
+        self.start()
+        self.create("t")
+
+    def decoded(self):
+        return parse_lines(self.ok("consume", "t", "-e", "--decode").out)
+
+    def test_a_number_in_another_unit_is_refused_and_both_remedies_work(self):
+        for name in "timestamp-millis", "timestamp-micros", "date", "time-millis":
+            self.add_schema(name, timed(name))
+        self.add_schema("proto", 'syntax = "proto3"; import "google/protobuf/timestamp.proto";'
+                        "message E { google.protobuf.Timestamp at = 1; }", extension="proto")
+        for subject, number, unit, right in (
+                ("timestamp-millis", SECONDS, "seconds", [TIME, SECONDS * 1000, 0, -SECONDS, 157766400000, 253402300799000]),
+                ("timestamp-millis", SECONDS * 10**6, "microseconds", [TIME]), ("timestamp-micros", SECONDS * 1000, "millis", [TIME]),
+                ("proto", SECONDS * 1000, "milliseconds", [TIME, SECONDS]), ("date", 46027, "a spreadsheet", ["2026-01-05", 20458]),
+                ("date", 20260105, "YYYYMMDD", ["2096-01-07"]), ("time-millis", 600_000_000, "micros", ["10:00:05", 86_399_999])):
+            produce, pattern = ("produce", "t", f"--encode={subject}"), f"at: {number} looks like {unit}.*--literal-times"
+            self.fails(1, pattern, *produce, stdin=json_lines([{"at": number}]))
+            self.fails(1, pattern, *produce, "-f", "csv", stdin=b"at\n%d\n" % number)
+            self.ok(*produce, "--literal-times", stdin=json_lines([{"at": number}]))
+            self.ok(*produce, stdin=json_lines({"at": each} for each in right))
+
+    def test_a_new_worker_refuses_also_after_a_restart(self):
+        self.add_schema("t-value", timed("timestamp-millis"))
+        self.ok("produce", "raw", "--create", stdin=json_lines([{"at": SECONDS}]))
+        run = ("streams", "run", "app", "--from", "raw", "--to", "t", "--encode")
+        for command in ("sql", "--encode", "INSERT INTO t SELECT at FROM raw"), run, run:
+            self.fails(1, "looks like seconds", *command)
+        self.work("t", 1, "sql", "--encode", "INSERT INTO t SELECT at::timestamptz AS at FROM raw")
+        self.work("t", 2, *run, "--literal-times")
+        self.assertEqual(self.decoded(), [{"at": TIME}, {"at": "1970-01-21T11:00:07.205Z"}])
+
+    def test_a_worker_from_an_earlier_release_only_warns(self):
+        self.add_schema("names", '"string"')
+        steps = [{"step": "schema", "id": 2, "type": "JSON", "text": json.dumps(PAY), "references": []},
+                 {"step": "version", "subject": "t-value", "version": 1, "id": 2, "deleted": False}]
+        self.ok("produce", STORE, stdin=json_lines([{"format": 1, "revision": 2, "token": "1", "steps": steps}]))
+        self.ok("produce", "raw", "--create", stdin=b"{}\n{}\n")
+        said = self.work("t", 2, "streams", "run", "app", "--from", "raw", "--to", "t", "--encode")
+        self.assertEqual(said.count("although they do not fit"), 1, said)
+        self.fails(1, "amount", *ENCODE, stdin=b"{}")
+        self.fails(1, "amount", "streams", "run", "new", "--from", "raw", "--to", "new", "--encode=t-value")
+
+    def test_a_record_that_breaks_its_json_schema_is_refused(self):
+        self.add_schema("pay", PAY, extension="json")
+        for number, (schema, wrong, pattern, right) in enumerate((
+                (PAY, {"nonsense": True}, "nonsense: ", {"amount": 1.5, "count": 2.0}), (PAY, {}, "amount", {"amount": 2**64 - 1}),
+                ({"items": {"$ref": "pay.json"}}, [{"amount": 1}, {"amount": "1"}], r"\[1\].amount: .*number, not string", []),
+                ({"multipleOf": 0.01}, 19.995, "no multiple", 19.99), ({"maximum": 2**62}, 2**62 + 1, "maximum", 2**62),
+                ({"pattern": "^(a+)+$"}, "a" * 100_000 + "b", "pattern", "a" * 100_000),
+                ({"prefixItems": [{"const": 1}], "items": False}, [1, 2], r"\[1\]", [1]))):
+            self.add_schema(f"s{number}", schema, "--reference", "pay.json=pay", extension="json")
+            self.fails(1, "does not fit.*" + pattern, "produce", "t", f"--encode=s{number}", stdin=json_lines([wrong]))
+            self.assertNotIn(b"not validated", self.ok("produce", "t", f"--encode=s{number}", stdin=json_lines([right])).err)
+
+    def test_a_keyword_that_cannot_be_judged_warns_and_refuses_nothing(self):
+        self.add_schema("t-value", {"not": {"pattern": "^(?=a)"}, "maxLength": 2}, extension="json")
+        self.assertIn(b"#/not: pattern", self.ok(*ENCODE, stdin=b'"b"').err)
+        self.fails(1, "2 characters", *ENCODE, stdin=b'"bbb"')
+
+    def test_checking_is_bounded(self):
+        for count, branches in (40, 2), (10_000, 1):
+            steps = {str(n): {"minimum": 0, "allOf": [{"$ref": f"#/$defs/{n + 1}"}] * branches} for n in range(count)}
+            self.add_schema(f"s{count}", {"$ref": "#/$defs/0", "$defs": steps | {str(count): True}}, extension="json")
+            self.fails(1, "too many steps", "produce", "t", f"--encode=s{count}", stdin=b"true")
+
+    def test_a_csv_header_may_have_another_case(self):
+        for extension, schema in (("avsc", avro_record("Pay", amount="long")), ("json", PAY),
+                                  ("proto", 'syntax = "proto3"; message Pay { int32 amount = 1; }')):
+            self.add_schema(extension, schema, extension=extension)
+            self.ok("produce", "t", f"--encode={extension}", "-f", "csv", stdin=b"AMOUNT\n5\n")
+        self.ok("produce", "t", "--encode=json", "-f", "csv", stdin=b"Amount,Count\n5,\n")
+        self.assertEqual(self.decoded(), [{"amount": 5}] * 4)
+        self.fails(1, "no such field", "produce", "t", "--encode=avsc", "-f", "csv", stdin=b"AMOUNT,Amount\n5,6\n")
+        self.add_schema("t-value", avro_record("Both", id=("long", 0), Id=("long", 0)))
+        self.fails(1, "ID: .*did you mean id", *ENCODE, "-f", "csv", stdin=b"ID\n5\n")
+        self.ok(*ENCODE, "-f", "csv", stdin=b"id\n5\n")
+
+    def test_an_empty_cell_is_named_as_such(self):
+        decimal = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
+        self.add_schema("t-value", avro_record("Sale", id="long", amount=decimal))
+        self.fails(1, "amount: an empty cell does not fit the decimal", *ENCODE, "-f", "csv", stdin=b"id,amount\n1,\n")
+        self.add_schema("t-value", avro_record("Sale", id="long", amount=["null", decimal]))
+        self.ok(*ENCODE, "-f", "csv", stdin=b"id,amount\n1,\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
