@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Apache Avro, of the version that -Dkafka names, for scripts/interop avro. -->
+  <!-- Apache Avro, of the version that -Dkafka names, for scripts/interop avro and generators. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>pessoa</groupId>
   <artifactId>interop-avro</artifactId>
@@ -7,7 +7,7 @@
   <dependencies>
     <dependency>
       <groupId>org.apache.avro</groupId>
-      <artifactId>avro</artifactId>
+      <artifactId>avro-compiler</artifactId>
       <version>${kafka}</version>
     </dependency>
   </dependencies>

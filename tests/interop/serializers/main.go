@@ -4,7 +4,7 @@
 //	serializers read FORMAT URL KAFKA TOPIC N   the first N records, as JSON lines
 //	serializers franz URL
 //
-// FORMAT is avro, json, protobuf (an Order) or line (an Order.Line).
+// FORMAT is avro, json, protobuf (an Order) or line (an Order.Line). With AUTO_REGISTER=false, Protobuf only looks its schema up.
 package main
 
 import (
@@ -53,7 +53,9 @@ func serialize(format string, client schemaregistry.Client, topic string, text [
 	if format == "protobuf" || format == "line" {
 		message := map[string]proto.Message{"protobuf": &shop.Order{}, "line": &shop.Order_Line{}}[format]
 		check(protojson.Unmarshal(text, message))
-		return must(must(protobuf.NewSerializer(client, serde.ValueSerde, protobuf.NewSerializerConfig())).Serialize(topic, message))
+		config := protobuf.NewSerializerConfig()
+		config.AutoRegisterSchemas = os.Getenv("AUTO_REGISTER") != "false"
+		return must(must(protobuf.NewSerializer(client, serde.ValueSerde, config)).Serialize(topic, message))
 	}
 	var order Order
 	check(json.Unmarshal(text, &order))
