@@ -80,6 +80,13 @@ class Open(SchemaWorld):
         self.ok("topic", "create", "free")
         self.assertIn("not validated", self.api.call("POST", "topics/free/records?encode=loose", [{"value": {}}])["warnings"][0])
 
+    def test_a_time_in_another_unit_needs_a_parameter(self):
+        self.ok("schema", "add", "day", "-", "--type", "avro", stdin=b'{"type": "int", "logicalType": "date"}')
+        self.ok("topic", "create", "days")
+        route, body = "topics/days/records?encode=day", [{"value": 20260105}]
+        self.assertIn("literalTimes=true", str(self.api.request("POST", route, body).json()))
+        self.api.call("POST", route + "&literalTimes=true", body)
+
     def test_a_posted_record_keeps_its_json_types(self):
         text, anything = self.add_schema("text", {"type": "string"}, "--type", "json"), self.add_schema("any", {}, "--type", "json")
         self.api.call("POST", RECORDS + "encode=any&encodeKeys=text", [{"key": "42", "value": 42}])

@@ -44,7 +44,7 @@ int run_application(console& term, const run_options& o) {
 
   const auto cluster = connect(o.worker, term);
   if (!cluster) return fail(term, cluster.error());
-  const auto opened = open_record_schemas(o.pipeline.schemas, *cluster, term, to);
+  const auto opened = open_record_schemas(o.pipeline.schemas, *cluster, term, o.to.value_or(""));
   if (!opened) return fail(term, opened.error());
   streams::set_remedy_wording(in_terms_of_flags);
   const interrupts signals;

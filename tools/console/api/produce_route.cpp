@@ -110,13 +110,16 @@ std::optional<std::string> subject_parameter(const request& from, const std::str
   return text == "false" ? std::nullopt : std::optional{text == "true" ? "" : text};
 }
 
-client::result<topic_encoders> find_encoders(const call& c) {
+client::result<topic_encoders> find_encoders(const call& c, warning_list& warnings) {
+  PESSOA_TRY(const bool has_literal_times, flag_parameter(c.http, "literalTimes"));
   const encode_options options{subject_parameter(c.http, "encode"), subject_parameter(c.http, "encodeKeys"),
-                               text_parameter(c.http, "message").value_or("")};
+                               text_parameter(c.http, "message").value_or(""), has_literal_times};
   if (!options.values && !options.message.empty()) return {ec::invalid_argument, "message needs encode"};
   if (!options.any()) return topic_encoders{};
   auto made = make_encoders(options, *c.schema_source(), c.name());
   if (!made) return without_flags(made.error());
+  PESSOA_CHECK(prepare_writing(*made, *c.schema_source(), c.name(),
+                               [&](const std::string& text) { warnings.push_back(text); }));
   return made;
 }
 
@@ -206,12 +209,11 @@ private:
 
 reply produce_records(const call& c) {
   size_t count = 0;
-  PESSOA_TRY(const auto encoders, find_encoders(c));
+  warning_list of_schemas;
+  PESSOA_TRY(const auto encoders, find_encoders(c, of_schemas));
   auto warnings = for_each_encoded_record(c.http, encoders, [&count](const auto&) { ++count; });
   if (!warnings) return {warnings.error().code, without_flags(warnings.error().message)};
-  if (encoders.values && encoders.values->schema().format() == registry::schema_format::json)
-    warnings->emplace_back(
-        "values are not validated against a JSON Schema: only their outermost type is checked");
+  warnings->insert(warnings->end(), of_schemas.begin(), of_schemas.end());
   if (count == 0)
     return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
   PESSOA_TRY(const auto topic,
@@ -241,7 +243,7 @@ reply produce_records(const call& c) {
 } // namespace
 
 void add_produce_route(route_table& routes) {
-  name_list parameters{"key", "partition", "encode", "encodeKeys", "message"};
+  name_list parameters{"key", "partition", "encode", "encodeKeys", "message", "literalTimes"};
   parameters.insert(parameters.end(), format_parameters.begin(), format_parameters.end());
   routes.push_back({"POST", "topics/{topic}/records", produce_records, parameters});
 }

@@ -6,6 +6,7 @@ std::string without_flags(std::string advice) {
   static constexpr std::pair<std::string_view, std::string_view> replacements[]{
       {"give --on-bad-record skip", "choose to skip bad records"},
       {"--on-bad-record", "skipping bad records"},
+      {"give --literal-times", "send literalTimes=true to the API"},
       {"give --decode", "choose to decode"},
       {"--decode=values", "decoding only values"},
       {"give --time-zone", "choose a time zone for the query"},
