@@ -86,7 +86,7 @@ int run_application(console& term, run_options o) {
 
   const auto cluster = connect(o.worker, term);
   if (!cluster) return fail(term, cluster.error());
-  const auto opened = open_record_schemas(o.pipeline.schemas, *cluster, term, to);
+  const auto opened = open_record_schemas(o.pipeline.schemas, *cluster, term, o.to.value_or(""));
   if (!opened) return fail(term, opened.error());
   auto prepared = choose_calendar(*cluster, o, term);
   if (prepared) prepared = prepare_filtered_copy(*cluster, o, term);
