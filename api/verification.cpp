@@ -1,5 +1,6 @@
 #include "api/verification.hpp"
 
+#include "protocol/partition/follower_fetches.hpp"
 #include "schema/base/joined.hpp"
 
 namespace pessoa::api {
@@ -11,6 +12,7 @@ using replica_reports = kj::Array<result<verified_log>>;
 
 // Retention and compaction may change a log while it is read, so a difference counts only if it stays.
 constexpr int attempts_max = 3;
+constexpr int news_polls_per_delay = 10, news_polls_max = 12;
 
 // The verification of one partition. Lives as long as its promise.
 class comparison {
@@ -21,13 +23,19 @@ public:
 
   // First the range that all replicas have, then their digests of it.
   kj::Promise<void> run(int attempt = 1) {
-    return ask_all(offset{0}, no_offset).then([this, attempt](replica_reports bounds) {
-      offset from = comparable_from_, end{INT64_MAX};
+    return ask_all(offset{0}, no_offset).then([this, attempt](replica_reports bounds) -> kj::Promise<void> {
+      offset from = comparable_from_, end{INT64_MAX}, newest{0};
       for (auto& one : bounds) {
         if (!one) continue;
         from = std::max(from, one->start);
         end = std::min(end, one->high_watermark);
+        newest = std::max(newest, one->high_watermark);
       }
+      // Followers hear of the last commit a moment later, and its records are to be compared too.
+      if (!committed_) committed_ = newest;
+      if (end < *committed_ && news_polls_++ < news_polls_max)
+        return node_.after(protocol::follower_fetches::news_delay / news_polls_per_delay)
+            .then([this, attempt] { return run(attempt); });
       return ask_all(from, end).then(
           [this, attempt, from, end](replica_reports reports) -> kj::Promise<void> {
             if (!judge(reports, from, end) && attempt < attempts_max) return run(attempt + 1);
@@ -84,6 +92,8 @@ private:
   const bool compacts_;
   // A replica learns only by reading how far an earlier compaction has changed its batches, so the next attempt begins there.
   offset comparable_from_{0};
+  std::optional<offset> committed_; // when the verification began
+  int news_polls_ = 0;
   partition_verification outcome_;
 };
 

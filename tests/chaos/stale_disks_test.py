@@ -216,6 +216,7 @@ def restore_two(run: Run, part: str = "") -> Node:
     copies = back_up_stopped(run, run.nodes, *stale)
     run.write()
     run.await_health()
+    run.verify(TOPIC)  # waits until the followers know the last commit
     run.cluster.stop(run.nodes)
     for node, copy in zip(stale, copies):
         run.restore(node, copy, part)

@@ -135,7 +135,7 @@ TEST_CASE_METHOD(evicting_leader, "eviction: an idle follower hears of a new loc
   CHECK(last_told<peer::replica_data>().local_start == offset{6});
   asked.told_local_start = offset{6};
   ask_as_node_2(asked);
-  pass(100);
+  pass(250);
   CHECK(told.empty());
   produce(plain_batch());
   write(11);

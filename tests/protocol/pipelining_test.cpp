@@ -120,8 +120,8 @@ TEST_CASE_METHOD(pipelining_leader,
   progress.has_consumers = has_consumers;
   note(leader->follower_reports(node_id{2}, progress, now));
   CHECK(news_for_node_2() == (has_consumers ? 1 : 0));
-  pass(5);
-  pass(5);
+  pass(250);
+  pass(250);
   CHECK(news_for_node_2() == 1);
 }
 
