@@ -136,6 +136,9 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
                                             : make_constant(type::bigint, int64_t{0}));
   const char sign = node.name.front();
   const bool has_date = arguments[0].of == type::date || arguments[1].of == type::date;
+  if (has_date && (arguments[0].of == type::member || arguments[1].of == type::member))
+    throw refusal{node.position, "a member beside a date needs a type",
+                  "cast it, as in x::date, x::timestamptz or x::int"};
   for (const auto& each : signatures) {
     if (!has_date && (each.left == type::date || each.right == type::date)) continue;
     if (each.signs.find(sign) == std::string_view::npos || !fits(arguments[0], each.left)

@@ -1,6 +1,7 @@
 #include "sql/evaluator/expression.hpp"
 
 #include "sql/evaluator/operators.hpp"
+#include "sql/text/time_text.hpp"
 
 #include <algorithm>
 
@@ -129,6 +130,10 @@ expression expression_compiler::coerce(expression from, type to) const {
                                       : "cast it, as in (x)::" + name_of(to)};
   if (from.of == type::literal && to != type::text && to_text(from.evaluate({})).empty())
     throw refusal{from.position, "'' is not " + name_of(to), "write NULL, or test with IS NULL"};
+  // A constant has the day that it spells, whatever its offset.
+  if (from.of == type::literal && to == type::date)
+    if (const std::string text{to_text(from.evaluate({}))}; parse_calendar_time(text))
+      from.evaluate = make_constant(type::literal, text.substr(0, text.find_first_of("Tt "))).evaluate;
   auto evaluate = [read = std::move(from.evaluate),
                    to_type = converter{to, zone_, from.label}](const row& in) { return to_type(read(in)); };
   return folded({to, std::move(evaluate), from.is_constant, from.position, std::move(from.label)});

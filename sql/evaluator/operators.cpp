@@ -44,21 +44,25 @@ public:
         right_(compiler.coerce(std::move(right), to_type_.to)) {
     left.note_conversion(to_type_.to);
     is_literal_left_ = left.of == type::literal;
-    if (is_literal_left_) std::ignore = compiler.coerce(left, to_type_.to);
+    if (is_literal_left_) literal_left_ = compiler.coerce(left, to_type_.to).evaluate({});
   }
 
   // None: NULL.
   std::optional<int> operator()(const value& left, const row& in) const {
-    return converts_left_ ? compare_to(to_type_(left), right_.evaluate(in))
+    return converts_left_ ? compare_to(converted(left), right_.evaluate(in))
                           : compare_to(left, right_.evaluate(in));
   }
   [[nodiscard]] bool is_distinct_from(const value& left, const row& in) const {
-    const auto a = to_type_(left), b = right_.evaluate(in);
+    const auto a = converted(left), b = right_.evaluate(in);
     return is_null(a) || is_null(b) ? is_null(a) != is_null(b) : compare_to(a, b) != 0;
   }
   [[nodiscard]] type compared_as() const { return to_type_.to; }
 
 private:
+  [[nodiscard]] value converted(const value& left) const {
+    return is_literal_left_ && converts_left_ ? literal_left_ : to_type_(left);
+  }
+
   [[nodiscard]] std::optional<int> compare_to(const value& a, const value& b) const {
     if (is_null(a) || is_null(b)) return std::nullopt;
     if (is_typed(to_type_.to)) return compare(a, b);
@@ -73,6 +77,7 @@ private:
   converter to_type_;
   bool converts_left_, is_literal_left_ = false;
   expression right_;
+  value literal_left_;
 };
 
 expression compile_comparison(const syntax& node, expressions arguments,
@@ -181,6 +186,12 @@ expression compile_match(const syntax& node, expressions arguments, const expres
 
 // Converts the alternatives to one type, and returns that.
 type unify(expressions& alternatives, const expression_compiler& compiler) {
+  const auto has = [&](type wanted) {
+    return std::ranges::any_of(alternatives, [wanted](const expression& each) { return each.of == wanted; });
+  };
+  if (has(type::date) && has(type::member) && !has(type::timestamp))
+    throw refusal{alternatives.front().position, "a member beside a date needs a type",
+                  "cast it, as in x::date or x::timestamptz"};
   type common = type::null;
   for (const auto& each : alternatives) {
     const auto next = common_type(common, each.of);

@@ -30,6 +30,7 @@ SPELLINGS = [
     "SELECT since::date AS a, since::date + 30 AS b, since::date - date '2000-01-01' AS c, since::date < '1999-05-01' AS d,"
     " since >= date '1990-01-01' AS e, extract(epoch from since::date) AS f, since::date::text AS g,"
     " extract(hour from since::date + interval '90' minute) AS h, coalesce(since::date, '2001-02-03') AS i FROM customers ORDER BY id",
+    "SELECT date '2026-01-05' = '2026-01-05T00:00:00+09:00' AS a, '2026-01-05 23:30-05' = date '2026-01-05' AS b",
     "SELECT at::date, count(*), max(at::date) FROM orders GROUP BY 1",
     "SELECT '2026-01-05 23:30-05'::date AS a, timestamptz '2026-01-05 23:30Z'::date AS b, date '2026-03-01' - '2026-02-01' AS c",
     "SELECT (INTERVAL '1.5' SECOND)::text AS a, (INTERVAL '-2' DAY)::text AS b, (INTERVAL '36' HOUR)::text AS c",

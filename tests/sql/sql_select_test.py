@@ -31,6 +31,7 @@ REFUSED = [
     ("SELECT id::^float FROM orders", "numeric"), ("SELECT at + ^interval '1 month' FROM orders", "weeks or smaller"),
     ("SELECT ^shop, count(*) FROM orders", "GROUP BY"), ("SELECT id FROM orders WHERE ^count(*) > 1", "HAVING"),
     ("SELECT sum(id) AS total FROM orders HAVING ^total > 1", "repeat its expression"), ("SELECT ^median(id) FROM orders", "avg"),
+    ("SELECT at::date ^- at FROM orders", "x::date"), ("SELECT coalesce(^at, date '2026-12-31') FROM orders", "x::date"),
     ("SELECT ^stddev(amount) FROM orders GROUP BY shop", "no function 'stddev'"), ("SELECT ^interval '1.5' hour", "'90' minute"),
     ("SELECT ^string_agg(DISTINCT id, ',') FROM orders GROUP BY shop", "no function 'string_agg'"),
     ("SELECT ^percentile_cont(0.5) WITHIN GROUP (ORDER BY id) FROM orders", "duckdb -c"),
