@@ -24,10 +24,21 @@ client::result<client::topic_info> topic_or_name(const client::cluster& cluster,
 struct stored_meaning {
   outcome<schema_ptr> schema = refusal{refusal_code::schema_not_found, "Schema not found"};
   record_prefix foreign_records;
+  record_prefix differing_records; // their store is known to have had another schema under the id
   bool is_topics_own = false, is_store_empty = true;
   std::optional<std::string> other_subject;
   std::string topic_id;
 };
+
+record_prefix find_differing_records(const topic_provenance& known, int32_t id,
+                                     const client::topic_info& topic) {
+  record_prefix out;
+  if (known.is_trusted.has_value()) return out;
+  for (const auto& range : known.ranges)
+    if (range.differing_ids.contains(id))
+      out.extend_to(range.ends.empty() && !topic.origins.empty() ? topic.origins.front().ends : range.ends);
+  return out;
+}
 
 client::result<stored_meaning> find_meaning(store& schemas, const schema_name& name) {
   // A GUID follows from the schema's text, so it means the same everywhere.
@@ -43,6 +54,7 @@ client::result<stored_meaning> find_meaning(store& schemas, const schema_name& n
     out.schema = view.cache.parsed(state, id);
     if (topic.name.empty()) return true;
     out.foreign_records = find_foreign_records(state, id, topic, store_topic);
+    out.differing_records = find_differing_records(state.provenance_of(topic.id), id, topic);
     out.is_topics_own = is_of_topic(state, id, topic.name);
     if (!state.provenance_of(topic.id).is_trusted)
       out.other_subject = subject_of_other_topic(state, id, topic.name);
@@ -56,6 +68,23 @@ std::string describe_record(const schema_name& name, int32_t partition, int64_t 
   return joined("topic ", name.topic, ", partition ", partition, ", offset ", offset, ": ");
 }
 
+std::string readers_remedy(const schema_name& name) {
+  return joined("name the registry of the record's writer with --registry URL; if the topic's "
+                "ids are those of this cluster, run 'pessoa schema trust ",
+                name.topic, "'");
+}
+
+auto make_foreign_check(const schema_name& name, const record_prefix& foreign) {
+  return [name, foreign](int32_t partition, int64_t offset) -> client::result<void> {
+    if (!foreign.contains(partition, offset)) return {};
+    return client::with_remedy(ec::wrong_cluster,
+                               joined(describe_record(name, partition, offset),
+                                      "the record was written with another schema store, so schema ", name.id,
+                                      " of this cluster could misread it"),
+                               readers_remedy(name));
+  };
+}
+
 class store_source : public schema_source {
 public:
   explicit store_source(std::shared_ptr<store> from) : store_(std::move(from)) {}
@@ -64,22 +93,11 @@ public:
     PESSOA_TRY(const auto meaning, find_meaning(*store_, name));
     if (!meaning.schema) return meaning.schema.error().to_error();
     found_schema out{*meaning.schema};
-    const auto remedy = joined("name the registry of the record's writer with --registry URL; if the topic's "
-                               "ids are those of this cluster, run 'pessoa schema trust ",
-                               name.topic, "'");
     if (!meaning.foreign_records.empty())
-      out.check_record = [name, remedy, foreign = meaning.foreign_records](
-                             int32_t partition, int64_t offset) -> client::result<void> {
-        if (!foreign.contains(partition, offset)) return {};
-        return client::with_remedy(ec::wrong_cluster,
-                                   joined(describe_record(name, partition, offset),
-                                          "the record was written with another schema store, so schema ",
-                                          name.id, " of this cluster could misread it"),
-                                   remedy);
-      };
-    else if (meaning.other_subject)
+      out.check_record = make_foreign_check(name, meaning.foreign_records);
+    if (meaning.other_subject && !meaning.foreign_records.contains(0, INT64_MAX))
       out.doubt = joined("topic ", name.topic, " is decoded by schema ", name.id, ", which belongs to ",
-                         *meaning.other_subject, ". If that is wrong, ", remedy);
+                         *meaning.other_subject, ". If that is wrong, ", readers_remedy(name));
     return out;
   }
 
@@ -97,6 +115,21 @@ public:
     return client::with_remedy(
         ec::not_found, "subject " + pessoa::quoted(subject, 300) + " has no schema",
         "register one with 'pessoa schema add SUBJECT FILE'; 'pessoa schema list' shows the subjects");
+  }
+
+  client::result<void> announce_writer(const std::string& topic, int32_t id, const parsed_schema& /*schema*/,
+                                       const warning_handler& /*warn*/) override {
+    const auto meaning = find_meaning(*store_, {.id = id, .topic = topic});
+    if (!meaning && is_outage(meaning.error())) return meaning.error();
+    // The writer itself reports a topic that it cannot use.
+    if (!meaning || !meaning->foreign_records.contains(0, INT64_MAX)) return {};
+    return client::with_remedy(
+        ec::wrong_cluster,
+        joined("in topic ", topic, ", schema id ", id,
+               " is another registry's, so the new records could not be decoded"),
+        joined("name that registry with --registry URL, or write to another topic; if all the topic's "
+               "ids are those of this cluster, run 'pessoa schema trust ",
+               topic, "'"));
   }
 
 private:
@@ -118,6 +151,8 @@ public:
         if (foreign.contains(partition, offset)) return {};
         return conflict(describe_record(name, partition, offset), name);
       };
+    else if (!meaning.differing_records.empty() && agrees(meaning, *found.schema))
+      found.check_record = make_foreign_check(name, meaning.differing_records);
     return found;
   }
 

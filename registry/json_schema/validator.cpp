@@ -97,6 +97,55 @@ std::string find_value_fault(const node& schema, const text_pattern& pattern, co
   return find_number_fault(*schema.own, exact_number::parse(digits).value_or(exact_number{}));
 }
 
+// Equal for equal values. The library would compare integers as doubles.
+std::string comparison_key(const json_adapter& value) {
+  if (value.isInteger()) return std::to_string(value.getInteger());
+  if (value.isString()) return joined(value.getString().size(), ":", value.getString());
+  if (value.isBool()) return value.getBool() ? "true" : "false";
+  if (value.isNull()) return "null";
+  std::string out;
+  if (value.isArray()) {
+    for (const auto& item : value.getArray())
+      out.append(comparison_key(item)).push_back(',');
+    return joined("[", out, "]");
+  }
+  if (value.isObject()) {
+    for (const auto& [name, member] : value.getObject()) // sorted by name
+      out += joined(name.size(), ":", name, comparison_key(member), ",");
+    return joined("{", out, "}");
+  }
+  const double number = value.getDouble();
+  if (std::trunc(number) == number && number >= -0x1p63 && number < 0x1p63)
+    return std::to_string(static_cast<int64_t>(number));
+  append_json_number(out, number);
+  return out;
+}
+
+bool has_unique_items(const Adapter& value, const value_place& place, ValidationResults* faults) {
+  if (!value.isArray()) return true;
+  std::set<std::string> seen;
+  for (const auto& item : static_cast<const json_adapter&>(value).getArray()) {
+    if (seen.insert(comparison_key(item)).second) continue;
+    if (faults != nullptr)
+      faults->pushError(place, joined("the items must be unique, and [", seen.size(), "] repeats one"));
+    return false;
+  }
+  return true;
+}
+
+struct enum_rule {
+  std::map<type_set, std::set<std::string>> keys;
+
+  bool operator()(const Adapter& value, const value_place& place, ValidationResults* faults) const {
+    const auto found = keys.find(type_of_value(value));
+    if (found != keys.end()
+        && found->second.contains(comparison_key(static_cast<const json_adapter&>(value))))
+      return true;
+    if (faults != nullptr) faults->pushError(place, "it is none of the schema's enum values");
+    return false;
+  }
+};
+
 // Faults are listed under the member's name.
 bool is_valid_member(const Subschema& schema, const json_adapter& value, const std::string& name,
                      const value_place& place, ValidationResults* faults) {
@@ -233,8 +282,7 @@ private:
     add_items(*schema.own);
     for (const auto* keyword : {"unevaluatedProperties", "unevaluatedItems"})
       if (child(schema, keyword) != nullptr) leave_out(keyword);
-    // The drafts let a validator ignore it, so the verdict stays exact.
-    if (schema.own->other_values.contains("format")) unchecked.push_back(schema.path() + ": format");
+    if (schema.own->other_values.contains("format")) leave_out("format");
   }
 
   void add_values(const node& schema) {
@@ -251,11 +299,11 @@ private:
           return fault.empty();
         }});
     if (!schema.own || !schema.own->values) return;
-    rule::EnumConstraint allowed;
+    enum_rule allowed;
     for (const auto& each : *schema.own->values)
       if (const auto value = parse_for_library(each.first); !value.is_discarded())
-        allowed.addValue(json_adapter{value});
-    add(allowed);
+        allowed.keys[type_of_value(json_adapter{value})].insert(comparison_key(json_adapter{value}));
+    add(plugged_rule{std::move(allowed)});
   }
 
   void add_members(const constraints& rules) {
@@ -297,7 +345,7 @@ private:
                                                                        : &anything_);
       add(items);
     }
-    if (rules.other_values.contains("uniqueItems")) add(rule::UniqueItemsConstraint{});
+    if (rules.other_values.contains("uniqueItems")) add(plugged_rule{has_unique_items});
     const auto* wanted = child(*present_, "contains");
     if (wanted == nullptr) return;
     const auto least = rules.bounds.at("minContains").limit.text();

@@ -51,13 +51,18 @@ public:
       : stream_operator(context), node_(node) {}
 
   void push(const element& record, size_t) override {
+    headers_.clear();
+    for (const auto& header : record.headers)
+      if (std::count(node_.dropped_headers.begin(), node_.dropped_headers.end(), header.key) == 0)
+        headers_.push_back(header);
     context_.out.add({.topic = &node_.topic, .time = record.time, .cause = context_.present}, record.key,
-                     encoded(node_.encode, record.value, value_), record.headers);
+                     encoded(node_.encode, record.value, value_), headers_);
     ++context_.counts.written;
   }
 
 private:
   const detail::sink_node& node_;
+  std::vector<client::header_ref> headers_;
   std::string value_;
 };
 

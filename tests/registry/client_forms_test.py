@@ -116,6 +116,15 @@ class ClientForms(RestWorld, RegistryWorld):
         write(b"\1" * 20)
         self.assertIn(b"may begin with the GUID", self.ok("consume", "t", "-e", "--decode").err)
 
+    def test_a_decoded_copy_has_no_id_headers(self):
+        self.api.register("s", '"long"')
+        headers = [{"key": name, "value": "\0\0\0\0\1"} for name in ("__key_schema_id", "__value_schema_id", "other")]
+        self.ok("produce", "t", "--create", "-f", "json", stdin=json.dumps({"key": "\2", "value": "\4", "headers": headers}).encode())
+        printed = self.ok("consume", "t", "-e", "--decode", "-f", "json").json()
+        self.assertEqual([each["key"] for each in printed["headers"]], ["other"])
+        self.ok("streams", "run", "copy", "--from", "t", "--to", "copied", "--decode", "--value", "value + 5", "-e")
+        self.assertEqual(self.ok("consume", "copied", "-e", "--decode", "-f", "%k %v").out, b"1 7")
+
     def test_a_refusal_names_a_level_at_which_the_schema_passes(self):
         self.api.register("s", OPEN, schemaType="JSON")
         for schema, level in (WIDER, "FORWARD"), (OPEN | {"title": "again"}, "BACKWARD"), ({"type": "string"}, "NONE"):

@@ -78,6 +78,21 @@ class EncodingChecks(RecordsWorld):
         self.assertIn(b"#/not: pattern", self.ok(*ENCODE, stdin=b'"b"').err)
         self.fails(1, "2 characters", *ENCODE, stdin=b'"bbb"')
 
+    def test_formats_large_integers_and_spaces_are_judged_rightly(self):
+        large = 1234567890123456789
+        for number, (schema, wrong, right) in enumerate((
+                ({"oneOf": [{"type": "string", "format": name} for name in ("date", "email")]}, 1, "2026-01-05"),
+                ({"uniqueItems": True}, [{"a": 1}, {"a": 1.0}], [large, large + 1, str(large), [large], [large + 1], None, 0.5]),
+                ({"enum": [large]}, large + 1, large), ({"pattern": r"^\s[\s-x]\S[\S]$"}, "  a\xa0", "\xa0\u3000a\xe9"))):
+            with self.subTest(schema):
+                self.add_schema(f"s{number}", schema, extension="json")
+                self.ok("produce", "t", f"--encode=s{number}", stdin=json_lines([right]))
+                self.fails(1, "does not fit", "produce", "t", f"--encode=s{number}", stdin=json_lines([wrong]))
+
+    def test_a_cell_of_digits_is_refused_by_its_pattern(self):
+        self.add_schema("t-value", {"properties": {"zip": {"type": "string", "pattern": r"^\d{5}$"}}}, extension="json")
+        self.fails(1, "zip: .*does not match the pattern", *ENCODE, "-f", "csv", stdin=b"zip\n1234\n")
+
     def test_checking_is_bounded(self):
         for count, branches in (40, 2), (10_000, 1):
             steps = {str(n): {"minimum": 0, "allOf": [{"$ref": f"#/$defs/{n + 1}"}] * branches} for n in range(count)}

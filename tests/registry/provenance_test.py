@@ -20,7 +20,10 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.add_schema("orders-value", ORDER, "-b", self.source.rpc)
 
     def source_registry(self):
-        registry = Running(self, "registry", "--listen", "127.0.0.1:0", "-b", self.source.rpc)
+        return self.serve_registry("-b", self.source.rpc)
+
+    def serve_registry(self, *flags):
+        registry = Running(self, "registry", "--listen", "127.0.0.1:0", *flags)
         registry.until(lambda: b"\n" in registry.out)
         return "--registry", registry.out.decode().split("url=")[1].split()[0]
 
@@ -112,6 +115,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.ok("restore", self.path("saved"), "--no-schemas")
         self.assert_refused()
         self.assertEqual(self.ok(*READ, *self.source_registry()).out, ORDERED)
+        self.fails(1, REFUSAL, *READ, *self.serve_registry())
         self.move_by_backup("--no-cut")
         self.assert_refused()
 
@@ -141,6 +145,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.ok("produce", "orders", "--create", "-p", "0", "--encode", *other, stdin=ORDERED)
         self.assert_refused()
         self.assertEqual(self.ok(*READ, *other).out, ORDERED)
+        self.fails(1, "another registry's(?s:.*)--registry", "produce", "orders", "--encode=payments-value", stdin=PAID)
 
     def test_the_clusters_own_records_are_not_decoded_by_another_registry(self):
         self.register_at_source()
@@ -154,6 +159,15 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.ok("produce", "orders", "--encode", *other, stdin=ORDERED)
         self.assertEqual(self.ok(*READ, *other).out, ORDERED * 2)
         self.assert_refused()
+
+    def test_the_warning_also_comes_behind_foreign_records(self):
+        self.register_at_source()
+        self.write_at_source()
+        self.at_source("backup", self.path("saved"), "--no-cut")
+        self.add_schema("payments-value", PAYMENT)
+        self.ok("restore", self.path("saved"), "--no-schemas")
+        self.ok("produce", "orders", stdin=DATA)
+        self.assertIn(b"belongs to payments-value", self.ok(*READ, "-o", "1").err)
 
     def test_a_producers_id_that_belongs_to_another_topic_draws_a_warning(self):
         self.add_schema("payments-value", PAYMENT)

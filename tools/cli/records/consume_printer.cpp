@@ -63,6 +63,11 @@ client::result<void> consume_printer::decode(const client::received& record, rec
   PESSOA_TRY(const auto decoded_value, decoding_.to_json(value));
   view.value = bytes_or(decoded_value, view.value);
   placed.has_decoded_value = decoded_value.has_value();
+  // In a copy of the output, such a header would have the JSON decoded again.
+  std::erase_if(view.headers, [&](const header_view& header) {
+    return (placed.has_decoded_key && header.key == key.header_name())
+           || (placed.has_decoded_value && header.key == value.header_name());
+  });
   return {};
 }
 

@@ -88,7 +88,9 @@ sql_topology::sql_topology(const sql::plan& of, const std::string& application, 
   readers_.emplace_back(of, 0, make_part_decoder(schemas.decoding));
   if (of.stream_join) readers_.emplace_back(of, 1, make_part_decoder(schemas.decoding));
   const auto mapped = of.stream_join ? join_streams() : read_first_source();
-  (of.grouping ? aggregate(mapped) : mapped).map(&item::value).write(target);
+  (of.grouping ? aggregate(mapped) : mapped)
+      .map(&item::value)
+      .write(target, stale_id_headers(of.grouping || of.stream_join, true));
 }
 
 void sql_topology::record_statement(std::string_view text, sql::rule_set rules) {

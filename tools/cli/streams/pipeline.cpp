@@ -314,14 +314,17 @@ std::string encoded_totals(const stream_schemas& schemas, std::string json) {
 template <class K>
 void write_results(const streams::stream<K, evaluated>& input, const pipeline_options& options,
                    const std::string& to, const stream_schemas& schemas) {
+  const bool rewrites_value = options.value || !options.select.empty() || !options.aggregates.empty()
+                              || schemas.decoding.parts().values || schemas.encoders.values;
+  const auto stale = stale_id_headers(options.key.has_value(), rewrites_value);
   const auto write = [&](const auto& results) {
     if constexpr (std::is_same_v<K, std::string>) {
       if (schemas.encoders.keys)
         return results
             .with_key([&schemas](const std::string& key, const auto&) { return schemas.encoded_key(key); })
-            .write(to);
+            .write(to, stale);
     }
-    results.write(to);
+    results.write(to, stale);
   };
   const auto records = input.map(&evaluated::payload);
   if (options.aggregates.empty()) return write(records);

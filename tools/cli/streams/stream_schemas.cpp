@@ -38,4 +38,12 @@ std::string describe_conversions(const schema_flags& flags, const sql::time_zone
                 flags.encode.message, ", zone ", zone.name().empty() ? "UTC" : zone.name());
 }
 
+std::vector<std::string> stale_id_headers(bool rewrites_key, bool rewrites_value) {
+  std::vector<std::string> out;
+  for (const bool is_key : {true, false})
+    if (is_key ? rewrites_key : rewrites_value)
+      out.emplace_back(registry::record_part{.bytes = {}, .is_key = is_key}.header_name());
+  return out;
+}
+
 } // namespace pessoa::cli

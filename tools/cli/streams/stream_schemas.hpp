@@ -10,6 +10,9 @@ namespace pessoa::cli {
 // Workers of one application must agree in this text.
 std::string describe_conversions(const schema_flags& flags, const sql::time_zone& zone);
 
+// The headers that would name the former schema of a rewritten key or value.
+std::vector<std::string> stale_id_headers(bool rewrites_key, bool rewrites_value);
+
 class stream_schemas {
 public:
   stream_schemas(const record_schemas& opened, const registry::warning_handler& warn)

@@ -50,6 +50,10 @@ std::string path_of_member(const std::string& name) {
   return "): " + step.substr(step.starts_with('.') ? 1 : 0) + ": ";
 }
 
+bool refuses_type(const client::error& why, const std::string& name) {
+  return why.message.find(path_of_member(name) + "the schema's type is ") != std::string::npos;
+}
+
 } // namespace
 
 client::result<void> encode_key(const registry::record_encoder& by, std::string_view text,
@@ -76,6 +80,7 @@ client::result<void> csv_row_encoder::encode(const registry::record_encoder& by,
       fields_[cell.name] = field_of_column(cell.name, cells, by.member_names());
   for (auto& cell : cells)
     cell.name = fields_[cell.name];
+  std::map<std::string, client::error> first_faults; // by field
   for (;;) {
     std::string object = "{";
     for (const auto& [name, text] : cells) {
@@ -90,7 +95,13 @@ client::result<void> csv_row_encoder::encode(const registry::record_encoder& by,
       return encoded.error().message.find(path_of_member(cell.name)) != std::string::npos;
     });
     if (refused == cells.end()) return encoded;
+    const auto& first = first_faults.try_emplace(refused->name, encoded.error()).first->second;
     if (columns_of(refused->text).insert(refused->name).second) continue;
+    if (refused->text != R"("")" && refuses_type(encoded.error(), refused->name)
+        && !refuses_type(first, refused->name)) {
+      typed_.erase(refused->name); // the field takes strings, only not this one
+      return first;
+    }
     if (refused->text != R"("")") return encoded;
     if (by.schema().format() == registry::schema_format::json && omitted_.insert(refused->name).second)
       continue;

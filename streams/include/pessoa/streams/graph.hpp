@@ -82,6 +82,7 @@ struct transform_node {
 struct sink_node {
   std::string topic;
   encoder encode = nullptr;
+  std::vector<std::string> dropped_headers = {};
 };
 
 struct repartition_node {

@@ -285,8 +285,10 @@ public:
     return stream<unkeyed, V>{at_.then(detail::transform_node{std::move(apply)})};
   }
 
-  // A missing topic is created. Records keep their time as their timestamp.
-  void write(std::string topic) const { at_.then(detail::sink_node{std::move(topic), detail::encode<V>}); }
+  // A missing topic is created. Records keep their time as their timestamp, and all headers but the named ones.
+  void write(std::string topic, std::vector<std::string> dropped_headers = {}) const {
+    at_.then(detail::sink_node{std::move(topic), detail::encode<V>, std::move(dropped_headers)});
+  }
 
   // -- aggregates ---
 
