@@ -122,8 +122,6 @@ class ClientForms(RestWorld, RegistryWorld):
         self.ok("produce", "t", "--create", "-f", "json", stdin=json.dumps({"key": "\2", "value": "\4", "headers": headers}).encode())
         printed = self.ok("consume", "t", "-e", "--decode", "-f", "json").json()
         self.assertEqual([each["key"] for each in printed["headers"]], ["other"])
-        self.ok("streams", "run", "copy", "--from", "t", "--to", "copied", "--decode", "--value", "value + 5", "-e")
-        self.assertEqual(self.ok("consume", "copied", "-e", "--decode", "-f", "%k %v").out, b"1 7")
 
     def test_a_refusal_names_a_level_at_which_the_schema_passes(self):
         self.api.register("s", OPEN, schemaType="JSON")

@@ -1,4 +1,5 @@
 """pessoa streams run with --decode and --encode."""
+import json
 import unittest
 
 from records_world import ORDER, RecordsWorld, avro_long, avro_string, order
@@ -37,6 +38,13 @@ class Streams(RecordsWorld):
         self.work("copy", 2, *flags, "--on-bad-record", "dead-letter")
         self.assertEqual(self.stored("copy"), [(self.name("a"), framed(self.value, order(1))), (self.name("a"), None)])
         self.assertEqual(self.stored("app.dead"), [unknown, misfit])
+
+    def test_a_rewritten_value_loses_its_id_header_and_a_kept_key_does_not(self):
+        header = framed(self.add_schema("numbers", '"long"'), b"").decode()
+        headers = [{"key": name, "value": header} for name in ("__key_schema_id", "__value_schema_id")]
+        self.ok("produce", "orders", "-f", "json", stdin=json.dumps({"key": "\2", "value": "\4", "headers": headers}).encode())
+        self.work("copy", 1, *RUN, "--to", "copy", "--decode", "--value", "value + 5")
+        self.assertEqual(self.ok("consume", "copy", "-e", "--decode", "-f", "%k %v").out, b"1 7")
 
     def test_totals_go_on_with_new_flags_and_schemas(self):
         flags = (*RUN, "--to", "totals", "--key", "value->>'shop'", "--sum", "n=value->>'id'")
