@@ -50,7 +50,7 @@ private:
   // Readers with a buffer of their own never ask for so little, and get no second one.
   static constexpr size_t header_bytes_max = 8, read_ahead_bytes = 4096;
 
-  // Whatever the cause, the connection is of no more use.
+  // The connection is of no more use after any error.
   static kj::Exception failure(const char* call, int number) {
     return {kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
             kj::str(call, ": ", std::strerror(number))};
