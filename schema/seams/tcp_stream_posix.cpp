@@ -42,8 +42,8 @@ public:
     if (!disconnected_) disconnected_ = observer_.whenWriteDisconnected().fork();
     return disconnected_->addBranch();
   }
-  void shutdownWrite() override { KJ_SYSCALL(::shutdown(socket_.get(), SHUT_WR)); }
-  void abortRead() override { KJ_SYSCALL(::shutdown(socket_.get(), SHUT_RD)); }
+  void shutdownWrite() override { shut_down(SHUT_WR); }
+  void abortRead() override { shut_down(SHUT_RD); }
   [[nodiscard]] kj::Maybe<int> getFd() const override { return socket_.get(); }
 
 private:
@@ -54,6 +54,10 @@ private:
   static kj::Exception failure(const char* call, int number) {
     return {kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
             kj::str(call, ": ", std::strerror(number))};
+  }
+
+  void shut_down(int direction) {
+    if (::shutdown(socket_.get(), direction) != 0) kj::throwFatalException(failure("::shutdown()", errno));
   }
 
   kj::Promise<size_t> fill(kj::ArrayPtr<kj::byte> into, size_t min_bytes, size_t filled) {
