@@ -36,6 +36,11 @@ public:
     };
   }
 
+  [[nodiscard]] std::optional<std::string> announced_expiry() {
+    const std::lock_guard lock{mutex_};
+    return store_ == nullptr ? std::nullopt : store_->announced_expiry();
+  }
+
   void close() {
     std::deque<request> dropped;
     const std::lock_guard lock{mutex_};
@@ -49,6 +54,8 @@ private:
     request next;
     const std::lock_guard lock{mutex_};
     if (store_ == nullptr) return false;
+    const auto repeated = store_->repeated_requests();
+    counters_->retries.fetch_add(repeated - std::exchange(repeated_, repeated), std::memory_order_relaxed);
     if (waiting_.empty()) {
       --running_;
       return true;
@@ -63,6 +70,7 @@ private:
   std::mutex mutex_; // also held during each call of the store, so that close() can end it
   object_store* store_;
   size_t running_ = 0;
+  uint64_t repeated_ = 0; // of the store's repeated requests, those that are counted
   std::deque<request> waiting_;
 };
 
@@ -76,6 +84,8 @@ void queued_store::close() {
   queue_->close();
   store_.reset();
 }
+
+std::optional<std::string> queued_store::announced_expiry() const { return queue_->announced_expiry(); }
 
 void queued_store::create(std::string key, bytes content, answer<bool> done) {
   done = queue_->then<bool>(std::move(done), [size = content.size()](auto& counters, const auto& created) {

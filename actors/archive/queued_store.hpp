@@ -14,6 +14,8 @@ struct bucket_counters : counter_list {
   counter lists{*this, requests, requests_about, {{"request", "list"}}};
   counter deletes{*this, requests, requests_about, {{"request", "delete"}}};
   counter errors{*this, "pessoa_bucket_errors_total", "Requests to the bucket that have failed."};
+  counter retries{*this, "pessoa_bucket_retries_total",
+                  "Requests to the bucket that the store has repeated."};
   counter uploaded_bytes{*this, "pessoa_bucket_uploaded_bytes_total", "Bytes written to the bucket."};
   counter downloaded_bytes{*this, "pessoa_bucket_downloaded_bytes_total", "Bytes read from the bucket."};
 
@@ -35,6 +37,7 @@ public:
   void close();
 
   [[nodiscard]] std::string name() const override { return name_; }
+  [[nodiscard]] std::optional<std::string> announced_expiry() const override;
   void create(std::string key, bytes content, answer<bool> done) override;
   void overwrite(std::string key, bytes content, answer<void> done) override;
   void read(std::string key, uint64_t position, uint64_t size, answer<bytes> done) override;

@@ -114,7 +114,9 @@ struct node_settings {
 
   // -- the bucket ---
   std::string bucket;             // as parse_bucket_address() reads it, and has read it; empty: none
-  std::string bucket_credentials; // a path; empty: the AWS_* variables
+  std::string bucket_credentials; // a path, or empty
+  std::string bucket_provider;    // of the credentials; empty: the first that is set up
+  std::string bucket_profile;     // in AWS's files, or empty
   duration bucket_interval = std::chrono::minutes{10};
   uint64_t bucket_memory_bytes = 128ULL << 20U;
   friend bool operator==(const node_settings&, const node_settings&) = default;
