@@ -72,6 +72,8 @@ struct fetch_command {
   bool committed = false;      // reads below the last stable offset only
   bool with_aborted = false;   // lists the aborted ranges, as a committed fetch does
   read_locality locality = {};
+  // Readers share the memory for evicted records: a connection's number, or minus the id of an actor. 0: all others.
+  int64_t reader = 0;
 
   [[nodiscard]] bool lists_aborted() const { return committed || with_aborted; }
 };
