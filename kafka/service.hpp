@@ -1,7 +1,8 @@
 // The seam between a connection and the requests on it: the listener (node/) brings whole frames in their order, the
 // service answers each, in its own time. The listener writes the answers in the order of the requests.
 //
-// Commands to a partition are sent before serve() returns, so requests of one connection reach it in order.
+// Commands to a partition are sent before serve() returns, so requests of one connection reach it in order. The listener
+// keeps a request back until those whose effects it has to see are answered.
 #pragma once
 
 #include "api/login.hpp"
@@ -62,9 +63,23 @@ protected:
   ~answer_listener() = default;
 };
 
+// Decides which earlier requests of its connection a request waits for.
+enum class request_kind : uint8_t {
+  read,
+  session_fetch, // a read that advances the connection's fetch session
+  // Writes. Their recipient takes those of one kind in order, and judges each by its newest state.
+  produce,
+  group_member,
+  queue_worker,
+  other_write,
+};
+
 class service {
 public:
   virtual ~service() noexcept(false) = default;
+  [[nodiscard]] virtual request_kind kind_of(const caller& /*from*/, const request_frame& /*frame*/) const {
+    return request_kind::read;
+  }
   // Never rejects. Dropping the promise abandons what is parked for it.
   virtual kj::Promise<answer> serve(const std::shared_ptr<caller>& from, request_frame frame) = 0;
   // The fast path, for frequent requests that are never parked. True: the request was taken, and `to` gets the answer, perhaps
