@@ -166,6 +166,7 @@ using replica_actor = caf::typed_actor<
   caf::reacts_to<ptr<epoch_failed>>,
   // INTERNAL
   caf::reacts_to<ptr<log_job_done>>,
+  caf::reacts_to<ptr<bucket_answer>>,
   caf::reacts_to<ptr<compaction_done>>,
   caf::reacts_to<compact_atom>,
   caf::reacts_to<ptr<table_job_done>>,

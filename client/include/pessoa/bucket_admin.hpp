@@ -8,7 +8,8 @@ namespace pessoa::client {
 
 struct bucket_node {
   int32_t id = -1;
-  // "ready", "starting", "upgrading", "waiting", "failing", "no_catalog", "shared", "restoring", "no_bucket". "unknown": see `error`.
+  // "ready", "starting", "upgrading", "waiting", "failing", "no_catalog", "shared", "restoring", "rehearsing", "no_bucket".
+  // "unknown": see `error`.
   std::string state;
   std::string bucket;      // "s3://events/prod", or a directory; empty: it runs without --bucket
   bool may_upload = false; // it has found this cluster's catalog there
@@ -17,12 +18,14 @@ struct bucket_node {
   std::string problem;                       // not of single partitions; with its remedy
   uint64_t memory_bytes = 0;
   std::optional<client::error> error; // it did not answer
+  bool may_evict = false; // it may upload, its store has passed the probe, and no expiry is announced
+  std::vector<std::string> eviction_problems = {}; // why it keeps records that are due to leave its disk
 };
 
 struct bucket_partition {
   topic_partition at;
   int32_t leader = -1;
-  // "current", "uploading", "listing", "local_only", "unconfirmed", "no_permit", "failing", "stuck".
+  // "current", "waiting", "uploading", "listing", "local_only", "rehearsing", "unconfirmed", "no_permit", "failing", "stuck".
   // "unknown": no leader has answered, and the numbers mean nothing.
   std::string state;
   std::string reason; // why it waits, with the remedy
@@ -34,6 +37,16 @@ struct bucket_partition {
   uint64_t waiting_bytes = 0;                           // on the disks, and not uploaded yet
   std::optional<std::chrono::milliseconds> waiting_for; // as far as this leader knows
   std::string damage;                                   // names a missing or damaged object
+  int64_t saved_start = -1; // the log start that a restore would have; -1: as for `uploaded_end`
+};
+
+// Something that a restore from the bucket would lack now.
+struct bucket_lack {
+  std::string kind;   // waiting: "group_offsets", "catalog". Left out: "topic", "queues", "access"
+  std::string name;   // of a topic; else empty
+  std::string reason; // with the remedy, if there is one
+  int32_t node = -1;  // that has to save it
+  std::optional<std::chrono::milliseconds> waiting_for;
 };
 
 struct bucket_status {
@@ -44,6 +57,9 @@ struct bucket_status {
   std::vector<std::string> folders;        // ids of topics that the bucket has and this cluster does not know
   std::vector<std::string> other_archives; // of other clusters, or earlier ones of this cluster
   std::optional<client::error> survey_error; // those two could not be listed now
+  bool rehearsal = false;                    // the cluster only reads the archive
+  std::vector<bucket_lack> waiting = {};     // is still to be saved, besides the partitions
+  std::vector<bucket_lack> left_out = {};    // is never saved
 
   // Whether every node and the leader of every partition has answered.
   [[nodiscard]] bool complete() const;
