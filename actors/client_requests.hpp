@@ -72,8 +72,7 @@ struct fetch_command {
   bool committed = false;      // reads below the last stable offset only
   bool with_aborted = false;   // lists the aborted ranges, as a committed fetch does
   read_locality locality = {};
-  // Readers share the memory for evicted records: a connection's number, or minus the id of an actor. 0: all others.
-  int64_t reader = 0;
+  uint64_t reader = 0; // whose share of the block cache evicted records take; 0: the node's own
 
   [[nodiscard]] bool lists_aborted() const { return committed || with_aborted; }
 };
