@@ -15,6 +15,8 @@ pessoa_library(pessoa_protocol PLANTED
     archive/chain_rules.cpp
     archive/object_format.cpp
     archive/restore_origin.cpp
+    archive/sealed_object.cpp
+    archive/sign_of_life.cpp
     archive/object_path.cpp
     coordinator/log_shortening.cpp
     coordinator/record_queue.cpp

@@ -415,6 +415,15 @@ result<void> metadata_image::take(const topic_created& r, metadata_index) {
   return {};
 }
 
+result<void> metadata_image::take(const partition_resumed& r, metadata_index /*index*/) {
+  if (find(r.key) == nullptr) return wrong(to_string(r.key), " is resumed and does not exist");
+  auto& origins = topics_.at(r.key.topic).restore.archived.partitions;
+  const auto index = static_cast<size_t>(r.key.index.value());
+  if (origins.size() <= index) origins.resize(index + 1);
+  origins[index] = r.origin;
+  return {};
+}
+
 result<void> metadata_image::take(const origins_changed& r, metadata_index /*index*/) {
   const auto found = topics_.find(r.topic);
   if (found == topics_.end()) return wrong("topic ", r.topic, " gets origins and does not exist");
@@ -638,7 +647,7 @@ uint64_t metadata_image::digest() const {
     out.add(bucket_.archive);
     out.add(bucket_.bucket);
     out.add(bucket_.former);
-    out.add(bucket_.restoring ? 1 : 0);
+    out.add((bucket_.restoring ? 1 : 0) + (bucket_.rehearsal ? 2 : 0));
   }
   for (auto& term : history_.terms()) {
     out.add(term.index.value());

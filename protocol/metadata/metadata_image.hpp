@@ -172,6 +172,7 @@ private:
   result<void> take(const node_registered& r, metadata_index index);
   result<void> take(const topic_created& r, metadata_index index);
   result<void> take(const origins_changed& r, metadata_index index);
+  result<void> take(const partition_resumed& r, metadata_index index);
   result<void> take(const topic_restored& r, metadata_index index);
   result<void> take(const topic_deleted& r, metadata_index index);
   result<void> take(const topic_config_changed& r, metadata_index index);

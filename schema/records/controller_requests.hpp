@@ -164,6 +164,8 @@ struct elect_leader_request {
   bool unclean = false;
   node_id node{-1};           // of an unclean election; -1: the one with the best log
   bool validate_only = false; // only the notes are wanted
+  // Of an unclean election: the partition continues behind this object. It needs feature level 4.
+  std::optional<partition_origin> origin = {};
   friend bool operator==(const elect_leader_request&, const elect_leader_request&) = default;
 };
 
@@ -214,7 +216,8 @@ struct choose_bucket_request {
 // Ends a restore from a bucket: the archive becomes the cluster's. It needs feature level 3.
 struct adopt_archive_request {
   archive_id archive;
-  uint32_t topics = 0; // so many have been created from it
+  uint32_t topics = 0;    // so many have been created from it
+  bool rehearsal = false; // see bucket_chosen
   friend bool operator==(const adopt_archive_request&, const adopt_archive_request&) = default;
 };
 

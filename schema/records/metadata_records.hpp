@@ -71,8 +71,8 @@ struct partition_origin {
   friend bool operator==(const partition_origin&, const partition_origin&) = default;
 };
 struct archive_origin {
-  archive_id archive = {}; // nil: the topic is not from a bucket
-  std::vector<partition_origin> partitions = {};
+  archive_id archive = {};                       // nil: the topic is not from a bucket
+  std::vector<partition_origin> partitions = {}; // by index; also of those that were resumed
   friend bool operator==(const archive_origin&, const archive_origin&) = default;
 };
 
@@ -106,6 +106,13 @@ struct origins_changed {
   topic_id topic;
   std::vector<topic_origin> origins;
   friend bool operator==(const origins_changed&, const origins_changed&) = default;
+};
+
+// A partition has lost its replicas, and empty ones begin behind its objects. It needs feature level 4.
+struct partition_resumed {
+  partition_key key;
+  partition_origin origin; // takes its place in restore_mark::archived
+  friend bool operator==(const partition_resumed&, const partition_resumed&) = default;
 };
 
 // The restore of the topic has finished.
@@ -293,6 +300,8 @@ struct bucket_chosen {
   std::string bucket;     // its name, for messages
   archive_id former = {}; // the cluster's archive before a restore took over this one
   bool restoring = false; // from then until the claim
+  bool rehearsal =
+      false; // the archive is another cluster's, and this one only reads it; needs feature level 4
   friend bool operator==(const bucket_chosen&, const bucket_chosen&) = default;
 };
 
@@ -302,6 +311,6 @@ using metadata_record =
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
                  moves_configured, topic_restored, access_changed, hold_changed, bucket_chosen,
-                 origins_changed>;
+                 origins_changed, partition_resumed>;
 
 } // namespace pessoa

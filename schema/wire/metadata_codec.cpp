@@ -93,7 +93,7 @@ struct writer {
     b.setRestoreSource(r.restore.source);
     b.setRestoring(r.restore.running);
     b.setMirror(r.restore.mirror);
-    if (!r.restore.archived.archive.is_nil()) write_archive_origin(r.restore.archived, b.initArchived());
+    if (r.restore.archived != archive_origin{}) write_archive_origin(r.restore.archived, b.initArchived());
     if (const auto& origins = r.restore.origins; !origins.empty())
       write_origins(origins, b.initOrigins(static_cast<unsigned>(origins.size())));
     write(r.topic, b.initTopic());
@@ -106,6 +106,12 @@ struct writer {
     auto b = out.initOriginsChanged();
     write(r.topic, b.initTopic());
     write_origins(r.origins, b.initOrigins(static_cast<unsigned>(r.origins.size())));
+  }
+  void operator()(const partition_resumed& r) {
+    auto b = out.initPartitionResumed();
+    write(r.key.topic, b.initTopic());
+    b.setPartition(r.key.index.value());
+    write_partition_origin(r.origin, b.initOrigin());
   }
   void operator()(const access_changed& r) { write_access_change(r, out.initAccessChanged()); }
   void operator()(const topic_restored& r) { write(r.topic, out.initTopicRestored()); }
@@ -203,6 +209,7 @@ struct writer {
     b.setBucket(text(r.bucket));
     write(r.former, b.initFormer());
     b.setRestoring(r.restoring);
+    b.setRehearsal(r.rehearsal);
   }
   void operator()(const losses_acknowledged&) { out.setLossesAcknowledged(); }
   void operator()(const node_fenced& r) {
@@ -378,6 +385,11 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   }
   case MetadataRecord::ORIGINS_CHANGED:
     return read_origins_changed(in.getOriginsChanged());
+  case MetadataRecord::PARTITION_RESUMED: {
+    const auto r = in.getPartitionResumed();
+    return metadata_record{partition_resumed{{read<topic_id>(r.getTopic()), partition_id{r.getPartition()}},
+                                             read_partition_origin(r.getOrigin())}};
+  }
   case MetadataRecord::TOPIC_RESTORED:
     return metadata_record{topic_restored{read<topic_id>(in.getTopicRestored())}};
   case MetadataRecord::TOPIC_DELETED: {
@@ -428,7 +440,8 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   case MetadataRecord::BUCKET_CHOSEN: {
     auto r = in.getBucketChosen();
     return metadata_record{bucket_chosen{read<archive_id>(r.getArchive()), to_text(r.getBucket()),
-                                         read<archive_id>(r.getFormer()), r.getRestoring()}};
+                                         read<archive_id>(r.getFormer()), r.getRestoring(),
+                                         r.getRehearsal()}};
   }
   case MetadataRecord::LOSSES_ACKNOWLEDGED:
     return metadata_record{losses_acknowledged{}};

@@ -153,7 +153,7 @@ struct CreateTopic {
   id @9 :Client.Uuid;
   archived @10 :Client.ArchiveOrigin;
 }
-struct AdoptArchive { archive @0 :Client.Uuid; topics @1 :UInt32; }
+struct AdoptArchive { archive @0 :Client.Uuid; topics @1 :UInt32; rehearsal @2 :Bool; }
 struct AlterTopic {
   name @0 :Text;
   partitions @1 :Int32;
@@ -175,7 +175,14 @@ struct ChangeHold { action @0 :Client.HoldAction; hold @1 :Int64; released @2 :L
 struct ChooseBucket { archive @0 :Client.Uuid; bucket @1 :Text; replaces @2 :Client.Uuid; claims @3 :Bool; }
 struct RecordLeaderLoss { loss @0 :Data; leader @1 :Int32; epoch @2 :Int32; }  # `loss` as in recordLoss
 struct ConfigureMoves { pause @0 :Bool; resume @1 :Bool; bytesPerSecond @2 :UInt64; }
-struct ElectLeader { topic @0 :Text; partition @1 :Int32; unclean @2 :Bool; node @3 :Int32; validateOnly @4 :Bool; }
+struct ElectLeader {
+  topic @0 :Text;
+  partition @1 :Int32;
+  unclean @2 :Bool;
+  node @3 :Int32;
+  validateOnly @4 :Bool;
+  origin @5 :Client.PartitionOrigin;
+}
 struct DrainNode { node @0 :Int32; drain @1 :Bool; force @2 :Bool; keepMs @3 :Int64; }
 struct RemoveNodes { nodes @0 :List(Int32); lowerReplicas @1 :Bool; cancel @2 :Bool; }
 struct DeleteTopic { name @0 :Text; id @1 :Client.Uuid; }

@@ -177,10 +177,11 @@ struct request_writer {
     b.setBytesPerSecond(bytes_per_second);
   }
   void operator()(const adopt_archive_request& r) {
-    const auto& [archive, topics] = r;
+    const auto& [archive, topics, rehearsal] = r;
     auto b = out.initAdoptArchive();
     write(archive, b.initArchive());
     b.setTopics(topics);
+    b.setRehearsal(rehearsal);
   }
   void operator()(const change_hold_request& r) {
     const auto& [what, hold, released] = r;
@@ -190,13 +191,14 @@ struct request_writer {
     write_topic_ids(released, b.initReleased(length(released)));
   }
   void operator()(const elect_leader_request& r) {
-    auto& [topic, partition, unclean, node, validate_only] = r;
+    auto& [topic, partition, unclean, node, validate_only, origin] = r;
     auto b = out.initElectLeader();
     b.setTopic(to_wire(topic));
     b.setPartition(partition.value());
     b.setUnclean(unclean);
     b.setNode(node.value());
     b.setValidateOnly(validate_only);
+    if (origin) write_partition_origin(*origin, b.initOrigin());
   }
   void operator()(const check_stop_request& r) {
     auto& [nodes] = r;
@@ -533,9 +535,10 @@ result<controller_request> read_request(AskController::What::Reader in) {
   }
   case what::ELECT_LEADER: {
     auto r = in.getElectLeader();
-    return controller_request{elect_leader_request{from_wire(r.getTopic()), partition_id{r.getPartition()},
-                                                   r.getUnclean(), node_id{r.getNode()},
-                                                   r.getValidateOnly()}};
+    return controller_request{elect_leader_request{
+        from_wire(r.getTopic()), partition_id{r.getPartition()}, r.getUnclean(), node_id{r.getNode()},
+        r.getValidateOnly(),
+        r.hasOrigin() ? std::optional{read_partition_origin(r.getOrigin())} : std::nullopt}};
   }
   case what::CHECK_STOP: {
     PESSOA_TRY(auto nodes, read_node_ids(in.getCheckStop()));
@@ -553,7 +556,8 @@ result<controller_request> read_request(AskController::What::Reader in) {
   }
   case what::ADOPT_ARCHIVE: {
     const auto r = in.getAdoptArchive();
-    return controller_request{adopt_archive_request{read<archive_id>(r.getArchive()), r.getTopics()}};
+    return controller_request{
+        adopt_archive_request{read<archive_id>(r.getArchive()), r.getTopics(), r.getRehearsal()}};
   }
   case what::CHANGE_HOLD: {
     const auto r = in.getChangeHold();

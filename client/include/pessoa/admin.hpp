@@ -170,6 +170,9 @@ struct move_settings {
 struct unclean_election {
   std::optional<int32_t> node = {}; // none: the one with the best log
   bool validate_only = false;       // nothing changes, and the notes say what would
+  // The partition continues behind its objects in the bucket, on a node without its records. Errors also: not_found (it has no
+  // objects), unsupported_version, and those of the store.
+  bool from_bucket = false;
 };
 struct drain_options {
   bool force = false;                  // also if the node cannot stop
