@@ -3,6 +3,7 @@
 #pragma once
 
 #include "pessoa/record.hpp"
+#include "schema/id_headers.hpp"
 
 namespace pessoa::registry {
 
@@ -16,9 +17,7 @@ struct record_part {
   std::optional<std::string_view> id_header = {};
 
   static record_part of(const client::received& record, bool is_key);
-  [[nodiscard]] std::string_view header_name() const {
-    return is_key ? "__key_schema_id" : "__value_schema_id";
-  }
+  [[nodiscard]] std::string_view header_name() const { return id_header_name(is_key); }
 };
 
 // A schema as a record names it. An id has a meaning only in one store, so the record's topic belongs to it.
