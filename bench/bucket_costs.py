@@ -1,11 +1,13 @@
 """What a bucket costs. Speeds are ratios of runs in turn, and medians of the rounds.
 
 hang: the tail beside a bucket that hangs. move: a partition of which 95 % are evicted. read: one reader at 20 ms per request, and 200
-readers. objects: a hundred times the objects, and idle partitions. plain: no bucket, against --before.
+readers. slow: a reader beside a slow queue worker. objects: a hundred times the objects, and idle partitions. plain: no bucket, against
+--before.
 """
 from __future__ import annotations
 
 import argparse
+import itertools
 import json
 import os
 import random
@@ -14,6 +16,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
@@ -99,6 +102,14 @@ def create_evicting(cluster: Cluster, topic: str, *flags: str) -> None:
 def await_eviction(cluster: Cluster, topic: str) -> None:
     until(lambda: all(each.get("localStart", 0) == each["logEnd"] for each in cluster.describe(topic)["partitions"]),
           f"the eviction of {topic}", 5 * PATIENCE)
+
+
+def write_large_objects(cluster: Cluster, topic: str, partitions: int, records: int) -> None:
+    """Uploads begin only when all is written."""
+    create_evicting(cluster, topic, "-p", str(partitions), "-c", "remote.storage.enable=false")
+    bench(cluster, "produce", topic, records, "--partitions-touched", str(partitions))
+    run(cluster, "topic", "alter", topic, "-c", "remote.storage.enable=true")
+    await_eviction(cluster, topic)
 
 
 def restart(node: Node) -> float:
@@ -219,10 +230,7 @@ def measure_many_readers(cluster: Cluster, proxy: SlowProxy, records: int, reade
     """Each has a partition of its own."""
     node = cluster.nodes[0]
     proxy.delay = 0
-    run(cluster, "topic", "create", "wide", "-p", str(readers), "-c", "remote.storage.enable=false", "-c", "local.retention.ms=1")
-    bench(cluster, "produce", "wide", records, "--partitions-touched", str(readers))
-    run(cluster, "topic", "alter", "wide", "-c", "remote.storage.enable=true")  # only now, so that the objects are large
-    await_eviction(cluster, "wide")
+    write_large_objects(cluster, "wide", readers, records)
     restart(node)
     proxy.delay = 0.02
     resident, peak, peak_resident, began = counter(node, "pessoa_memory_resident_bytes"), 0.0, 0.0, time.monotonic()
@@ -245,6 +253,43 @@ def measure_read(options: argparse.Namespace, targets: Targets) -> None:
     with on_minio(1) as (cluster, proxy):
         measure_one_reader(cluster, proxy, records, options.rounds, targets)
         measure_many_readers(cluster, proxy, 2 * records, options.readers, targets)
+
+
+# -- slow ---
+
+def measure_slow(options: argparse.Namespace, targets: Targets) -> None:
+    partitions, records = 160, (options.mib or 10) * RECORDS_PER_MIB
+    with on_minio(1) as (cluster, proxy):
+        node = cluster.nodes[0]
+        write_large_objects(cluster, "jobs", partitions, partitions * RECORDS_PER_MIB)
+        write_large_objects(cluster, "other", 1, records)
+        queues = itertools.count()
+
+        def read(has_worker: bool) -> dict[str, float]:
+            restart(node)
+            until(lambda: all(each["state"] == "current" for each in status(cluster)["partitions"]), "the newest objects are listed")
+            with ExitStack() as others:
+                if has_worker:
+                    others.enter_context(beside(cluster, "queue", "work", f"q{next(queues)}", "--from", "jobs", "--", "sleep", "0.1"))
+                    until(lambda: counter(node, "pessoa_bucket_downloaded_bytes_total") > 32 * MIB, "the worker's downloads")
+                time.sleep(2)
+                began = time.monotonic()
+                with beside(cluster, "bench", "consume", "--topic", "other", "--records", str(records)) as reading:
+                    watchdog = threading.Timer(PATIENCE, reading.kill)  # wait() with a timeout would poll
+                    watchdog.start()
+                    code = reading.wait()
+                    watchdog.cancel()
+                seconds = time.monotonic() - began
+                if code != 0 and seconds < PATIENCE:
+                    raise Trouble(f"the reader ended with {code}")
+                if code != 0:
+                    print("the reader has not finished")
+                return {"s": seconds}
+
+        for delay in 0.0, 0.02:
+            proxy.delay = delay
+            ratios = ratios_in_turn(options.rounds, {"alone": lambda: read(False), "beside the worker": lambda: read(True)})
+            targets.at_most(f"time at {1000 * delay:g} ms per request, beside the worker to alone", ratios["s"], 3)
 
 
 # -- objects ---
@@ -348,14 +393,15 @@ def measure_plain(options: argparse.Namespace, targets: Targets) -> None:
         targets.at_least(f"{unit}, now to before", ratio, 0.95)
 
 
-ROWS = {"hang": measure_hang, "move": measure_move, "read": measure_read, "objects": measure_objects, "plain": measure_plain}
+ROWS = {"hang": measure_hang, "move": measure_move, "read": measure_read, "slow": measure_slow, "objects": measure_objects,
+        "plain": measure_plain}
 
 
 def main(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("rows", nargs="+", choices=ROWS)
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--mib", type=int, help="of records (hang 200, move 400, read and plain 500)")
+    parser.add_argument("--mib", type=int, help="of records (hang 200, move 400, read and plain 500, slow 10)")
     parser.add_argument("--readers", type=int, default=200)
     parser.add_argument("--objects", type=int, default=3,
                         help="of each partition at first; then a hundred times as many, ten a second. Seeks are judged from 100 on")

@@ -1,5 +1,6 @@
 #include "node/front.hpp"
 
+#include "actors/archive/node_bucket.hpp"
 #include "actors/route_handles.hpp"
 #include "actors/type_ids.hpp"
 #include "api/bridge.hpp"
@@ -162,6 +163,8 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
   if (may_redirect && cut_off(topic, partition)) command->deadline = time().now();
   // A parked fetch holds no memory; its bytes are reserved before they are read.
   command->reserve = [replies = replies_](size_t bytes) { return reserve(*replies, bytes); };
+  if (reader_ == 0 && node_.env->bucket != nullptr) reader_ = node_.env->bucket->blocks().new_reader();
+  command->reader = reader_;
   auto made = bridge<actors::fetched>(loop_, leader_ended);
   command->reply = made.reply;
   auto answered = std::make_shared<bool>(false);

@@ -114,6 +114,7 @@ private:
   std::shared_ptr<outbox> outbox_;
   std::shared_ptr<byte_budget> replies_;
   uint64_t connection_;
+  uint64_t reader_ = 0; // of the block cache, from the first fetch on
   instant opened_;
   std::shared_ptr<api::redirect> redirect_ = std::make_shared<api::redirect>(api::redirect::none);
   // In which epochs of the offsets topic's partitions members have spoken on this connection.

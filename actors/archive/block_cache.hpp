@@ -2,6 +2,10 @@
 //
 // A download first reserves its bytes. A block then stays until a consumer has read it to its end, or for `safe_time`.
 // After that it goes when its memory is needed, the least recently used first.
+//
+// Until then its bytes count as held by the reader that has asked for it. A reader holds at most three times what stays free, so
+// a slow one waits for its own blocks, and the others do not. A reader that holds nothing goes first, and may take a block that
+// has been left alone for `stale_time`.
 #pragma once
 
 #include "protocol/archive/object_format.hpp"
@@ -21,14 +25,17 @@ struct cached_block {
 class block_cache {
 public:
   using owner = uint64_t;                    // one history of one partition
+  using reader = uint64_t;                   // a connection or a queue; 0: the node itself
+  using claim = uint64_t;                    // of a download that has asked for memory; 0: none
   using reservation = std::shared_ptr<void>; // its bytes are free again when its last copy has gone
   using header_ptr = std::shared_ptr<const protocol::object_header>;
-  static constexpr duration safe_time = std::chrono::seconds{10};
+  static constexpr duration safe_time = std::chrono::seconds{10}, stale_time = std::chrono::seconds{1};
 
   block_cache(uint64_t memory_bytes, const clock& time);
 
   [[nodiscard]] uint64_t bytes_in_use() const;
   [[nodiscard]] owner new_owner();
+  [[nodiscard]] reader new_reader();
   void forget(owner whose);
   // Drops the downloads that wait.
   void close();
@@ -37,9 +44,11 @@ public:
   void add_header(owner whose, header_ptr header);
 
   // `granted` runs once, on any thread, perhaps before this returns. Call expire() now and then until it has.
-  void reserve(uint64_t size, std::function<void(reservation)> granted);
-  // For reading ahead: null unless half of the memory stays available and no download waits.
-  [[nodiscard]] reservation reserve_spare(uint64_t size);
+  claim reserve(reader who, uint64_t size, std::function<void(reservation)> granted);
+  // Another reader wants that download, which then takes the first turn of either. No effect once it is granted.
+  void join(claim download, reader who);
+  // For reading ahead: null if the reader would hold more than stays free, or if a download waits that is within its share.
+  [[nodiscard]] reservation reserve_spare(reader who, uint64_t size);
   void expire();
 
   // The blocks take the place of their reservation.

@@ -17,9 +17,9 @@ constexpr duration damage_memory = std::chrono::seconds{2};
 block_loader::block_loader(const archive_context& context, object_reader& objects, object_chain& chain)
     : context_(context), objects_(objects), chain_(chain) {}
 
-bool block_loader::is_downloading(offset at) const {
+const block_loader::open_download* block_loader::download_of(offset at) const {
   const auto found = downloading_.upper_bound(at);
-  return found != downloading_.end() && found->second <= at;
+  return found != downloading_.end() && found->second.begin <= at ? &found->second : nullptr;
 }
 
 std::optional<error> block_loader::damage_at(offset at) const {
@@ -69,26 +69,38 @@ void block_loader::locate(offset at, std::optional<protocol::object_number> near
       });
 }
 
-void block_loader::load(offset at) {
-  if (chain_.readable() == nullptr || at >= chain_.readable()->end || !pause_.is_over(context_.now())
-      || is_downloading(at))
+void block_loader::load(offset at, block_cache::reader who) {
+  if (const auto* open = download_of(at)) {
+    // It may wait behind the other downloads of a slow reader.
+    if (open->claim != 0) context_.bucket().blocks().join(open->claim, who);
     return;
+  }
+  if (chain_.readable() == nullptr || at >= chain_.readable()->end || !pause_.is_over(context_.now())) return;
   if (locating_.size() + downloading_.size() >= loads_max || !locating_.insert(at).second) return;
   const auto position = positions_.find(at);
   locate(at, position != positions_.end() ? std::optional{position->second.object} : std::nullopt,
-         [this, at](const result<header_ptr>& object) {
+         [this, at, who](const result<header_ptr>& object) {
            locating_.erase(at);
            if (!object) return failed(at, at + 1, object.error());
-           if (!is_downloading(at) && !objects_.is_cached(at))
-             download(*object, protocol::block_with(**object, at), 1, nullptr);
+           if (download_of(at) == nullptr && !objects_.is_cached(at))
+             download_in_turn(*object, protocol::block_with(**object, at), who);
          });
+}
+
+void block_loader::download_in_turn(const header_ptr& object, size_t index, block_cache::reader who) {
+  const auto& block = object->blocks[index];
+  const auto claim =
+      objects_.reserve(who, block.size, [this, object, index](block_cache::reservation granted) {
+        download(object, index, 1, std::move(granted));
+      });
+  downloading_.emplace(block.end, open_download{object->begin(index), claim});
 }
 
 void block_loader::download(const header_ptr& object, size_t first, size_t count,
                             block_cache::reservation reserved) {
   const auto begin = object->begin(first);
   const auto end = object->blocks[first + count - 1].end;
-  downloading_.emplace(end, begin);
+  downloading_.insert_or_assign(end, open_download{begin});
   objects_.download(object, first, count, std::move(reserved),
                     [this, begin, end, count](const result<void>& outcome) {
                       downloading_.erase(end);
@@ -99,7 +111,7 @@ void block_loader::download(const header_ptr& object, size_t first, size_t count
 }
 
 // The more blocks a consumer has read in a row, the more are loaded ahead, so that a single look costs a single block.
-void block_loader::read_on(const cached_block& block) {
+void block_loader::read_on(const cached_block& block, block_cache::reader who) {
   objects_.mark_read(block);
   const auto before = positions_.extract(block.begin);
   const auto blocks_read = 1 + (before.empty() ? 0 : before.mapped().blocks_read);
@@ -108,18 +120,19 @@ void block_loader::read_on(const cached_block& block) {
   position = {block.number, std::max(position.blocks_read, blocks_read)};
   if (blocks_read < 2 || !pause_.is_over(context_.now()) || objects_.damage_is_near(block.number)) return;
   load_ahead(block.end, block.number, std::min(blocks_read, blocks_ahead_max),
-             blocks_read >= blocks_ahead_max);
+             blocks_read >= blocks_ahead_max, who);
 }
 
-void block_loader::load_ahead(offset from, protocol::object_number near, size_t blocks, bool full_requests) {
+void block_loader::load_ahead(offset from, protocol::object_number near, size_t blocks, bool full_requests,
+                              block_cache::reader who) {
   if (from >= context_.log.bounds.local_start) return;
-  locate(from, near, [this, from, blocks, full_requests](const result<header_ptr>& found) {
+  locate(from, near, [this, from, blocks, full_requests, who](const result<header_ptr>& found) {
     if (!found) return;
     const auto& object = *found;
     const auto begin = protocol::block_with(*object, from);
     const auto end = std::min(object->blocks.size(), begin + blocks);
     const auto is_wanted = [&](size_t index) {
-      return !is_downloading(object->begin(index)) && !objects_.is_cached(object->begin(index));
+      return download_of(object->begin(index)) == nullptr && !objects_.is_cached(object->begin(index));
     };
     for (auto first = begin; first < end;) {
       size_t count = 0;
@@ -129,7 +142,7 @@ void block_loader::load_ahead(offset from, protocol::object_number near, size_t 
       const bool may_grow = count < blocks_per_request && first + count == end && end < object->blocks.size();
       if (count > 0 && full_requests && may_grow) return;
       if (count > 0) {
-        auto reserved = context_.bucket().blocks().reserve_spare(size);
+        auto reserved = context_.bucket().blocks().reserve_spare(who, size);
         if (reserved == nullptr) return;
         PESSOA_PROBE("blocks_read_ahead");
         download(object, first, count, std::move(reserved));
@@ -144,7 +157,7 @@ void block_loader::load_ahead(offset from, protocol::object_number near, size_t 
     for (size_t covered = 0; next && covered < left;
          covered += object->blocks.size(), next = path.after(*next))
       objects_.read_header(*next, [](const result<header_ptr>& /*cached*/) {});
-    load_ahead(object->end, object->number, left, full_requests);
+    load_ahead(object->end, object->number, left, full_requests, who);
   });
 }
 

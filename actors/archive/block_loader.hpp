@@ -17,9 +17,9 @@ public:
   block_loader(const archive_context& context, object_reader& objects, object_chain& chain);
 
   // Unless it is on its way, or the bucket has just failed.
-  void load(offset at);
+  void load(offset at, block_cache::reader who);
   // A consumer has reached the end of the block.
-  void read_on(const cached_block& block);
+  void read_on(const cached_block& block, block_cache::reader who);
   // Why this offset cannot be read, if that was found a short while ago.
   [[nodiscard]] std::optional<error> damage_at(offset at) const;
   // When load() is worth repeating after a failure.
@@ -30,6 +30,10 @@ private:
     protocol::object_number object = 0; // of the block before
     size_t blocks_read = 0;             // in a row
   };
+  struct open_download {
+    offset begin;
+    block_cache::claim claim = 0; // while it waits for memory
+  };
   struct known_damage {
     offset begin;
     error why;
@@ -39,16 +43,19 @@ private:
 
   // The object that has the offset. `near`: it is this one, or one of the next.
   void locate(offset at, std::optional<protocol::object_number> near, located done, int steps_left = 4);
-  void load_ahead(offset from, protocol::object_number near, size_t blocks, bool full_requests);
+  void load_ahead(offset from, protocol::object_number near, size_t blocks, bool full_requests,
+                  block_cache::reader who);
+  void download_in_turn(const header_ptr& object, size_t index, block_cache::reader who);
   void download(const header_ptr& object, size_t first, size_t count, block_cache::reservation reserved);
-  [[nodiscard]] bool is_downloading(offset at) const;
+  // Null: none has that offset.
+  [[nodiscard]] const open_download* download_of(offset at) const;
   void failed(offset begin, offset end, const error& why);
 
   const archive_context& context_;
   object_reader& objects_;
   object_chain& chain_;
   std::set<offset> locating_;
-  std::map<offset, offset> downloading_;        // by end: the beginning
+  std::map<offset, open_download> downloading_; // by end
   std::map<offset, reader_position> positions_; // by the offset that is read next
   std::map<offset, known_damage> damaged_;      // by end
   retry_pause pause_{std::chrono::seconds{2}};

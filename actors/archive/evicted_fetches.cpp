@@ -36,11 +36,11 @@ std::optional<result<fetched>> try_to_read(const evicted_fetch& fetch, const arc
   if (const auto block = objects.cached(from)) {
     PESSOA_PROBE("fetch_served_from_bucket");
     auto out = read_from_block(fetch, *block);
-    if (out && out->next == block->end) loader.read_on(*block);
+    if (out && out->next == block->end) loader.read_on(*block, fetch.command->reader);
     return out;
   }
   if (auto damage = loader.damage_at(from)) return *damage;
-  loader.load(from);
+  loader.load(from, fetch.command->reader);
   return std::nullopt;
 }
 

@@ -245,13 +245,20 @@ void object_reader::download(const header_ptr& object, size_t first, size_t coun
         },
         std::move(done));
   }
+  reserve(0, size_of_blocks(*object, first, count),
+          [this, object, first, count, done = std::move(done)](block_cache::reservation granted) {
+            download(object, first, count, std::move(granted), done);
+          });
+}
+
+block_cache::claim object_reader::reserve(block_cache::reader who, uint64_t size,
+                                          std::function<void(block_cache::reservation)> granted) {
   if (awaiting_memory_++ == 0) next_expiry_ = context_.now() + memory_poll_interval;
-  cache_.reserve(size_of_blocks(*object, first, count),
-                 context_.then<block_cache::reservation>(
-                     [this, object, first, count, done = std::move(done)](auto granted) {
-                       --awaiting_memory_;
-                       download(object, first, count, std::move(*granted), done);
-                     }));
+  return cache_.reserve(
+      who, size, context_.then<block_cache::reservation>([this, granted = std::move(granted)](auto reserved) {
+        --awaiting_memory_;
+        granted(std::move(*reserved));
+      }));
 }
 
 std::optional<instant> object_reader::next_deadline() const {

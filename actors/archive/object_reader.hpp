@@ -46,6 +46,9 @@ public:
   // Puts `count` blocks into the cache, with one request. Without a reservation it waits for memory.
   void download(const header_ptr& object, size_t first, size_t count, block_cache::reservation reserved,
                 answer<void> done);
+  // Waits for memory in the turn of that reader.
+  block_cache::claim reserve(block_cache::reader who, uint64_t size,
+                             std::function<void(block_cache::reservation)> granted);
   [[nodiscard]] std::shared_ptr<const cached_block> cached(offset at) const {
     return cache_.find(owner_, at);
   }

@@ -1,5 +1,6 @@
 #include "actors/queue/dispatcher.hpp"
 
+#include "actors/archive/node_bucket.hpp"
 #include "actors/queue/node_queues.hpp"
 #include "actors/queue/queue_calls.hpp"
 #include "actors/route_handles.hpp"
@@ -39,6 +40,7 @@ dispatcher_actor::behavior_type dispatcher(dispatcher_actor::stateful_pointer<di
 void dispatcher_state::start(environment* env, std::string queue) {
   env_ = env;
   queue_ = std::move(queue);
+  if (env_->bucket != nullptr) reader_ = env_->bucket->blocks().new_reader();
   rules_.emplace(queue_, env_->self, cluster_, env_->queues->memory, env_->time->now());
   next_look_ = env_->time->now() + dispatcher_look_interval;
 }
@@ -195,6 +197,7 @@ void dispatcher_state::run(const protocol::queue_task& task, const protocol::rea
   command->from = read.from;
   command->bytes_max = read.bytes_max;
   command->committed = read.committed;
+  command->reader = reader_;
   command->deadline = env_->time->now() + (read.waits ? queue_read_wait : duration{0});
   command->reserve = [memory = read.memory](size_t bytes) {
     return memory->is_full() ? nullptr : memory->charge(bytes);

@@ -58,6 +58,7 @@ private:
   pointer self;
   environment* env_ = nullptr;
   std::string queue_;
+  uint64_t reader_ = 0; // of the block cache
   routed_cluster cluster_;
   std::optional<protocol::dispatcher> rules_;
 

@@ -8,23 +8,43 @@ using namespace pessoa::actors;
 
 namespace {
 
-// Its blocks may take 700 bytes.
+// Its blocks may take 1,400 bytes.
 struct small_block_cache {
+  using reader = block_cache::reader;
+
   test::virtual_clock time;
-  block_cache cache{800, time};
+  block_cache cache{1600, time};
   block_cache::owner owner = cache.new_owner();
+  const reader slow = cache.new_reader(), other = cache.new_reader();
   std::vector<block_cache::reservation> granted;
 
-  void ask(uint64_t size) {
-    cache.reserve(size, [this](auto reserved) { granted.push_back(std::move(reserved)); });
+  ~small_block_cache() { cache.close(); }
+
+  block_cache::claim ask(reader who, uint64_t size) {
+    return cache.reserve(who, size, [this](auto reserved) { granted.push_back(std::move(reserved)); });
   }
-  // Ten offsets in 300 bytes.
-  void download(int64_t begin) {
-    ask(300);
-    REQUIRE(granted.size() == 1);
-    cache.add(owner, {{0, offset{begin}, offset{begin + 10}, {bytes::take(std::vector<uint8_t>(300)), {}}}},
-              granted.back());
-    granted.clear();
+  // A block of 100 bytes with this one offset, which is in the cache as soon as it has its memory.
+  block_cache::claim download(reader who, int64_t at) {
+    return cache.reserve(who, 100, [this, at](auto reserved) {
+      cache.add(owner, {{0, offset{at}, offset{at + 1}, {bytes::take(std::vector<uint8_t>(100)), {}}}},
+                std::move(reserved));
+    });
+  }
+  // Each by a reader of its own.
+  void fill() {
+    for (int64_t at = 0; at < 14; ++at)
+      download(cache.new_reader(), at);
+  }
+  void let_slow_reader_ask() {
+    for (int64_t at = 0; at < 40; ++at)
+      download(slow, at);
+  }
+  [[nodiscard]] bool has(int64_t at) const { return cache.has(owner, offset{at}); }
+  void use(int64_t at) { REQUIRE(cache.find(owner, offset{at}) != nullptr); }
+  void finish(int64_t at) { cache.mark_read(owner, offset{at + 1}); }
+  void wait(duration span) {
+    time.pass(span);
+    cache.expire();
   }
 };
 
@@ -32,34 +52,97 @@ struct small_block_cache {
 
 TEST_CASE_METHOD(small_block_cache, "block cache: a block stays until it is read, or for ten seconds",
                  "[bucket]") {
-  download(0);
-  download(10);
-  ask(300);
-  CHECK(granted.empty());
-  CHECK(cache.reserve_spare(1) == nullptr);
+  fill();
+  download(other, 100);
+  wait(block_cache::safe_time / 2);
+  CHECK_FALSE(has(100));
+  CHECK(cache.reserve_spare(slow, 1) == nullptr);
 
   SECTION("it is read") {
-    cache.mark_read(owner, offset{20});
-    CHECK(cache.has(owner, offset{9}));
-    CHECK_FALSE(cache.has(owner, offset{10}));
+    finish(1);
+    CHECK(has(0));
+    CHECK_FALSE(has(1));
   }
   SECTION("its consumer has gone") {
-    time.pass(block_cache::safe_time);
-    cache.expire();
-    CHECK_FALSE(cache.has(owner, offset{9}));
+    wait(block_cache::safe_time / 2);
+    CHECK_FALSE(has(0));
   }
-  CHECK(granted.size() == 1);
-  CHECK(cache.bytes_in_use() == 600);
-  granted.clear();
+  CHECK(has(100));
+  CHECK(cache.bytes_in_use() == 1400);
   cache.forget(owner);
   CHECK(cache.bytes_in_use() == 0);
 }
 
+TEST_CASE_METHOD(small_block_cache, "block cache: a slow reader waits for its own blocks, and no other does",
+                 "[bucket]") {
+  let_slow_reader_ask();
+  CHECK(has(9));
+  CHECK_FALSE(has(10));
+  for (int64_t at = 100; at < 200; ++at) {
+    download(other, at);
+    REQUIRE(has(at));
+    finish(at);
+    REQUIRE(cache.bytes_in_use() <= 1400);
+  }
+  CHECK(cache.reserve_spare(other, 200) != nullptr);
+
+  // Nothing was downloaded in vain.
+  for (int64_t at = 0; at < 40; ++at) {
+    use(at);
+    finish(at);
+  }
+}
+
+TEST_CASE_METHOD(small_block_cache, "block cache: a download that two readers want takes the earlier turn",
+                 "[bucket]") {
+  let_slow_reader_ask();
+  const auto wanted = download(slow, 40);
+  CHECK_FALSE(has(40));
+  cache.join(wanted, other);
+  CHECK(has(40));
+  cache.join(wanted, other);
+  finish(40);
+  for (int64_t at = 0; at < 40; ++at)
+    finish(at);
+  CHECK_FALSE(has(40));
+}
+
+TEST_CASE_METHOD(small_block_cache,
+                 "block cache: of many readers, one that pauses gives way, and one that reads on does not",
+                 "[bucket]") {
+  fill();
+  use(3);
+  use(5);
+  download(other, 100);
+  download(slow, 101);
+  wait(block_cache::stale_time / 2);
+  use(3);
+  CHECK_FALSE(has(100));
+  wait(block_cache::stale_time / 2);
+  CHECK(has(100));
+  CHECK_FALSE(has(101));
+  for (int64_t at = 0; at < 14; ++at)
+    CHECK(has(at) == (at != 5));
+}
+
+TEST_CASE_METHOD(small_block_cache, "block cache: readers that never return cannot keep a new one out",
+                 "[bucket]") {
+  for (int64_t first = 0; first < 160; first += 40) {
+    const auto gone = cache.new_reader();
+    for (auto at = first; at < first + 10; ++at)
+      download(gone, at);
+  }
+  download(other, 1000);
+  CHECK_FALSE(has(1000));
+  wait(block_cache::stale_time);
+  CHECK(has(1000));
+}
+
 TEST_CASE_METHOD(small_block_cache, "block cache: a block above the limit is downloaded alone, in its turn",
                  "[bucket]") {
-  ask(100);
-  ask(5000);
-  ask(100);
+  ask(slow, 100);
+  ask(other, 5000);
+  ask(cache.new_reader(), 100);
   for (int turn = 0; turn < 3; ++turn) {
     CHECK(granted.size() == 1);
     std::exchange(granted, {}).clear();
@@ -69,10 +152,10 @@ TEST_CASE_METHOD(small_block_cache, "block cache: a block above the limit is dow
 
 TEST_CASE_METHOD(small_block_cache, "block cache: reading ahead takes half of the memory at most",
                  "[bucket]") {
-  const auto ahead = cache.reserve_spare(350);
+  const auto ahead = cache.reserve_spare(slow, 700);
   CHECK(ahead != nullptr);
-  CHECK(cache.reserve_spare(1) == nullptr);
-  ask(350);
+  CHECK(cache.reserve_spare(slow, 1) == nullptr);
+  ask(other, 700);
   CHECK(granted.size() == 1);
 }
 

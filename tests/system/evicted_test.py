@@ -103,6 +103,29 @@ class ThreeNodes(EvictedWorld):
         self.assertTrue(self.ok("consume", "t", "-e").out == b"once\n" + lines(0, 10_000))
 
 
+class LittleMemory(EvictedWorld):
+    def test_readers_do_not_wait_for_the_downloads_of_a_slow_one(self):
+        self.bucket, self.running = Path(self.path("bucket")), {}
+        self.launch(1, "--peer-listen", "127.0.0.1:0", "--bucket-memory", "16MiB", new=True)
+        partitions, records = 28, lines(0, 900, 1000)  # four times the memory for blocks
+        self.ok("topic", "create", "wide", "-p", str(partitions), "-c", "local.retention.ms=1", "-c", "remote.storage.enable=false")
+        for index in range(partitions):
+            self.ok("produce", "wide", "-p", str(index), stdin=records)
+        self.ok("topic", "alter", "wide", "-c", "remote.storage.enable=true")
+        self.create("other")
+        self.write_evicted("other", records)
+        self.await_eviction("wide")
+
+        def downloaded_blocks():
+            return (self.running[1].metric("pessoa_bucket_downloaded_bytes_total") - before) / len(records)
+        before = self.running[1].metric("pessoa_bucket_downloaded_bytes_total")
+        self.fetch("wide", dict.fromkeys(range(partitions), 0), partition_max_bytes=1000, max_wait_ms=0)
+        self.until(lambda: downloaded_blocks() > 5, "the first downloads")
+        self.assertTrue(self.ok("consume", "other", "-e").out == records)
+        self.assertTrue(self.ok("consume", "wide", "-p", str(partitions - 1), "-e").out == records)
+        self.assertLess(downloaded_blocks(), partitions - 1)
+
+
 class OneNode(EvictedWorld):
     def setUp(self):
         super().setUp()
