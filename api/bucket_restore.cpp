@@ -5,8 +5,12 @@
 #include "api/rights.hpp"
 #include "protocol/archive/bucket_listing.hpp"
 #include "protocol/archive/catalog_format.hpp"
+#include "protocol/archive/chain_check.hpp"
 #include "protocol/archive/restore_origin.hpp"
+#include "protocol/archive/sign_of_life.hpp"
+#include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 
 namespace pessoa::api {
 
@@ -43,12 +47,13 @@ public:
     return archive_reading{node.loop(), std::move(bucket), archive};
   }
 
-  [[nodiscard]] kj::Promise<result<archive_list>> archives(const archive_id& own) const {
+  [[nodiscard]] kj::Promise<result<archive_list>> archives(const bucket_chosen& own, int32_t level) const {
     using ids = std::vector<protocol::folder_id>;
     return ask<ids>([&](auto done) { protocol::list_folders(store(), "", std::move(done)); })
-        .then([own, name = store().name()](const result<ids>& folders) -> result<archive_list> {
+        .then([own, level, name = store().name()](const result<ids>& folders) -> result<archive_list> {
           PESSOA_CHECK(folders);
-          return archive_list{name, own, std::vector<archive_id>(folders->begin(), folders->end())};
+          return archive_list{name, own.archive, std::vector<archive_id>(folders->begin(), folders->end()),
+                              own.rehearsal, level};
         });
   }
 
@@ -104,6 +109,28 @@ public:
         });
   }
 
+  [[nodiscard]] kj::Promise<result<std::vector<sign_of_life>>> signs() const {
+    using outcome = result<std::vector<sign_of_life>>;
+    using listing = std::vector<listed_object>;
+    return ask<listing>([&](auto done) {
+             protocol::list_all(store(), protocol::signs_folder(archive_), std::move(done));
+           })
+        .then([self = *this](const result<listing>& listed) -> kj::Promise<outcome> {
+          if (!listed) return outcome{listed.error()};
+          auto reads = kj::heapArrayBuilder<kj::Promise<result<sign_of_life>>>(listed->size());
+          for (const auto& object : *listed)
+            reads.add(self.sign(object.key));
+          return all_or_first_error(reads.finish());
+        });
+  }
+
+  [[nodiscard]] kj::Promise<result<chain_check>> chain(const chain_check& check, size_t objects_max) const {
+    if (check.is_finished()) return result<chain_check>{check};
+    return ask<chain_check>([&](auto done) {
+      protocol::continue_chain_check(store(), archive_, check, objects_max, std::move(done));
+    });
+  }
+
 private:
   archive_reading(io_loop& loop, std::shared_ptr<actors::node_bucket> bucket, const archive_id& archive)
       : loop_(&loop), bucket_(std::move(bucket)), archive_(archive) {}
@@ -142,6 +169,17 @@ private:
               if (is_last) return result<T>{self.unusable(key, value.error())};
               return self.decoded(key, size, decode, true);
             });
+  }
+
+  [[nodiscard]] kj::Promise<result<sign_of_life>> sign(const std::string& key) const {
+    return ask<bytes>([&](auto done) { store().read(key, 0, protocol::sign_bytes_max, std::move(done)); })
+        .then([self = *this, key](const result<bytes>& data) -> result<sign_of_life> {
+          if (!data && data.error().code == ec::not_found)
+            return self.unusable(key, {ec::overloaded, "it has just been removed"});
+          PESSOA_CHECK(data);
+          if (auto found = protocol::decode_sign(*data)) return found;
+          return sign_of_life{{}, node_id{-1}, crc32c(*data)};
+        });
   }
 
   // The positions of two clusters cannot be compared, and a restore that was not claimed leaves the catalogs of both.
@@ -230,7 +268,8 @@ private:
 kj::Promise<result<archive_list>> list_archives(front& node) {
   const auto reading = archive_reading::begin(node);
   if (!reading) return result<archive_list>{reading.error()};
-  return reading->archives(node.routes()->archive);
+  const auto routes = node.routes();
+  return reading->archives(routes->bucket, routes->feature_level);
 }
 
 kj::Promise<result<archive_catalog>> read_newest_catalog(front& node, const archive_id& archive) {
@@ -259,6 +298,43 @@ kj::Promise<result<archived_groups>> read_archived_groups(front& node, const arc
   const auto reading = archive_reading::begin(node, archive);
   if (!reading) return result<archived_groups>{reading.error()};
   return reading->groups(from);
+}
+
+kj::Promise<result<std::vector<sign_of_life>>> read_signs_of_life(front& node, const archive_id& archive) {
+  const auto reading = archive_reading::begin(node, archive);
+  if (!reading) return result<std::vector<sign_of_life>>{reading.error()};
+  return reading->signs();
+}
+
+kj::Promise<result<std::vector<chain_check>>> check_archived_chains(front& node, const archive_id& archive,
+                                                                    const std::vector<chain_check>& checks) {
+  static_assert(archived_partitions_max <= checked_objects_max);
+  const auto reading = archive_reading::begin(node, archive);
+  if (!reading) return result<std::vector<chain_check>>{reading.error()};
+  auto steps = kj::heapArrayBuilder<kj::Promise<result<chain_check>>>(checks.size());
+  for (const auto& check : checks)
+    steps.add(reading->chain(check, checked_objects_max / checks.size()));
+  return all_or_first_error(steps.finish());
+}
+
+kj::Promise<result<controller_outcome>> elect_from_bucket(front& node, elect_leader_request request) {
+  using outcome = result<controller_outcome>;
+  const auto routes = node.routes();
+  const auto reading = archive_reading::begin(node, routes->archive);
+  if (!reading) return outcome{reading.error()};
+  if (const auto level = check_upgraded(*routes, feature_level_4); !level) return outcome{level.error()};
+  const auto topic = routes->topic_named(request.topic);
+  if (!topic) return outcome{topic.error()};
+  const auto name = joined(request.topic, "[", request.partition, "]");
+  if ((*topic)->find(request.partition) == nullptr)
+    return outcome{ec::unknown_partition, "there is no partition " + name};
+  return reading->partition({(*topic)->id, request.partition}, false)
+      .then([&node, request, name](const result<archived_partition>& found) mutable -> kj::Promise<outcome> {
+        if (!found) return outcome{found.error()};
+        if (found->origin.object < 0) return outcome{ec::not_found, "the bucket has no object of " + name};
+        request.origin = found->origin;
+        return node.operate(std::move(request));
+      });
 }
 
 } // namespace pessoa::api

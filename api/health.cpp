@@ -2,6 +2,7 @@
 
 #include "api/bucket_report.hpp"
 #include "api/site_notes.hpp"
+#include "protocol/metadata/loss_remedies.hpp"
 #include "protocol/metadata/metadata_image.hpp"
 #include "protocol/metadata/pending_copies.hpp"
 
@@ -223,6 +224,25 @@ std::string why_not_served(const actors::partition_route& partition, const actor
   return "no leader yet";
 }
 
+// Of a partition whose replicas are all down.
+std::string remedy_if_lost(const actors::topic_route& topic, size_t index,
+                           const actors::routing_snapshot& routes) {
+  const auto is_up = [&](node_id node) {
+    const auto known = routes.nodes.find(node);
+    return known != routes.nodes.end() && !known->second.fenced;
+  };
+  if (std::ranges::any_of(topic.partitions[index].replicas, is_up)) return "";
+  const auto remedy = protocol::bucket_remedy(topic.name, index, topic.config, routes.bucket);
+  return remedy.empty() ? "" : "; if no replica can return, " + remedy;
+}
+
+std::string why_nothing_to_copy(const actors::topic_route& topic, size_t index,
+                                const actors::routing_snapshot& routes) {
+  const auto remedy = protocol::bucket_remedy(topic.name, index, topic.config, routes.bucket);
+  return "no leader that this node could copy from: start a node that has a replica, or "
+         + (remedy.empty() ? "" : remedy + ", or ") + "accept the loss with 'pessoa topic elect --unclean'";
+}
+
 node_id live_controller(const node_view& view) {
   auto& routes = *view.routes;
   // A controller steps down only a second after it has lost its majority, and nodes that do not vote never learn of that.
@@ -269,7 +289,7 @@ health_verdict judge_health(const node_view& view) {
       if (!partition.pinned && partition.replicas.size() < static_cast<size_t>(topic->wanted_replicas))
         ++verdict.below_wanted;
       if (auto why = why_not_served(partition, *routes, view.self); !why.empty())
-        leaderless.add(*topic, i, why);
+        leaderless.add(*topic, i, why + remedy_if_lost(*topic, i, *routes));
       else if (!verdict.has_controller && !can_reach(partition.leader, *routes))
         leaderless.add(*topic, i, "no leader: " + names_of({partition.leader}) + " cannot be reached");
       if (auto why = why_copy_failed(partition, view.self); !why.empty()) failed.add(*topic, i, why);
@@ -297,10 +317,8 @@ std::vector<std::string> why_not_in_sync(const node_view& view) {
         behind.add(*topic, i, "the replica on this node is not in sync");
       else if (protocol::awaits_copy(lists_of(partition), view.self, predecessors))
         behind.add(*topic, i,
-                   partition.leader != node_id{-1}
-                       ? "the replica on this node is still being copied"
-                       : "no leader that this node could copy from: start a node that has a replica, or "
-                         "accept the loss with 'pessoa topic elect --unclean'");
+                   partition.leader != node_id{-1} ? "the replica on this node is still being copied"
+                                                   : why_nothing_to_copy(*topic, i, *view.routes));
   behind.end();
   for (const auto node : predecessors)
     if (protocol::contains(view.routes->voters, node))

@@ -1,6 +1,7 @@
 #include "api/moves.hpp"
 
 #include "api/replica_statuses.hpp"
+#include "protocol/metadata/loss_remedies.hpp"
 #include "schema/base/joined.hpp"
 
 #include <kj/vector.h>
@@ -51,8 +52,8 @@ std::string awaited_by_removal(node_id node, const actors::routing_snapshot& rou
       const auto& partition = topic->partitions[i];
       if (!protocol::contains(partition.replicas, node)) continue;
       if (partition.leader == node_id{-1})
-        return joined("a leader of ", topic->name, "[", i, "]: start its nodes, or run 'pessoa topic elect ",
-                      topic->name, " -p ", i, " --unclean'");
+        return joined("a leader of ", topic->name, "[", i, "]: start its nodes, or ",
+                      protocol::loss_remedies(topic->name, i, topic->config, routes.bucket));
       if (partition.move == nullptr || protocol::contains(partition.move->target, node))
         return joined("a node that can take ", topic->name, "[", i,
                       "]: start or add one, or remove it again with --lower-replicas");

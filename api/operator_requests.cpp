@@ -23,6 +23,8 @@ struct change_describer {
   }
   std::string operator()(const elect_leader_request& request) const {
     if (request.validate_only) return "";
+    if (request.origin)
+      return joined("continued ", pessoa::quoted(request.topic), "[", request.partition, "] from the bucket");
     return joined("elected ", request.unclean ? "an unclean" : "the preferred", " leader of ",
                   pessoa::quoted(request.topic), "[", request.partition, "]");
   }

@@ -81,6 +81,19 @@ result<decision> ask_election(const cluster::state& state, const topic_partition
                       });
 }
 
+result<decision> ask_election_from_bucket(const cluster::state& state, const topic_partition& at,
+                                          const unclean_election& election) {
+  return ask_decision(state, "continuing " + to_string(at) + " from the bucket", engine::repeat::when_certain,
+                      [=](admin_client& to) {
+                        auto out = to.electFromBucketRequest();
+                        out.setTopic(text(at.topic));
+                        out.setPartition(at.partition);
+                        out.setNode(election.node.value_or(-1));
+                        out.setValidateOnly(election.validate_only);
+                        return out;
+                      });
+}
+
 result<decision> ask_drain(const cluster::state& state, int32_t node,
                            const std::optional<drain_options>& drain) {
   return ask_decision(state, "draining node " + std::to_string(node), engine::repeat::always,
@@ -144,6 +157,7 @@ result<decision> admin::elect_preferred(const topic_partition& at) const {
 }
 
 result<decision> admin::elect_unclean(const topic_partition& at, const unclean_election& election) const {
+  if (election.from_bucket) return ask_election_from_bucket(*cluster_.internals(), at, election);
   return ask_election(*cluster_.internals(), at, election);
 }
 

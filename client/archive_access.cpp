@@ -2,8 +2,11 @@
 
 #include "client/backup/batch_calls.hpp"
 #include "client/call_admin.hpp"
+#include "schema/wire/archive_codec.hpp"
 #include "schema/wire/backup_codec.hpp"
 #include "schema/wire/convert.hpp"
+
+#include <algorithm>
 
 namespace pessoa::client {
 
@@ -29,7 +32,11 @@ result<archive_list> archive_access::archives() const {
       *cluster_.internals(), "listing the archives in the bucket", engine::repeat::always,
       [](wire::Admin::Client& to) { return to.listArchivesRequest(); },
       [](engine& /*core*/, auto& answer) {
-        archive_list out{text(answer.getBucket()), wire::read<archive_id>(answer.getOwn()), {}};
+        archive_list out{text(answer.getBucket()),
+                         wire::read<archive_id>(answer.getOwn()),
+                         {},
+                         answer.getRehearsal(),
+                         answer.getFeatureLevel()};
         for (const auto archive : answer.getArchives())
           out.archives.push_back(wire::read<archive_id>(archive));
         return out;
@@ -98,6 +105,35 @@ result<archived_groups> archive_access::groups(const archive_id& archive, const 
       });
 }
 
+result<std::vector<sign_of_life>> archive_access::signs(const archive_id& archive) const {
+  return call_admin<std::vector<sign_of_life>>(
+      *cluster_.internals(), "reading the signs of life in the bucket", engine::repeat::always,
+      [archive](wire::Admin::Client& to) {
+        auto out = to.readSignsOfLifeRequest();
+        wire::write(archive, out.initArchive());
+        return out;
+      },
+      [](engine& /*core*/, auto& answer) { return wire::read_signs(answer.getSigns()); });
+}
+
+result<std::vector<chain_check>> archive_access::check_chains(const archive_id& archive,
+                                                              const std::vector<chain_check>& checks) const {
+  return call_admin<std::vector<chain_check>>(
+      *cluster_.internals(), "checking the objects in the bucket", engine::repeat::always,
+      [=](wire::Admin::Client& to) {
+        auto out = to.checkArchivedChainsRequest();
+        wire::write(archive, out.initArchive());
+        wire::write_chain_checks(checks, out.initChains(static_cast<capnp::uint>(checks.size())));
+        return out;
+      },
+      [checks](engine& /*core*/, auto& answer) -> result<std::vector<chain_check>> {
+        PESSOA_TRY(auto out, wire::read_chain_checks(answer.getChains()));
+        if (!std::ranges::equal(out, checks, {}, &chain_check::partition, &chain_check::partition))
+          return error{ec::internal, "the node has left out partitions"};
+        return out;
+      });
+}
+
 result<topic_info> archive_access::begin_restore(const archived_topic& topic, uint64_t source,
                                                  const archive_origin& origin) const {
   return call_admin<topic_info>(
@@ -120,19 +156,27 @@ result<topic_info> archive_access::begin_restore(const archived_topic& topic, ui
       });
 }
 
-result<void> archive_access::adopt(const archive_id& archive, uint32_t topics) const {
-  PESSOA_CHECK(call_admin<bool>(
-      *cluster_.internals(), "taking over archive " + to_string(archive), engine::repeat::always,
-      [=](wire::Admin::Client& to) {
-        auto out = to.adoptArchiveRequest();
-        wire::write(archive, out.initArchive());
-        out.setTopics(topics);
-        return out;
-      },
-      [](engine& core, auto& answer) {
-        see_change(core, answer.getIndex());
-        return true;
-      }));
+result<void> archive_access::adopt(const archive_id& archive, uint32_t topics, bool rehearsal) const {
+  const auto call = [&](const std::string& what, auto make) {
+    return call_admin<bool>(
+        *cluster_.internals(), what + to_string(archive), engine::repeat::always,
+        [archive, topics, make](wire::Admin::Client& to) {
+          auto out = make(to);
+          wire::write(archive, out.initArchive());
+          out.setTopics(topics);
+          return out;
+        },
+        [](engine& core, auto& answer) {
+          see_change(core, answer.getIndex());
+          return true;
+        });
+  };
+  if (rehearsal)
+    PESSOA_CHECK(call("beginning to read archive ",
+                      [](wire::Admin::Client& to) { return to.rehearseArchiveRequest(); }));
+  else
+    PESSOA_CHECK(
+        call("taking over archive ", [](wire::Admin::Client& to) { return to.adoptArchiveRequest(); }));
   return {};
 }
 

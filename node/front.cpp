@@ -8,6 +8,7 @@
 #include "api/rights.hpp"
 #include "node/member_registry.hpp"
 #include "node/node_view.hpp"
+#include "protocol/archive/restore_origin.hpp"
 #include "schema/internal_topics.hpp"
 
 #include <caf/send.hpp>
@@ -233,8 +234,17 @@ kj::Promise<result<protocol::epoch_end>> front::find_epoch_end(const topic_id& t
   if (!leader) return result<protocol::epoch_end>{leader.error()};
   auto made = bridge<protocol::epoch_end>(loop_, leader_ended);
   query->reply = made.reply;
+  const auto asked = query->epoch;
   caf::anon_send(*leader, std::move(query));
-  return kj::mv(made.promise);
+  const auto snapshot = routes();
+  const auto* route = snapshot->find(topic);
+  const auto index = static_cast<size_t>(partition.value());
+  if (route == nullptr || index >= route->restore.archived.partitions.size()) return kj::mv(made.promise);
+  return made.promise.then(
+      [asked, origin = route->restore.archived.partitions[index]](result<protocol::epoch_end> found) {
+        if (found) *found = protocol::with_restored_epochs(*found, asked, origin);
+        return found;
+      });
 }
 
 kj::Promise<result<offset>> front::send_deletion(const topic_id& topic, partition_id partition,

@@ -12,6 +12,7 @@ pessoa_library(pessoa_protocol PLANTED
     archive/catalog_duties.cpp
     archive/catalog_format.cpp
     archive/catalog_watch.cpp
+    archive/chain_check.cpp
     archive/chain_rules.cpp
     archive/object_format.cpp
     archive/restore_origin.cpp
@@ -51,6 +52,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/controller_rules.cpp
     metadata/election_rules.cpp
     metadata/leader_balance.cpp
+    metadata/loss_remedies.cpp
     metadata/maintenance_rules.cpp
     metadata/move_planner.cpp
     metadata/move_rules.cpp

@@ -82,6 +82,7 @@ pessoa_library(pessoa_wire
     tls/tls_stream.cpp
     tls/trust_anchors.cpp
     wire/access_codec.cpp
+    wire/archive_codec.cpp
     wire/backup_codec.cpp
     wire/convert.cpp
     wire/metadata_codec.cpp

@@ -62,6 +62,18 @@ public:
   kj::Promise<void> adoptArchive(AdoptArchiveContext context) override {
     return adopt_archive(*caller_, context);
   }
+  kj::Promise<void> rehearseArchive(RehearseArchiveContext context) override {
+    return rehearse_archive(*caller_, context);
+  }
+  kj::Promise<void> readSignsOfLife(ReadSignsOfLifeContext context) override {
+    return read_signs_of_life(*caller_, context);
+  }
+  kj::Promise<void> checkArchivedChains(CheckArchivedChainsContext context) override {
+    return check_archived_chains(*caller_, context);
+  }
+  kj::Promise<void> electFromBucket(ElectFromBucketContext context) override {
+    return elect_from_bucket(*caller_, context);
+  }
 
   kj::Promise<void> changeHold(ChangeHoldContext context) override { return change_hold(*caller_, context); }
   kj::Promise<void> pauseCommits(PauseCommitsContext context) override {

@@ -2,7 +2,9 @@
 
 #include "api/bucket_restore.hpp"
 #include "node/rpc/answer_pending.hpp"
+#include "node/rpc/operations.hpp"
 #include "node/rpc/requests.hpp"
+#include "schema/wire/archive_codec.hpp"
 #include "schema/wire/backup_codec.hpp"
 
 namespace pessoa::node {
@@ -12,6 +14,8 @@ namespace {
 void write_archive_list(const archive_list& found, wire::Admin::ListArchivesResults::Builder out) {
   out.setBucket(text(found.bucket));
   wire::write(found.own, out.initOwn());
+  out.setRehearsal(found.rehearsal);
+  out.setFeatureLevel(found.feature_level);
   auto list = out.initArchives(static_cast<unsigned>(found.archives.size()));
   for (unsigned i = 0; i < list.size(); ++i)
     wire::write(found.archives[i], list[i]);
@@ -56,6 +60,15 @@ void write_archived_groups(const archived_groups& found,
     list[i].setCommitted(next.value());
     list[i].setMetadata(text(metadata));
   }
+}
+
+template <class Context>
+kj::Promise<void> end_bucket_restore(rpc_caller& caller, Context context, bool rehearsal) {
+  const adopt_archive_request request{wire::read<archive_id>(context.getParams().getArchive()),
+                                      context.getParams().getTopics(), rehearsal};
+  return answer_pending<controller_outcome>(
+      caller, context, [&] { return caller.to.adopt_archive(request); },
+      [](const controller_outcome& done, auto out) { out.setIndex(done.index.value()); });
 }
 
 } // namespace
@@ -108,11 +121,49 @@ kj::Promise<void> read_archived_groups(
 kj::Promise<void>
 adopt_archive(rpc_caller& caller,
               capnp::CallContext<wire::Admin::AdoptArchiveParams, wire::Admin::AdoptArchiveResults> context) {
-  const adopt_archive_request request{wire::read<archive_id>(context.getParams().getArchive()),
-                                      context.getParams().getTopics()};
+  return end_bucket_restore(caller, context, false);
+}
+
+kj::Promise<void> rehearse_archive(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::RehearseArchiveParams, wire::Admin::RehearseArchiveResults> context) {
+  return end_bucket_restore(caller, context, true);
+}
+
+kj::Promise<void> read_signs_of_life(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::ReadSignsOfLifeParams, wire::Admin::ReadSignsOfLifeResults> context) {
+  const auto archive = wire::read<archive_id>(context.getParams().getArchive());
+  return answer_pending<std::vector<sign_of_life>>(
+      caller, context, [&] { return api::read_signs_of_life(caller.to, archive); },
+      [](const std::vector<sign_of_life>& signs, auto out) {
+        wire::write_signs(signs, out.initSigns(static_cast<unsigned>(signs.size())));
+      });
+}
+
+kj::Promise<void> check_archived_chains(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::CheckArchivedChainsParams, wire::Admin::CheckArchivedChainsResults>
+        context) {
+  if (auto reads = caller.check_reads_responses(); !reads) return fail(context, reads.error());
+  const auto archive = wire::read<archive_id>(context.getParams().getArchive());
+  const auto checks = wire::read_chain_checks(context.getParams().getChains());
+  if (!checks) return fail(context, checks.error());
+  return answer_pending<std::vector<chain_check>>(
+      caller, context, [&] { return api::check_archived_chains(caller.to, archive, *checks); },
+      [](const std::vector<chain_check>& found, auto out) {
+        wire::write_chain_checks(found, out.initChains(static_cast<unsigned>(found.size())));
+      });
+}
+
+kj::Promise<void> elect_from_bucket(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::ElectFromBucketParams, wire::Admin::ElectFromBucketResults> context) {
+  const auto request = read_bucket_election(context.getParams());
+  if (!request) return fail(context, request.error());
   return answer_pending<controller_outcome>(
-      caller, context, [&] { return caller.to.adopt_archive(request); },
-      [](const controller_outcome& done, auto out) { out.setIndex(done.index.value()); });
+      caller, context, [&] { return api::elect_from_bucket(caller.to, *request); },
+      [](const controller_outcome& done, auto out) { write_decision(done, out.initDecision()); });
 }
 
 } // namespace pessoa::node

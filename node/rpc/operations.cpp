@@ -100,6 +100,12 @@ result<api::operator_request> read_operator_request(wire::Admin::RemoveNodesPara
   return api::operator_request{remove_nodes_request{std::move(nodes), in.getLowerReplicas(), in.getCancel()}};
 }
 
+result<elect_leader_request> read_bucket_election(wire::Admin::ElectFromBucketParams::Reader in) {
+  PESSOA_TRY(auto topic, read_moved_topic(in.getTopic()));
+  return elect_leader_request{std::move(topic), partition_id{in.getPartition()}, true, node_id{in.getNode()},
+                              in.getValidateOnly()};
+}
+
 void write_decision(const controller_outcome& outcome, wire::Decision::Builder out) {
   out.setIndex(outcome.index.value());
   write_lines(outcome.obstacles, out.initObstacles(static_cast<unsigned>(outcome.obstacles.size())));

@@ -13,6 +13,7 @@ result<api::operator_request> read_operator_request(wire::Admin::ElectLeaderPara
 result<api::operator_request> read_operator_request(wire::Admin::CanStopParams::Reader in);
 result<api::operator_request> read_operator_request(wire::Admin::DrainNodeParams::Reader in);
 result<api::operator_request> read_operator_request(wire::Admin::RemoveNodesParams::Reader in);
+result<elect_leader_request> read_bucket_election(wire::Admin::ElectFromBucketParams::Reader in);
 
 void write_decision(const controller_outcome& outcome, wire::Decision::Builder out);
 

@@ -13,4 +13,10 @@ partition_origin origin_after(const object_header& newest) {
   return out;
 }
 
+epoch_end with_restored_epochs(epoch_end found, leader_epoch asked, const partition_origin& origin) {
+  if (found.epoch == leader_epoch{0} && asked < origin.last_epoch && found.end == origin.end - 1)
+    found.epoch = asked;
+  return found;
+}
+
 } // namespace pessoa::protocol

@@ -10,6 +10,9 @@ result<metadata_records> choose_bucket(const choose_bucket_request& request, con
   PESSOA_CHECK(check_level(feature_level_3, "a bucket can be used", image));
   if (request.archive.is_nil()) return error{ec::invalid_argument, "the archive has no id"};
   auto next = image.bucket();
+  if (next.rehearsal)
+    return error{ec::invalid_argument,
+                 joined("this cluster rehearses a restore, and only reads archive ", next.archive)};
   if (next.archive != request.archive) {
     if (next.archive != request.replaces)
       return error{ec::invalid_argument,

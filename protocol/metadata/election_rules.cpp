@@ -1,10 +1,12 @@
 #include "protocol/metadata/election_rules.hpp"
 
 #include "protocol/metadata/feature_rules.hpp"
+#include "protocol/metadata/loss_remedies.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 namespace pessoa::protocol {
 
@@ -29,7 +31,8 @@ result<operator_decision> elect_preferred(const topic_state& topic, size_t index
 
 // A node without a replica may lead only when every replica is down.
 result<node_id> choose_unclean(node_id named, const std::string& name, const partition_state& now,
-                               const reported_logs& logs, const living_nodes& living) {
+                               const reported_logs& logs, const living_nodes& living,
+                               const std::string& rather) {
   auto refuse = [](const auto&... why) { return error{ec::eligible_leader_not_available, joined(why...)}; };
   for (auto node : now.replicas)
     if (living(node) && !logs.contains(node) && (named == node || named == node_id{-1}))
@@ -37,9 +40,8 @@ result<node_id> choose_unclean(node_id named, const std::string& name, const par
                     " yet: try again in a moment, or name another node with --node");
   if (named == node_id{-1}) {
     if (logs.empty())
-      return refuse("no replica of ", name,
-                    " is up; to begin the partition again without its records, name a "
-                    "node with --node");
+      return refuse("no replica of ", name, " is up; ", rather, rather.empty() ? "" : "; ",
+                    "to begin the partition again without its records, name a node with --node");
     return std::ranges::max_element(logs, {}, [](auto& entry) { return entry.second; })->first;
   }
   if (!living(named)) return refuse("node ", named, " is down");
@@ -57,6 +59,66 @@ std::vector<std::string> describe_logs(const partition_state& now, const reporte
     if (!logs.contains(node))
       out.push_back(joined("node ", node, ": its log is unknown",
                            contains(now.eligible, node) ? ", and had all committed records" : ""));
+  return out;
+}
+
+// A log begins at its origin only when it is created, so the node must have no copy.
+result<node_id> choose_to_resume(node_id named, const std::string& name, const partition_state& now,
+                                 const metadata_image& image, const living_nodes& living) {
+  const auto has_copy = [&](node_id node) {
+    return contains(now.replicas, node) || contains(now.adding, node);
+  };
+  if (named != node_id{-1}) {
+    if (living(named) && !has_copy(named)) return named;
+    return error{ec::eligible_leader_not_available,
+                 joined("node ", named, living(named) ? " has a replica of " + name : " is down",
+                        ": name another node, or leave --node out")};
+  }
+  std::vector<std::tuple<bool, size_t, node_id>> nodes;
+  for (const auto& [id, node] : image.nodes())
+    if (living(id) && !has_copy(id))
+      nodes.emplace_back(node.marks.leaving || node.marks.drained || node.marks.full, image.load(id).replicas,
+                         id);
+  if (nodes.empty())
+    return error{ec::eligible_leader_not_available,
+                 joined("every node that is up has a replica of ", name, ": add a node")};
+  return std::get<node_id>(std::ranges::min(nodes));
+}
+
+result<operator_decision> resume_from_bucket(const elect_leader_request& request, const topic_state& topic,
+                                             const reported_logs& logs, const metadata_image& image,
+                                             const living_nodes& living) {
+  const auto index = static_cast<size_t>(request.partition.value());
+  const auto& now = topic.partitions[index];
+  const auto name = partition_name(topic, index);
+  const auto& origin = *request.origin;
+  PESSOA_CHECK(check_level(feature_level_4, "a partition can continue from the bucket", image));
+  if (image.bucket().rehearsal || topic.restore.awaits_archive())
+    return error{ec::invalid_argument, joined("the objects of ", name, " belong to another cluster")};
+  auto newest = origin.writer_epoch;
+  for (const auto node : now.replicas) {
+    const auto log = logs.find(node);
+    if (log == logs.end() && living(node))
+      return error{ec::eligible_leader_not_available, joined("node ", node, " has not reported its log of ",
+                                                             name, " yet: try again in a moment")};
+    if (log == logs.end()) continue;
+    if (log->second.end >= origin.end)
+      return error{ec::eligible_leader_not_available,
+                   joined("the log of ", name, " on node ", node, " ends at offset ", log->second.end,
+                          ", and the bucket has no more: use --unclean instead")};
+    newest = std::max(newest, log->second.last_epoch);
+  }
+  PESSOA_TRY(const auto leader, choose_to_resume(request.node, name, now, image, living));
+  partition_draft draft{topic, index, living};
+  draft.elect_unclean(leader, newest);
+  const partition_key key{topic.id, request.partition};
+  operator_decision out{{partition_resumed{key, origin}, draft.record(), records_lost{key, origin.end}},
+                        {},
+                        describe_logs(now, logs)};
+  out.notes.push_back(joined("with node ", leader, " as the leader, ", name,
+                             " keeps the records that the bucket has, from offset ", origin.start,
+                             " to below ", origin.end,
+                             "; later ones are lost, and a replica that returns sets them aside"));
   return out;
 }
 
@@ -84,7 +146,9 @@ result<operator_decision> elect_leader(const elect_leader_request& request, cons
     if (living(id)) up.insert(id);
   const partition_key key{topic->id, request.partition};
   const auto logs = said.reported(key, image, up);
-  PESSOA_TRY(const auto leader, choose_unclean(request.node, name, now, logs, living));
+  if (request.origin) return resume_from_bucket(request, *topic, logs, image, living);
+  const auto rather = logs.empty() ? bucket_remedy(topic->name, index, topic->settings, image.bucket()) : "";
+  PESSOA_TRY(const auto leader, choose_unclean(request.node, name, now, logs, living, rather));
   auto newest = no_epoch;
   for (const auto& [node, tip] : logs)
     newest = std::max(newest, tip.last_epoch);
@@ -93,6 +157,11 @@ result<operator_decision> elect_leader(const elect_leader_request& request, cons
   operator_decision out{{draft.record(), records_lost{key, end}}, {}, describe_logs(now, logs)};
   out.notes.push_back(joined("with node ", leader, " as the leader of ", name, ", records from offset ", end,
                              " on may be lost; a replica that returns sets them aside"));
+  if (!rather.empty())
+    out.notes.insert(out.notes.begin(),
+                     request.validate_only
+                         ? "this election would also give up the records in the bucket. Instead, " + rather
+                         : "the partition's objects in the bucket are abandoned");
   return out;
 }
 

@@ -1,6 +1,7 @@
 #include "protocol/metadata/maintenance_rules.hpp"
 
 #include "protocol/metadata/feature_rules.hpp"
+#include "protocol/metadata/loss_remedies.hpp"
 #include "protocol/metadata/pending_copies.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
@@ -184,8 +185,8 @@ result<operator_decision> remove_nodes(const remove_nodes_request& request, cons
         leaderless.add(
             topic, i,
             joined(" has no leader, so the removal waits: start ",
-                   node_names(partition.eligible.empty() ? partition.replicas : partition.eligible),
-                   ", or run 'pessoa topic elect ", name, " -p ", i, " --unclean'"));
+                   node_names(partition.eligible.empty() ? partition.replicas : partition.eligible), ", or ",
+                   loss_remedies(name, i, topic.settings, image.bucket())));
   }
   leaderless.append_to(out.notes);
   return out;

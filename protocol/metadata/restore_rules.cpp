@@ -55,6 +55,12 @@ result<void> check_only_topics_from(const archive_id& archive, const metadata_im
   return {};
 }
 
+result<void> check_no_rehearsal(const metadata_image& image) {
+  if (!image.bucket().rehearsal) return {};
+  return error{ec::invalid_argument, joined("this cluster has rehearsed a restore of archive ",
+                                            image.bucket().archive, ": start a new cluster for another one")};
+}
+
 bool is_valid_origin(const partition_origin& origin) {
   constexpr leader_epoch highest{INT32_MAX / 2};
   return offset{0} <= origin.start && origin.start <= origin.end && origin.end.value() <= INT64_MAX / 2
@@ -77,6 +83,7 @@ result<void> check_archived(const create_topic_request& request, const metadata_
     return error{ec::topic_exists, joined("topic ", pessoa::quoted(request.name),
                                           " exists, and differs from the one in archive ", archive)};
   }
+  PESSOA_CHECK(check_no_rehearsal(image));
   if (archive == image.bucket().archive)
     return error{ec::invalid_argument, joined("archive ", archive, " is this cluster's own")};
   if (image.find(request.id) != nullptr)
@@ -132,7 +139,12 @@ result<metadata_records> finish_restore(const alter_topic_request& request, cons
 result<metadata_records> adopt_archive(const adopt_archive_request& request, const metadata_image& image,
                                        timestamp now) {
   PESSOA_CHECK(check_level(feature_level_3, "a bucket can be restored", image));
-  if (request.archive == image.bucket().archive) return metadata_records{};
+  if (request.rehearsal) PESSOA_CHECK(check_level(feature_level_4, "a restore can be rehearsed", image));
+  const auto& own = image.bucket();
+  if (request.archive == own.archive && request.rehearsal == own.rehearsal) return metadata_records{};
+  PESSOA_CHECK(check_no_rehearsal(image));
+  if (request.archive == own.archive)
+    return error{ec::invalid_argument, joined("archive ", own.archive, " is this cluster's own")};
   PESSOA_CHECK(check_only_topics_from(request.archive, image));
   metadata_records out;
   for (const auto& [id, topic] : image.topics())
@@ -141,7 +153,7 @@ result<metadata_records> adopt_archive(const adopt_archive_request& request, con
     return error{ec::unknown_topic, joined("the cluster has ", out.size(), " topics from archive ",
                                            request.archive, ", and not ", request.topics)};
   out.emplace(out.begin(),
-              bucket_chosen{request.archive, image.bucket().bucket, image.bucket().archive, true});
+              bucket_chosen{request.archive, own.bucket, own.archive, !request.rehearsal, request.rehearsal});
   // The lost cluster's ids are in its batches, and its producers may still run. No cluster gives out so many in a millisecond.
   constexpr int64_t ids_per_ms = 1000;
   const producer_id unused{std::max(now.value() * ids_per_ms, image.next_producer_id().value() + 1)};

@@ -141,12 +141,12 @@ void bind_nodes(nb::class_<connection>& type) {
       .def("cancel_move", partition_method(&admin::cancel_move))
       .def("unpin", partition_method(&admin::unpin))
       .def("elect_preferred", partition_method(&admin::elect_preferred))
-      .def(
-          "elect_unclean",
-          [](const connection& c, const partition_name& at, std::optional<int32_t> node, bool validate_only) {
-            return call_admin(c, &admin::elect_unclean, to_partition(at),
-                              client::unclean_election{node, validate_only});
-          })
+      .def("elect_unclean",
+           [](const connection& c, const partition_name& at, std::optional<int32_t> node, bool validate_only,
+              bool from_bucket) {
+             return call_admin(c, &admin::elect_unclean, to_partition(at),
+                               client::unclean_election{node, validate_only, from_bucket});
+           })
       .def("can_stop", admin_method<node_ids>(&admin::can_stop))
       .def("drain",
            [](const connection& c, int32_t node, bool force, double keep) {

@@ -169,9 +169,13 @@ class Admin:
     async def elect_preferred(self, partition: tuple[str, int]) -> t.Decision:
         return await self._result(self._native.elect_preferred(partition))
 
-    async def elect_unclean(self, partition: tuple[str, int], *, node: int | None = None, validate_only: bool = False) -> t.Decision:
-        """Gives a partition without a leader one that may lack acknowledged records: `node`, or the one with the best log."""
-        return await self._result(self._native.elect_unclean(partition, node, validate_only))
+    async def elect_unclean(self, partition: tuple[str, int], *, node: int | None = None, validate_only: bool = False,
+                            from_bucket: bool = False) -> t.Decision:
+        """Gives a partition without a leader one that may lack acknowledged records: `node`, or the one with the best log.
+
+        With `from_bucket` it continues behind its objects in the bucket, on a node without a replica.
+        """
+        return await self._result(self._native.elect_unclean(partition, node, validate_only, from_bucket))
 
     async def can_stop(self, nodes: Sequence[int]) -> t.Decision:
         """The nodes can stop together if the answer has no obstacles."""

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "schema/records/metadata_records.hpp"
+#include "schema/records/sign_of_life.hpp"
 
 namespace pessoa {
 
@@ -9,6 +10,8 @@ struct archive_list {
   std::string bucket; // its name
   archive_id own;     // nil: the cluster has not chosen one yet
   std::vector<archive_id> archives;
+  bool rehearsal = false;    // the cluster only reads its own
+  int32_t feature_level = 0; // of the cluster
 };
 
 struct archived_topic {
@@ -31,6 +34,30 @@ struct archived_partition {
   uint64_t bytes = 0;
 };
 inline constexpr size_t archived_partitions_max = 256; // in one call
+
+// Objects in a row that cannot be used.
+struct chain_gap {
+  int64_t first = 0, last = 0; // their numbers
+  offset from{0};
+  offset end = no_offset; // no_offset: not known, because no later header was read
+  std::string reason;     // names the first
+  friend bool operator==(const chain_gap&, const chain_gap&) = default;
+};
+inline constexpr size_t chain_gaps_max = 16; // then the last one grows over all later ones
+
+// How far the path of an object is checked, from its oldest object on (protocol/archive/chain_check.hpp).
+struct chain_check {
+  partition_key partition;
+  int64_t newest = -1;
+  int64_t next = 0;                // the lowest number that is left
+  offset end{0};                   // the records below it are checked, or do not count
+  uint64_t objects = 0, bytes = 0; // that are sound
+  std::vector<chain_gap> gaps = {};
+
+  [[nodiscard]] bool is_finished() const { return next > newest; }
+};
+inline constexpr size_t chain_checks_max = 32;     // that share a call
+inline constexpr size_t checked_objects_max = 256; // in one call
 
 struct archived_offset {
   std::string group;

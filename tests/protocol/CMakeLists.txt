@@ -4,6 +4,7 @@ pessoa_test(protocol
     append_checks_test.cpp
     balance_test.cpp
     catalog_rules_test.cpp
+    chain_check_test.cpp
     chain_rules_test.cpp
     cold_read_pacer_test.cpp
     object_format_test.cpp

@@ -93,7 +93,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(27)) {
+    switch (draw(28)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
@@ -145,10 +145,14 @@ struct any_records : metadata_fixture {
     case 23:
       return any_hold();
     case 24:
-      return bucket_chosen{archive_id{raw_id(1 + small(2))}, "/bucket", archive_id{raw_id(1)}, draw(2) == 0};
+      return bucket_chosen{archive_id{raw_id(1 + small(2))}, "/bucket", archive_id{raw_id(1)}, draw(2) == 0,
+                           draw(2) == 0};
     case 25:
       return origins_changed{known_topic(),
                              {{any_topic(), cut_id{raw_id(1)}, {offset{small(9)}}, {offset{0}}}}};
+    case 26:
+      return partition_resumed{{known_topic(), partition_id{small(2)}},
+                               {small(9), offset{0}, offset{small(9)}}};
     default:
       return any_change();
     }

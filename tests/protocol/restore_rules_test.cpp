@@ -161,6 +161,70 @@ TEST_CASE_METHOD(archive_restore_fixture,
   CHECK(begin("clicks", 9, origin).refused.code == ec::invalid_argument);
 }
 
+TEST_CASE_METHOD(archive_restore_fixture, "restore: a rehearsal never comes to own an archive",
+                 "[protocol][restore]") {
+  begin("orders", 8, origin);
+  operate(adopt_archive_request{lost, 1, true});
+  const bucket_chosen rehearsed{lost, "/bucket", own, false, true};
+  CHECK(image.bucket() == rehearsed);
+  CHECK_FALSE(image.find("orders")->restore.running);
+  CHECK(operate(adopt_archive_request{lost, 1, true}).refused.code == ec::none);
+  CHECK(operate(adopt_archive_request{lost, 1}).refused.code == ec::invalid_argument);
+  CHECK(operate(adopt_archive_request{own, 1}).refused.code == ec::invalid_argument);
+  CHECK(operate(choose_bucket_request{lost, "/bucket", lost, true}).refused.code == ec::invalid_argument);
+  CHECK(operate(choose_bucket_request{own, "/bucket", lost}).refused.code == ec::invalid_argument);
+  CHECK(image.bucket() == rehearsed);
+}
+
+TEST_CASE_METHOD(metadata_fixture, "restore: a rehearsal waits for feature level 4", "[protocol][restore]") {
+  form(1);
+  must(feature_level_raised{feature_level_3});
+  CHECK(adopt_archive({archive_id{{1}}, 1, true}, image, timestamp{5000}).error().code
+        == ec::unsupported_version);
+}
+
+TEST_CASE("restore: an epoch of restored records is no divergence", "[protocol][restore]") {
+  const partition_origin origin{2, offset{0}, offset{300}, leader_epoch{2}, leader_epoch{2}};
+  const std::vector<epoch_begin> lineage{
+      {leader_epoch{0}, offset{0}}, {leader_epoch{2}, offset{299}}, {leader_epoch{9}, offset{300}}};
+  const auto answer = [&](int32_t epoch) {
+    const auto found = with_restored_epochs(end_of_epoch(lineage, offset{400}, leader_epoch{epoch}),
+                                            leader_epoch{epoch}, origin);
+    return std::pair{found.epoch.value(), found.end.value()};
+  };
+  CHECK(answer(1) == std::pair<int32_t, int64_t>{1, 299});
+  CHECK(answer(2) == std::pair<int32_t, int64_t>{2, 300});
+  CHECK(answer(3) == std::pair<int32_t, int64_t>{2, 300}); // its records were never uploaded
+}
+
+TEST_CASE("restore: a partition continues from the bucket if no living log has as much",
+          "[protocol][restore]") {
+  moves_fixture f{3};
+  f.place({1, 2});
+  f.operate(choose_bucket_request{archive_id{{1}}, "/bucket", {}});
+  const partition_origin origin{4, offset{10}, offset{50}, leader_epoch{0}, leader_epoch{70}};
+  elect_leader_request request{"log", partition_id{0}, true, node_id{-1}, false, origin};
+  CHECK(f.operate(request).refused.code == ec::election_not_needed);
+  for (const int32_t id : {2, 1})
+    f.kill(id);
+  CHECK_THAT(f.operate(elect_leader_request{"log", partition_id{0}, true}).refused.message,
+             Catch::Contains("--from-bucket"));
+  f.join(2);
+  f.settle();
+  CHECK_THAT(f.operate(request).refused.message, Catch::Contains("has not reported"));
+  f.stand(2, 0, 50);
+  CHECK_THAT(f.operate(request).refused.message, Catch::Contains("use --unclean"));
+  request.origin->end = offset{51};
+  request.node = node_id{2};
+  CHECK_THAT(f.operate(request).refused.message, Catch::Contains("has a replica"));
+  request.node = node_id{-1};
+  REQUIRE(f.operate(request).refused.code == ec::none);
+  CHECK(f.log().leader == node_id{3});
+  CHECK(f.log().epoch > origin.writer_epoch);
+  CHECK(f.image.find("log")->restore.archived.partitions == std::vector{*request.origin});
+  CHECK(f.image.losses().at(0).from == offset{51});
+}
+
 TEST_CASE_METHOD(archive_restore_fixture, "restore: a topic that is restored again does not count as deleted",
                  "[protocol][restore]") {
   begin("orders", 8, origin);

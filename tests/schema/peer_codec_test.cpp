@@ -63,6 +63,9 @@ std::vector<controller_request> one_of_each_request() {
       change_hold_request{change_hold_request::action::renew, metadata_index{12}, {key.topic}},
       choose_bucket_request{archive_id{{1}}, "s3://events/prod", archive_id{{2}}, true},
       adopt_archive_request{archive_id{{1}}, 3},
+      adopt_archive_request{archive_id{{1}}, 3, true},
+      elect_leader_request{"orders", partition_id{3}, true, node_id{2}, false,
+                           partition_origin{5, offset{1}, offset{9}}},
   };
 }
 

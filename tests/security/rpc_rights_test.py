@@ -34,6 +34,7 @@ ROWS = {
               **dict.fromkeys(("acknowledgeRecovery", "movePartition", "configureMoves", "electLeader", "drainNode", "removeNodes",
                                "finishRestore", "changeAccess", "exportAccess", "changeHold", "pauseCommits", "resumeCommits",
                                "listArchives", "readCatalog", "readArchivedPartitions", "readArchivedGroups", "adoptArchive",
+                               "rehearseArchive", "readSignsOfLife", "checkArchivedChains", "electFromBucket",
                                "listGroupOffsets"), "alter C"), "cutPartition": "describe T", "deleteTopic": "delete T"},
 }
 

@@ -87,6 +87,7 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     backup/access_backup.cpp
     backup/access_file.cpp
     backup/applications.cpp
+    backup/archive_check.cpp
     backup/archive_plan.cpp
     backup/backup.cpp
     backup/backup_directory.cpp
@@ -107,6 +108,7 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     backup/restore.cpp
     backup/restore_requests.cpp
     backup/saved_schemas.cpp
+    backup/silence_watch.cpp
     backup/tombstone_samples.cpp
     backup/transfers.cpp
   LINK pessoa_cli_reports pessoa_registry)

@@ -1,6 +1,7 @@
 // pessoa bucket [--topic NAME] | claim | purge ID | give-up TOPIC -p N
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "tools/cli/backup/archive_check.hpp"
 #include "tools/cli/operations.hpp"
 #include "tools/cli/topic/topic.hpp"
 #include "tools/common/program/table.hpp"
@@ -203,6 +204,8 @@ int give_up_records(console& term, const bucket_options& o, const client::cluste
   if (found->state == "failing" && found->damage.empty())
     return term.refuse(exit_unhealthy, name + ": " + found->reason,
                        "mend that first, because the objects may still exist");
+  // The leader knows only of damage that it has met.
+  if (!is_stuck && found->damage.empty() && o.before) found->damage = archive_problem_of(cluster, at);
   if (!is_stuck && found->damage.empty())
     return term.refuse(exit_failed,
                        name + " is not stuck, and has no damaged object: its state is " + found->state,

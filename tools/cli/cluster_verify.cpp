@@ -1,5 +1,6 @@
-// pessoa cluster verify [TOPIC]
+// pessoa cluster verify [TOPIC] [--bucket]
 #include "schema/base/joined.hpp"
+#include "tools/cli/backup/archive_check.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/json.hpp"
 
@@ -12,12 +13,13 @@ namespace {
 struct verify_options {
   connection_options connection;
   std::optional<std::string> topic;
-  bool as_json = false;
+  bool as_json = false, bucket = false;
 };
 
 struct totals {
   uint64_t partitions = 0, replicas = 0, bytes = 0;
   std::vector<std::string> problems;
+  std::optional<archive_findings> bucket; // its problems are among those
 };
 
 client::result<std::vector<client::topic_info>> topics_to_verify(const client::admin& admin,
@@ -34,10 +36,12 @@ void print_totals(console& term, const totals& sum, bool as_json) {
                             {"partitions", sum.partitions},
                             {"replicas", sum.replicas},
                             {"bytes", sum.bytes},
+                            {"objects", sum.bucket ? json(sum.bucket->objects) : json{}},
                             {"problems", sum.problems}}));
-  term.line(
-      joined("read ", sum.bytes, " bytes in ", sum.replicas, " replicas of ", sum.partitions, " partitions: ",
-             sum.problems.empty() ? "all are intact and equal" : joined("problems: ", sum.problems.size())));
+  term.line(joined(
+      "read ", sum.bytes, " bytes in ", sum.replicas, " replicas of ", sum.partitions, " partitions",
+      sum.bucket ? joined(", and the headers and lengths of ", sum.bucket->objects, " sound objects") : "",
+      ": ", sum.problems.empty() ? "all are intact and equal" : joined("problems: ", sum.problems.size())));
 }
 
 int verify(console& term, const verify_options& o) {
@@ -47,6 +51,15 @@ int verify(console& term, const verify_options& o) {
   auto topics = topics_to_verify(admin, o);
   if (!topics) return fail(term, topics.error());
   totals sum;
+  if (o.bucket) {
+    const auto found = check_own_archive(*cluster, *topics);
+    if (!found) return fail(term, found.error());
+    sum.bucket = *found;
+    sum.problems = found->problems;
+    for (const auto& problem : sum.problems)
+      if (!o.as_json) term.line(problem);
+  }
+  const auto in_bucket = sum.problems.size();
   for (auto& topic : *topics) {
     for (auto& partition : topic.partitions) {
       auto report = admin.verify({topic.name, partition.index});
@@ -64,8 +77,11 @@ int verify(console& term, const verify_options& o) {
   print_totals(term, sum, o.as_json);
   if (sum.problems.empty()) return exit_ok;
   term.flush();
-  term.say("a damaged replica is copied again by itself while another one is in sync; verify again when the "
-           "cluster is healthy");
+  if (in_bucket > 0) term.say(remedy_for(*sum.bucket));
+  if (sum.problems.size() > in_bucket)
+    term.say(
+        "a damaged replica is copied again by itself while another one is in sync; verify again when the "
+        "cluster is healthy");
   return exit_unhealthy;
 }
 
@@ -76,6 +92,7 @@ void add_cluster_verify(command parent, invocation& inv) {
       "verify", "Read all replicas now and compare them; exit 3 on damage or a difference");
   auto o = std::make_shared<verify_options>();
   app.add_text("topic", o->topic, "Only this topic");
+  app.add_flag("--bucket", o->bucket, "Also check that no object in the bucket is missing or cut short");
   add_output(app, o->as_json);
   add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return verify(term, *o); }; });

@@ -105,7 +105,10 @@ void note_archive_limits(archive_plan& plan) {
       "its records");
   plan.notes.emplace_back(
       "records that were deleted after their partition's last upload are back: repeat recent deletions");
-  if (!plan.groups.empty())
+  if (plan.groups.empty())
+    plan.notes.emplace_back("the archive has no group offsets for these topics: consumers begin where their "
+                            "auto.offset.reset says, unless 'pessoa group seek' moves them");
+  else
     plan.notes.emplace_back("a group may be past records whose results were not uploaded: if it writes to "
                             "other topics, move it back with 'pessoa group seek GROUP --to @TIME'");
   plan.notes.emplace_back(
@@ -143,6 +146,15 @@ archive_plan plan_archive_restore(std::vector<found_topic> topics, const std::ve
   plan_archived_groups(groups, out);
   note_archive_limits(out);
   return out;
+}
+
+bool began_to_restore(const archive_catalog& own, const archive_catalog& other) {
+  const auto is_unfinished = [](const archived_topic& topic) { return topic.restoring && !topic.mirror; };
+  return std::ranges::all_of(own.topics, is_unfinished)
+         && std::ranges::any_of(other.topics, [&](const archived_topic& topic) {
+              return !is_unfinished(topic)
+                     && std::ranges::count(own.topics, topic.id, &archived_topic::id) > 0;
+            });
 }
 
 } // namespace pessoa::cli

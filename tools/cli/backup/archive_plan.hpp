@@ -27,4 +27,7 @@ struct archive_plan {
                                                 const std::vector<archived_groups>& groups,
                                                 bool no_retention);
 
+// Whether the cluster of `own` had only begun to restore the archive that has `other`, as one for a rehearsal has.
+[[nodiscard]] bool began_to_restore(const archive_catalog& own, const archive_catalog& other);
+
 } // namespace pessoa::cli

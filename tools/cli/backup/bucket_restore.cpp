@@ -5,10 +5,13 @@
 #include "pessoa/bucket_admin.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/bucket_address.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
+#include "tools/cli/backup/archive_check.hpp"
 #include "tools/cli/backup/archive_plan.hpp"
 #include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/backup/group_restore.hpp"
+#include "tools/cli/backup/silence_watch.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"
 
@@ -26,8 +29,7 @@ struct catalogued_archive {
 };
 
 client::error unreadable_archive(client::error why) {
-  if (why.code == ec::unsupported_version) return with_hint(std::move(why), "use a newer release");
-  if (why.code != ec::corrupt_data) return why;
+  if (why.code != ec::corrupt_data) return with_bucket_hint(std::move(why));
   why.message += "; nothing was restored";
   return with_hint(std::move(why),
                    "put back a sound copy of the object; or keep a copy elsewhere and remove it "
@@ -59,35 +61,107 @@ std::string some_topic_names(const archive_catalog& catalog) {
 
 class bucket_restore_run {
 public:
-  bucket_restore_run(console& term, const client::cluster& cluster, transfer_report& report)
-      : term_(term), cluster_(cluster), archives_(cluster), access_(cluster), report_(report) {}
+  bucket_restore_run(console& term, const client::cluster& cluster, const bucket_restore_options& options,
+                     transfer_report& report)
+      : term_(term), cluster_(cluster), archives_(cluster), access_(cluster), options_(options),
+        report_(report) {}
 
-  client::result<void> run(const std::string& bucket, const std::optional<archive_id>& named,
-                           bool no_retention) {
-    no_retention_ = no_retention;
+  client::result<void> run(const std::string& bucket, const std::optional<archive_id>& named) {
     PESSOA_TRY(listed_, list_archives(bucket));
     PESSOA_TRY(present_, cluster_.topics());
     std::erase_if(present_, [](const client::topic_info& topic) { return is_internal_topic(topic.name); });
-    if (has_topics_from(listed_.own) && named.value_or(listed_.own) == listed_.own) return finish_again();
+    const bool is_repeated = has_topics_from(listed_.own) && named.value_or(listed_.own) == listed_.own;
+    PESSOA_CHECK(check_kind_of_restore(is_repeated));
+    if (is_repeated) return finish_again();
     const auto begun =
         std::ranges::find_if(listed_.archives, [&](const archive_id& id) { return has_topics_from(id); });
     const auto chosen = named || begun == listed_.archives.end() ? named : *begun;
     PESSOA_CHECK(check_no_other_topics(chosen));
     PESSOA_TRY(auto archive, chosen ? read_named(*chosen) : choose_archive());
+    return restore_archive(std::move(archive));
+  }
+
+private:
+  [[nodiscard]] client::result<void> check_kind_of_restore(bool is_repeated) const {
+    if (listed_.rehearsal && !(is_repeated && options_.rehearse))
+      return with_hint({ec::invalid_argument, joined("this cluster has rehearsed a restore of archive ",
+                                                     listed_.own, ", and cannot restore again")},
+                       "it lacks the later uploads, and may have test records: start a new cluster with this "
+                       "bucket, and restore there");
+    if (options_.rehearse && is_repeated && !listed_.rehearsal)
+      return with_hint({ec::invalid_argument,
+                        joined("this cluster has taken over archive ", listed_.own, ", and writes to it")},
+                       "start a new cluster with this bucket for the rehearsal");
+    if (options_.rehearse && listed_.feature_level < feature_level_4)
+      return with_hint(
+          {ec::unsupported_version, "a rehearsal needs a newer release on all nodes; nothing was restored"},
+          "upgrade them; 'pessoa cluster info' shows their versions");
+    return {};
+  }
+
+  client::result<void> restore_archive(catalogued_archive archive) {
+    if (!options_.rehearse) {
+      PESSOA_TRY(watch_, silence_watch::begin(archives_, archive.id));
+    }
     for (auto& topic : archive.catalog.topics)
       PESSOA_CHECK(add_later_partitions(archive.id, topic));
     PESSOA_TRY(auto topics, read_topics(archive, false));
     PESSOA_TRY(const auto groups, read_groups(archive.id));
-    const auto plan = plan_archive_restore(std::move(topics), groups, no_retention);
-    report_.note(plan.notes);
-    if (plan.topics.empty())
+    auto plan = plan_archive_restore(std::move(topics), groups, options_.no_retention);
+    if (plan.topics.empty()) {
+      report_.note(plan.notes);
       return with_hint({ec::not_found, joined("archive ", archive.id, " has no topic that can be restored")},
                        "restore the directory that 'pessoa backup' wrote");
+    }
+    PESSOA_TRY(const auto found, check_objects(archive.id, plan));
+    if (!found.problems.empty() && !options_.allow_gaps)
+      return with_hint(incomplete(found, "nothing was restored"),
+                       "put the objects back, or finish the copy of the bucket. If they are gone for good, "
+                       "--allow-gaps restores all other records");
+    report_.note(plan.notes);
+    if (watch_) PESSOA_CHECK(watch_->wait(report_));
     PESSOA_CHECK(carry_out(archive.id, plan));
-    return check_no_folder_is_left(archive.catalog.topics);
+    return conclude(found, archive.catalog.topics);
   }
 
-private:
+  // A running cluster may delete objects meanwhile, so the plan takes over the starts.
+  client::result<archive_findings> check_objects(const archive_id& archive, archive_plan& plan) {
+    std::vector<checked_partition> partitions;
+    for (const auto& [topic, found] : plan.topics)
+      for (int32_t i = 0; i < topic.partitions; ++i)
+        partitions.push_back(
+            {{topic.name, i}, {topic.id, partition_id{i}}, found[static_cast<size_t>(i)].origin});
+    const auto checked = check_archived_partitions(archives_, archive, partitions, [&](uint64_t done) {
+      report_.show_progress("checking objects", done, partitions.size(), 0);
+    });
+    if (!checked) return unreadable_partition(checked.error());
+    auto next = partitions.begin();
+    for (auto& found : plan.topics)
+      for (auto& partition : found.partitions)
+        partition.origin = (next++)->origin;
+    return findings_of(partitions);
+  }
+
+  client::error incomplete(const archive_findings& found, const std::string& outcome) {
+    report_.note(found.problems);
+    return {ec::corrupt_data,
+            joined("the archive has ", counted(found.problems.size(), "gap"), "; ", outcome)};
+  }
+
+  client::result<void> conclude(const archive_findings& found,
+                                const std::vector<archived_topic>& catalogued) {
+    if (options_.rehearse)
+      report_.note("this is a rehearsal: the cluster never writes or deletes in the archive, and new records "
+                   "stay on its disks. Discard it afterwards");
+    auto complete = check_no_folder_is_left(catalogued);
+    if (found.problems.empty()) return complete;
+    if (!complete) report_.note(complete.error().message);
+    return with_hint(incomplete(found, "all other records are restored"),
+                     options_.rehearse ? "put the objects back; 'pessoa cluster verify --bucket' on the "
+                                         "archive's cluster names the other remedy"
+                                       : remedy_for(found));
+  }
+
   // A cluster that has just been started chooses its own archive first.
   client::result<archive_list> list_archives(const std::string& bucket) const {
     constexpr int attempts_max = 150;
@@ -95,7 +169,8 @@ private:
       auto listed = archives_.archives();
       const auto hint = "start all nodes with --bucket " + bucket;
       if (!listed)
-        return listed.error().code == ec::not_found ? with_hint(listed.error(), hint) : listed.error();
+        return listed.error().code == ec::not_found ? with_hint(listed.error(), hint)
+                                                    : with_bucket_hint(listed.error());
       std::error_code ignored;
       if (listed->bucket != bucket && !std::filesystem::equivalent(listed->bucket, bucket, ignored))
         return with_hint(
@@ -149,6 +224,10 @@ private:
       lacks_catalog |= !archive;
       if (archive && !archive->catalog.topics.empty()) candidates.push_back(std::move(*archive));
     }
+    std::erase_if(candidates, [all = candidates](const catalogued_archive& one) {
+      return std::ranges::any_of(
+          all, [&](const auto& other) { return began_to_restore(one.catalog, other.catalog); });
+    });
     if (candidates.size() == 1) return std::move(candidates.front());
     if (candidates.empty())
       return with_hint({ec::not_found, listed_.bucket + " has no archive of another cluster with topics"},
@@ -253,7 +332,7 @@ private:
     }
     PESSOA_CHECK(check_unchanged(
         archive, plan, "stop that cluster, delete the topics of this one, and run the command again"));
-    const auto adopted = archives_.adopt(archive, static_cast<uint32_t>(created.size()));
+    const auto adopted = archives_.adopt(archive, static_cast<uint32_t>(created.size()), options_.rehearse);
     if (!adopted && adopted.error().code == ec::topic_exists)
       return with_hint(adopted.error(),
                        "stop the client that has created it, delete it, and run the command again");
@@ -265,6 +344,8 @@ private:
 
   client::result<void> check_unchanged(const archive_id& archive, const archive_plan& plan,
                                        const std::string& hint) {
+    if (!watch_) return {};
+    PESSOA_CHECK(watch_->check());
     catalogued_archive planned{archive, {}};
     for (const auto& found : plan.topics)
       planned.catalog.topics.push_back(found.topic);
@@ -290,7 +371,7 @@ private:
 
   // An earlier run may have created them without --no-retention.
   [[nodiscard]] client::result<void> end_retention(const std::vector<client::topic_info>& topics) const {
-    if (!no_retention_) return {};
+    if (!options_.no_retention) return {};
     const client::admin admin{cluster_};
     for (const auto& topic : topics) {
       const auto kept = topic.config.find("retention.ms");
@@ -329,10 +410,11 @@ private:
   }
 
   client::result<void> finish_again() {
-    report_.note(joined(
-        "archive ", listed_.own, " was restored before",
-        no_retention_ ? ": its topics get retention.ms=-1, but records that have been removed since stay so"
-                      : ", and its topics stay as they are"));
+    report_.note(
+        joined("archive ", listed_.own, " was restored before",
+               options_.no_retention
+                   ? ": its topics get retention.ms=-1, but records that have been removed since stay so"
+                   : ", and its topics stay as they are"));
     std::erase_if(present_, [&](const client::topic_info& topic) {
       return topic.restore_source != restore_source_of(listed_.own);
     });
@@ -340,15 +422,17 @@ private:
       report_.finished_topic(topic.partitions.size(), 0);
     PESSOA_CHECK(end_retention(present_));
     PESSOA_CHECK(finish(present_));
-    return check_no_folder_is_left({});
+    PESSOA_TRY(const auto found, check_own_archive(cluster_, present_));
+    return conclude(found, {});
   }
 
   // Only a partition whose leader has opened it counts as restored.
   client::result<void> finish(const std::vector<client::topic_info>& topics) {
     const std::string hint =
         "'pessoa bucket' and 'pessoa cluster health' say why; then run the command again";
-    const auto claimed = client::bucket_admin{cluster_}.claim();
-    if (!claimed) return with_hint(claimed.error(), hint);
+    if (!options_.rehearse)
+      if (const auto claimed = client::bucket_admin{cluster_}.claim(); !claimed)
+        return with_hint(claimed.error(), hint);
     std::vector<client::partition_ref> partitions;
     uint64_t short_of_nodes = 0;
     for (const auto& topic : topics) {
@@ -368,8 +452,9 @@ private:
   const client::cluster cluster_;
   const client::archive_access archives_;
   const client::backup_access access_;
+  const bucket_restore_options& options_;
   transfer_report& report_;
-  bool no_retention_ = false;
+  std::optional<silence_watch> watch_; // none in a rehearsal
   archive_list listed_;
   std::vector<client::topic_info> present_;
 };
@@ -400,7 +485,7 @@ client::result<void> restore_bucket(console& term, const backup_options& source,
   }
   PESSOA_TRY(const auto cluster, connect(source.connection, term));
   announce(term, cluster);
-  return bucket_restore_run{term, cluster, report}.run(address.name(), named, options.no_retention);
+  return bucket_restore_run{term, cluster, options, report}.run(address.name(), named);
 }
 
 } // namespace pessoa::cli

@@ -1,4 +1,4 @@
-// pessoa restore BUCKET [--archive ID] [--no-retention]. docs/internals/protocols/backup.md
+// pessoa restore BUCKET [--archive ID] [--no-retention] [--rehearse] [--allow-gaps]. docs/internals/protocols/backup.md
 #pragma once
 
 #include "tools/cli/backup/report.hpp"
@@ -7,7 +7,7 @@ namespace pessoa::cli {
 
 struct bucket_restore_options {
   std::optional<std::string> archive;
-  bool no_retention = false;
+  bool no_retention = false, rehearse = false, allow_gaps = false;
 };
 
 // Whether it is an address of S3, or a directory that has an archive and no backup.

@@ -1,6 +1,6 @@
 // pessoa restore DIR [--topic PATTERN] [--access] [--no-schemas]
 // pessoa restore DIR --access-only
-// pessoa restore BUCKET [--archive ID] [--no-retention]
+// pessoa restore BUCKET [--archive ID] [--no-retention] [--rehearse] [--allow-gaps]
 #include "pessoa/bucket_admin.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
@@ -245,9 +245,13 @@ int restore_backup_or_bucket(console& term, const restore_options& o) {
         "pessoa restore");
   if (o.only_access && !o.patterns.empty())
     return term.usage("--access-only restores no topic: use --access with --topic", "pessoa restore");
-  if (!is_bucket && o.bucket.no_retention)
-    return term.usage("--no-retention is for a bucket, and " + pessoa::quoted(o.directory) + " is none",
-                      "pessoa restore");
+  for (const auto& [flag, is_given] : {std::pair{"--no-retention", o.bucket.no_retention},
+                                       {"--rehearse", o.bucket.rehearse},
+                                       {"--allow-gaps", o.bucket.allow_gaps}})
+    if (!is_bucket && is_given)
+      return term.usage(std::string{flag} + " is for a bucket, and " + pessoa::quoted(o.directory)
+                            + " is none",
+                        "pessoa restore");
   transfer_report report{term};
   return report.end(is_bucket ? restore_bucket(term, o, o.bucket, report) : restore_backup(term, o, report),
                     "restored", o.as_json);
@@ -274,6 +278,10 @@ void add_restore(command root, invocation& inv) {
   app.add_text("--archive", o->bucket.archive, "The id of one of the bucket's archives, if it has several");
   app.add_flag("--no-retention", o->bucket.no_retention,
                "Give the bucket's topics retention.ms=-1, so that old records stay");
+  app.add_flag("--rehearse", o->bucket.rehearse,
+               "Only read the bucket's archive, now and later, so that its cluster can go on");
+  app.add_flag("--allow-gaps", o->bucket.allow_gaps,
+               "Restore a bucket although objects are missing; they are named, and the status is 1");
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return restore_backup_or_bucket(term, *o); }; });
 }
 

@@ -1,5 +1,7 @@
-// pessoa topic elect NAME [-p N] [--unclean [--node N] --yes]
+// pessoa topic elect NAME [-p N] [--unclean | --from-bucket [--node N] --yes]
 #include "schema/base/joined.hpp"
+#include "tools/cli/backup/archive_check.hpp"
+#include "tools/cli/backup/backup_directory.hpp"
 #include "tools/cli/operations.hpp"
 #include "tools/cli/topic/topic.hpp"
 
@@ -11,15 +13,29 @@ struct elect_options {
   connection_options connection;
   std::string name;
   std::optional<int32_t> partition, node;
-  bool unclean = false, yes = false;
+  bool unclean = false, from_bucket = false, yes = false;
 };
 
+client::error explain_bucket_election(client::error why) {
+  if (why.code != ec::not_found && why.code != ec::corrupt_data) return with_bucket_hint(std::move(why));
+  return with_hint(std::move(why),
+                   "put the objects back, or remove a damaged newest one and the receipt that names it; "
+                   "--unclean with --node begins the partition again without any");
+}
+
 int run_unclean_election(console& term, const elect_options& o) {
-  if (!o.partition) return term.usage("--unclean needs the partition: -p N", "pessoa topic elect");
+  if (!o.partition)
+    return term.usage(joined(o.from_bucket ? "--from-bucket" : "--unclean", " needs the partition: -p N"),
+                      "pessoa topic elect");
   auto status = run_operation(
       term, o.connection,
       [&](const client::admin& admin) {
-        return admin.elect_unclean({o.name, *o.partition}, {o.node, !o.yes});
+        auto done = admin.elect_unclean({o.name, *o.partition}, {o.node, !o.yes, o.from_bucket});
+        if (!done && o.from_bucket) done = explain_bucket_election(done.error());
+        if (done && o.from_bucket && o.yes)
+          done->notes.push_back("'pessoa cluster verify --bucket " + o.name
+                                + "' checks that no object is missing");
+        return done;
       },
       o.yes ? "the partition has a leader; health reports a loss until 'pessoa cluster acknowledge'"
             : "nothing was changed: confirm with --yes");
@@ -33,7 +49,7 @@ int run_unclean_election(console& term, const elect_options& o) {
 }
 
 int run_election(console& term, const elect_options& o) {
-  if (o.unclean) return run_unclean_election(term, o);
+  if (o.unclean || o.from_bucket) return run_unclean_election(term, o);
   if (o.node)
     return term.usage("--node needs --unclean; 'pessoa topic move' changes the preferred leader",
                       "pessoa topic elect");
@@ -68,10 +84,12 @@ void add_topic_elect(command topic, invocation& inv) {
   auto o = std::make_shared<elect_options>();
   add_topic_name(app, o->name);
   add_partition_index(app, o->partition, "Only this partition");
+  app.add_flag("--from-bucket", o->from_bucket,
+               "Continue a partition whose replicas are lost with its uploaded records; later ones are lost");
   app.add_flag("--unclean", o->unclean,
                "Elect the best living log of a partition without a leader; may lose records");
-  app.add_parsed("--node", o->node, parse_node_id, "With --unclean: elect this node instead");
-  app.add_flag("--yes", o->yes, "With --unclean: do it; without, the ends of the logs are only printed");
+  app.add_parsed("--node", o->node, parse_node_id, "With one of these: elect this node instead");
+  app.add_flag("--yes", o->yes, "With one of these: do it; without, the ends of the logs are only printed");
   add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_election(term, *o); }; });
 }

@@ -1,0 +1,161 @@
+"""A restore is whole or says what it lacks, and harms no cluster that still runs."""
+import shutil
+import signal
+import unittest
+
+from restore_world import RestoreWorld
+from world import find_files
+
+FOR_EVER = ("-c", "retention.ms=-1")
+EVICTED = ("-c", "local.retention.ms=1", *FOR_EVER)
+
+
+class SafeRestore(RestoreWorld):
+    def archive_of_objects(self, count):
+        """Object N has the record N."""
+        self.new_cluster()
+        self.ok("topic", "create", "orders", "-p", "1", *FOR_EVER)
+        for number in range(count):
+            self.produce("orders", [str(number).ljust(3000, ".")])
+            self.await_uploads("orders")
+        archive = self.status()["archive"]
+        objects = self.objects(archive)[::-1]
+        self.assertEqual(len(objects), count)
+        return objects
+
+    def use(self, node):
+        self.node = node
+        self.env["PESSOA_BOOTSTRAP"] = node.rpc
+
+    def second_cluster(self):
+        self.use(self.start_node(self.path(f"data-{len(self.nodes)}")))
+        self.ok("cluster", "health", "-e")
+        return self.node
+
+    def content(self, archive):
+        return {file: file.read_bytes() for file in (self.bucket / archive).rglob("*") if file.is_file()}
+
+    def test_missing_and_short_objects_are_named_until_they_are_back_or_given_up(self):
+        objects = self.archive_of_objects(6)
+        self.assertEqual(self.ok("cluster", "verify", "--bucket", "--output", "json").json()["objects"], 6)
+        sound = objects[3].read_bytes()
+        for file in objects[:2]:
+            file.unlink()
+        objects[3].write_bytes(sound[:-1])
+        gaps = (fr"(?s)orders\[0\]: offsets 0 to 1 cannot be read: object \S*{objects[0].name} is missing.*"
+                fr"offsets 3 to 3 cannot be read: object \S*{objects[3].name} is cut short")
+        self.new_cluster()
+        self.fails(1, gaps + ".*nothing was restored.*--allow-gaps", "restore", self.bucket)
+        self.fails(1, gaps, "restore", self.bucket, "--rehearse")
+        self.assertEqual(self.ok("topic", "list", "--output", "json").json(), [])
+
+        self.fails(1, gaps + ".*give-up orders -p 0 --before 4", "restore", self.bucket, "--allow-gaps")
+        self.fails(1, gaps, "restore", self.bucket)
+        self.assertRegex(self.fails(3, "give-up orders -p 0 --before 4", "cluster", "verify", "--bucket").out.decode(), gaps)
+        objects[3].write_bytes(sound)
+        self.fails(1, "give-up orders -p 0 --before 2", "restore", self.bucket)
+        self.ok("bucket", "give-up", "orders", "-p", "0", "--before", "2", "--yes")
+        self.assertEqual(self.lines("orders", "%o"), ["2", "3", "4", "5"])
+        self.restore()
+        self.ok("cluster", "verify", "--bucket")
+
+    def test_verify_finds_evicted_records_without_any_object(self):
+        self.fails(4, "has no archive", "cluster", "verify", "--bucket")
+        archive = self.small_archive("orders", *EVICTED)
+        self.until(lambda: self.status()["partitions"][0]["localStart"] == 3, "the records are evicted")
+        folder = self.objects(archive)[0].parent
+        self.until(folder.with_suffix(".receipt").exists, "the upload has its receipt")
+        shutil.rmtree(folder)
+        self.assertIn(b"0.receipt says that it was uploaded", self.fails(3, "put the objects back", "cluster", "verify", "--bucket").out)
+        folder.with_suffix(".receipt").unlink()
+        self.assertIn(b"offsets 0 to 2 cannot be read", self.fails(3, "--before 3", "cluster", "verify", "--bucket").out)
+
+    def test_a_running_cluster_is_not_taken_over_and_a_rehearsal_leaves_it_alone(self):
+        archive = self.small_archive("orders", *FOR_EVER)
+        original = self.node
+        self.until(lambda: find_files(self.bucket / archive, "alive/*"), "the node has shown that it runs")
+        rehearsal = self.second_cluster()
+        self.fails(1, "(?s)still runs: node 1 .*--rehearse", "restore", self.bucket)
+        self.assertEqual(self.ok("topic", "list", "--output", "json").json(), [])
+
+        original.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(original.process.send_signal, signal.SIGCONT)
+        before = self.content(archive)
+        report = self.restore("--rehearse")
+        self.assert_note(report, "this is a rehearsal")
+        self.assert_note(report, "no group offsets")
+        self.produce("orders", ["test"])
+        self.commit("tester", "orders", 4)
+        self.assertEqual(self.lines("orders"), ["a", "b", "c", "test"])
+        self.assert_note(self.restore("--rehearse"), "was restored before")
+        self.fails(2, "(?s)has rehearsed.*start a new cluster", "restore", self.bucket)
+        self.assertNotEqual(self.run_command("bucket", "claim", "--yes").status, 0)
+        self.assertEqual(self.content(archive), before)
+        original.process.send_signal(signal.SIGCONT)
+
+        self.use(original)
+        self.produce("orders", ["d", "e"])
+        self.await_uploads("orders")
+        self.ok("cluster", "health", "-e")
+        self.use(rehearsal)
+        self.assertEqual(self.lines("orders"), ["a", "b", "c", "test"])
+
+        self.new_cluster()
+        self.assert_note(self.restore(), "watching the archive")
+        self.assertEqual(self.lines("orders"), ["a", "b", "c", "d", "e"])
+        self.fails(2, "has taken over", "restore", self.bucket, "--rehearse")
+        self.second_cluster()
+        self.fails(1, "still runs", "restore", self.bucket)
+
+    def test_an_archive_without_signs_of_life_is_restored_at_once(self):
+        archive = self.small_archive()
+        self.new_cluster()
+        shutil.rmtree(self.bucket / archive / "alive", ignore_errors=True)
+        self.assert_note(self.restore(), "no signs of life")
+        self.assertEqual(self.lines("orders"), ["a", "b", "c"])
+
+    def test_a_partition_whose_only_replica_is_lost_continues_from_its_objects(self):
+        self.new_cluster(3)
+        self.ok("topic", "create", "orders", "-p", "1", "-r", "1", *EVICTED)
+        self.ok("topic", "move", "orders", "-p", "0", "--to", "3")
+        self.until(lambda: self.describe("orders")["partitions"][0]["replicas"] == [3], "node 3 has the only replica")
+        self.produce("orders", ["a", "b", "c"])
+        self.await_uploads("orders")
+        elect = ("topic", "elect", "orders", "-p", "0")
+        self.fails(1, "has a leader", *elect, "--from-bucket", "--yes")
+        self.cluster.pop().end(signal.SIGKILL)
+        self.join()
+        self.until(lambda: b"--from-bucket" in repr(self.run_command("cluster", "health")).encode(), "health offers the objects")
+        self.assertRegex(self.ok("node", "remove", "3", "--yes").err, b"--from-bucket.*--unclean")
+        self.fails(2, "also give up the records in the bucket.*--from-bucket", *elect, "--unclean", "--node", "4")
+        self.fails(2, "from offset 0 to below 3", *elect, "--from-bucket")
+        self.ok(*elect, "--from-bucket", "--node", "4", "--yes")
+        self.produce("orders", ["d"])
+        self.assertEqual(self.lines("orders", "%o %v"), ["0 a", "1 b", "2 c", "3 d"])
+        self.await_uploads("orders")
+        self.assertEqual(self.status()["partitions"][0]["abandonedObjects"], 0)
+        self.ok("cluster", "acknowledge")
+        self.ok("cluster", "health", "-e")
+
+        self.new_cluster()
+        self.restore()
+        self.assertEqual(self.lines("orders"), ["a", "b", "c", "d"])
+
+    def test_a_restored_cluster_with_several_epochs_can_be_mirrored(self):
+        self.small_archive("orders", *FOR_EVER)
+        for values in (["d", "e"], ["f", "g"]):
+            self.node.end(signal.SIGKILL)
+            self.cluster = [self.start_node(self.data, new=False)]
+            self.node = self.cluster[0]
+            self.produce("orders", values)
+            self.await_uploads("orders")
+        self.new_cluster()
+        self.restore()
+        source = self.node
+        self.use(self.start(self.path("copy")))
+        self.begin("mirror", "run", "--from", source.kafka)
+        self.until(lambda: self.run_command("consume", "orders", "-e").out.split() == [bytes([c]) for c in b"abcdefg"], "all is copied")
+
+
+if __name__ == "__main__":
+    unittest.main()
