@@ -22,6 +22,7 @@ struct task_options {
   // An empty input is waited for unless it was at its end at most this long before the other's record arrived.
   std::chrono::milliseconds end_validity{0};
   std::chrono::milliseconds wait_after_idle{0};
+  bool sends_provenance = true; // false: a worker that would not remove it may read the repartitions
 };
 
 // The records of one commit, by what became of them.

@@ -109,10 +109,11 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
   // An answer may have waited at the node for a whole fetch, and so may the next.
   const auto end_validity =
       std::chrono::duration_cast<std::chrono::milliseconds>(3 * worker_.cluster.config().fetch_wait);
-  PESSOA_TRY(at.core, task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
-                                  worker_.options.on_bad_record, worker_.options.close_when_idle,
-                                  worker_.idle_after, end_validity, worker_.options.wait_after_idle},
-                                 state));
+  PESSOA_TRY(at.core,
+             task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
+                         worker_.options.on_bad_record, worker_.options.close_when_idle, worker_.idle_after,
+                         end_validity, worker_.options.wait_after_idle, worker_.layout.allows_provenance},
+                        state));
   for (const auto& input : stage_.inputs) {
     const client::topic_partition from{input.topic, partition_};
     const auto stored = std::ranges::find(offsets, from, &client::group_position::at);

@@ -11,6 +11,7 @@ struct topic_layout {
   std::vector<int32_t> task_counts;                  // of each stage
   std::map<std::string, client::known_topic> topics; // inputs and internal ones
   client::known_topic topology_topic;
+  bool allows_provenance = false; // as the topology's record says
 };
 
 // The arguments outlive the routine. After an error that is not permanent it may be repeated.

@@ -13,6 +13,10 @@ namespace {
 using nlohmann::json;
 
 constexpr std::string_view stages_key = "#stages";
+// Earlier releases take it for a name that their topology lacks, and refuse to start with this text.
+constexpr std::string_view provenance_key = "#provenance";
+constexpr const char* provenance_definition =
+    "dead letters of late records, which need a newer release: upgrade this program, and do not reset";
 constexpr int record_version = 1;
 
 client::record json_record(std::string key, json value) {
@@ -55,6 +59,10 @@ result<void> topology_record::apply(const client::received& record) {
     if (value.at("version").get<int>() > record_version)
       return with_remedy(ec::unsupported_version, where + " was written by a newer release",
                          "upgrade this program");
+    if (key == provenance_key) {
+      allows_provenance = true;
+      return {};
+    }
     if (key != stages_key) {
       names[key] = {value.at("definition").get<std::string>(), value.at("partitions").get<int32_t>(),
                     value.at("topics").get<std::map<std::string, std::string>>()};
@@ -75,6 +83,10 @@ result<void> topology_record::apply(const client::received& record) {
 
 std::vector<client::record> topology_record::changes_to(const topology_record& next) const {
   std::vector<client::record> out;
+  if (next.allows_provenance && !allows_provenance)
+    out.push_back(
+        json_record(std::string{provenance_key},
+                    {{"definition", provenance_definition}, {"partitions", 1}, {"topics", json::object()}}));
   for (const auto& [name, recorded] : names)
     if (!next.names.contains(name)) out.push_back({.key = name, .partition = 0});
   for (const auto& [name, wanted] : next.names)

@@ -27,6 +27,7 @@ struct topology_record {
   std::vector<recorded_stage> stages;
   std::map<std::string, std::string> input_ids; // by name; empty in the records of ed998e20
   std::string statement;                        // see statement_tag; empty for other applications
+  bool allows_provenance = false;               // in repartitions; no worker of 17c1c2f can start then
 
   // Without topic ids.
   static topology_record of(const plan& from, const std::vector<int32_t>& task_counts);
