@@ -46,6 +46,7 @@ pessoa_library(pessoa_sql
     values/value_codec.cpp
     evaluator/similar_names.cpp
     execution/empty_cells.cpp
+    execution/member_spellings.cpp
     execution/member_survey.cpp
     parser/duckdb_command.cpp
     planner/comma_joins.cpp

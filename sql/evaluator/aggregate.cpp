@@ -47,6 +47,7 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bo
   if (is_distinct_ && function_ != function::count)
     throw refusal{node.position, "only count has DISTINCT", "leave it out"};
   argument_ = count == 0 ? make_constant(type::boolean, true) : compiler.compile(node.arguments[0]);
+  if (is_distinct_) argument_.note_matching();
   sums_integers_ = has_integer_sums && function_ == function::sum && argument_.of == type::bigint
                    && is_small_integer(node.arguments[0]);
   if ((function_ == function::sum || function_ == function::avg) && argument_.of != type::interval)

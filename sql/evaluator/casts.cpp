@@ -88,14 +88,13 @@ expression compile_cast(const syntax& node, expressions arguments, const express
   const bool needs_digits = target.of == type::bigint && (from == type::text || from == type::literal);
   const converter to_type{target.of, compiler.zone(), arguments[0].label};
   return make_strict(target.of, std::move(arguments), [=, max = target.max](auto& given) -> value {
-    auto& operand = given[0];
+    auto operand = as_spelt(std::move(given[0]));
     if (to_type.to == type::bigint && !needs_digits)
       if (const auto word = to_text(operand); word == "true" || word == "false")
         return int64_t{word == "true"};
     if (auto* text = std::get_if<std::string>(&operand); text != nullptr && to_type.to != type::text) {
       *text = trimmed(*text, " \t\r\n", true, true);
-      if (spells_day && parse_calendar_time(*text))
-        text->resize(std::min(text->size(), text->find_first_of("Tt ")));
+      if (spells_day) *text = spelt_day(*text);
       if (needs_digits && text->find_first_of(".eE") != std::string::npos)
         throw data_error{describe(operand) + " is not a whole number"};
     }

@@ -132,8 +132,7 @@ expression expression_compiler::coerce(expression from, type to) const {
     throw refusal{from.position, "'' is not " + name_of(to), "write NULL, or test with IS NULL"};
   // A constant has the day that it spells, whatever its offset.
   if (from.of == type::literal && to == type::date)
-    if (const std::string text{to_text(from.evaluate({}))}; parse_calendar_time(text))
-      from.evaluate = make_constant(type::literal, text.substr(0, text.find_first_of("Tt "))).evaluate;
+    from.evaluate = make_constant(type::literal, spelt_day(to_text(from.evaluate({})))).evaluate;
   auto evaluate = [read = std::move(from.evaluate),
                    to_type = converter{to, zone_, from.label}](const row& in) { return to_type(read(in)); };
   return folded({to, std::move(evaluate), from.is_constant, from.position, std::move(from.label)});

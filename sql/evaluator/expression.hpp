@@ -9,6 +9,7 @@
 #include <array>
 #include <functional>
 #include <memory>
+#include <set>
 
 namespace pessoa::sql {
 
@@ -18,6 +19,10 @@ using row = std::array<const value*, sources_max>;
 // The compiler's findings about one member of a source.
 struct member_use {
   bool is_converted = false; // to a type other than text
+  bool is_read_as_text = false;
+  bool is_matched = false;                      // it is a key, or is tested for equality with a member
+  std::set<std::string, std::less<>> constants; // the strings with which it is tested for equality
+  bool is_never_empty = false;                  // the statement makes its empty text NULL
 };
 using member_uses = std::vector<std::shared_ptr<member_use>>;
 
@@ -31,7 +36,11 @@ struct expression {
 
   void note_conversion(type to) const {
     for (const auto& each : members)
-      each->is_converted = each->is_converted || (is_typed(to) && to != type::text);
+      if (is_typed(to)) (to == type::text ? each->is_read_as_text : each->is_converted) = true;
+  }
+  void note_matching() const {
+    for (const auto& each : members)
+      each->is_matched = true;
   }
 
   [[nodiscard]] bool holds(const row& in) const {

@@ -45,6 +45,7 @@ public:
     left.note_conversion(to_type_.to);
     is_literal_left_ = left.of == type::literal;
     if (is_literal_left_) literal_left_ = compiler.coerce(left, to_type_.to).evaluate({});
+    if (to_type_.to == type::member && !orders) note_equality(left);
   }
 
   // None: NULL.
@@ -59,6 +60,17 @@ public:
   [[nodiscard]] type compared_as() const { return to_type_.to; }
 
 private:
+  void note_equality(const expression& left) const {
+    if (is_literal_left_ || right_.of == type::literal) {
+      const auto constant = to_text((is_literal_left_ ? left : right_).evaluate({}));
+      for (const auto& each : (is_literal_left_ ? right_ : left).members)
+        each->constants.insert(constant);
+    } else if (left.of == right_.of) {
+      left.note_matching();
+      right_.note_matching();
+    }
+  }
+
   [[nodiscard]] value converted(const value& left) const {
     return is_literal_left_ && converts_left_ ? literal_left_ : to_type_(left);
   }
@@ -70,7 +82,12 @@ private:
       check_orders_as_text(is_literal_left_ ? b : a, std::get<std::string>(is_literal_left_ ? a : b));
       return to_text(a).compare(to_text(b));
     }
-    return orders_ ? compare_members(a, b, to_type_.zone) : are_equal_members(a, b) ? 0 : 1;
+    if (orders_) return compare_members(a, b, to_type_.zone);
+    // Quotes ask for that very text, as in version = '1.10'.
+    if ((is_literal_left_ || right_.of == type::literal)
+        && std::holds_alternative<respelt_text>(is_literal_left_ ? b : a))
+      return *text_in(a) == *text_in(b) ? 0 : 1;
+    return are_equal_members(a, b) ? 0 : 1;
   }
 
   bool orders_;
@@ -162,6 +179,8 @@ expression compile_test(const syntax& node, expressions arguments, const express
 }
 
 expression compile_concatenation(const syntax&, expressions arguments, const expression_compiler&) {
+  for (const auto& each : arguments)
+    each.note_conversion(type::text);
   return make_strict(type::text, std::move(arguments), [](auto& given) {
     auto out = to_text(given[0]) + to_text(given[1]);
     check_text_size(out.size());
@@ -184,6 +203,13 @@ expression compile_match(const syntax& node, expressions arguments, const expres
   });
 }
 
+// A constant that stands in for a member, as in coalesce(price, '0.00'), must form one key with that member's equal values.
+expression respelt_constant(const expression& literal, const time_zone& zone) {
+  const auto text = to_text(literal.evaluate({}));
+  const auto normal = normal_time(text, zone).value_or(std::string{normal_number(text).value_or(text)});
+  return make_constant(type::member, make_respelt(text, normal));
+}
+
 // Converts the alternatives to one type, and returns that.
 type unify(expressions& alternatives, const expression_compiler& compiler) {
   const auto has = [&](type wanted) {
@@ -203,7 +229,9 @@ type unify(expressions& alternatives, const expression_compiler& compiler) {
   }
   if (common == type::literal) common = type::text;
   for (auto& each : alternatives)
-    each = compiler.coerce(std::move(each), common);
+    each = common == type::member && each.of == type::literal && compiler.now_micros()
+               ? respelt_constant(each, compiler.zone())
+               : compiler.coerce(std::move(each), common);
   return common;
 }
 

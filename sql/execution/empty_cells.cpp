@@ -17,6 +17,7 @@ void empty_cells::replace(values& columns) {
     if (is_empty_text(columns[slot]) && means_null(slot)) {
       columns[slot] = {};
       has_replaced = true;
+      warn_of_text_use(slot);
     }
   for (size_t slot = 0; slot < columns.size(); ++slot)
     if (auto* object = std::get_if<json_tree>(&columns[slot]);
@@ -37,6 +38,15 @@ bool empty_cells::means_null(size_t slot) {
                             "numbers, cast it with ::numeric");
   }
   return rules_[slot] == empty_text::null;
+}
+
+void empty_cells::warn_of_text_use(size_t slot) {
+  const auto& member = source_.fields[slot];
+  if (member.use.is_read_as_text && !member.is_tested_for_null && warned_slots_.insert(slot).second)
+    warnings_.push_back(
+        member.name
+        + " has empty text that counts as NULL, also for patterns and functions of text; find it "
+          "with IS NULL, or compare the member with '' to keep it as text");
 }
 
 void empty_cells::replace_in_star(std::string& object, size_t slot) {

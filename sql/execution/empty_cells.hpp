@@ -22,11 +22,13 @@ public:
 
 private:
   bool means_null(size_t slot);
+  void warn_of_text_use(size_t slot);
   void replace_in_star(std::string& object, size_t slot);
 
   const source_plan& source_;
   content_finder find_content_;
   std::vector<empty_text> rules_; // by slot
+  std::set<size_t> warned_slots_;
   std::vector<std::string> warnings_;
 };
 

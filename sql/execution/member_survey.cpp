@@ -76,9 +76,9 @@ void member_survey::finish() {
 
 member_content member_survey::content_of(const field& member) const {
   auto column = source_.slot_of(member);
-  if (const auto found = star_columns_.find(member.path.front().name);
-      !column && found != star_columns_.end())
-    column = found->second;
+  if (!column)
+    if (const auto found = star_columns_.find(member.path.front().name); found != star_columns_.end())
+      column = found->second;
   return column && *column < totals_.size() ? static_cast<member_content>(totals_[*column])
                                             : member_content::nothing;
 }

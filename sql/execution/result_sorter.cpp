@@ -49,6 +49,8 @@ void result_sorter::emit_or_skip(values result) {
     return;
   }
   ++emitted_;
+  for (auto& each : result)
+    if (std::holds_alternative<respelt_text>(each)) each = to_text(each);
   emit_(std::move(result));
 }
 

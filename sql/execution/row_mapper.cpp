@@ -68,13 +68,14 @@ void row_mapper::watch_keys(const values& item) {
 
 // "7.5" and "7.50" differ, and both equal 7.5. So no choice of groups agrees with =.
 void row_mapper::watch_key(key_spellings& seen, const value& key) {
-  seen.has_number = seen.has_number || std::holds_alternative<json_number>(key);
+  seen.has_number = seen.has_number || std::holds_alternative<json_number>(key)
+                    || (std::holds_alternative<respelt_text>(key) && normal_number(*text_in(key)));
   if (const auto* text = std::get_if<std::string>(&key);
       text != nullptr && seen.padded_text.empty() && text->ends_with('0')
       && text->find('.') != std::string::npos && split_number(*text))
     seen.padded_text = describe(key);
   if (seen.has_number && !seen.padded_text.empty() && !std::exchange(has_warned_, true))
-    warning_ = "a column has both JSON numbers and text such as " + seen.padded_text
+    warning_ = "a column has both numbers and text such as " + seen.padded_text
                + ", which GROUP BY and DISTINCT count apart from the equal number; cast it with ::numeric to "
                  "count them together";
 }

@@ -4,6 +4,7 @@
 #include "schema/base/text.hpp"
 #include "schema/row_headers.hpp"
 #include "sql/evaluator/similar_names.hpp"
+#include "sql/parser/parser.hpp"
 #include "sql/text/time_text.hpp"
 #include "sql/values/comparison.hpp"
 
@@ -80,7 +81,7 @@ std::string suggest_record_column(std::string_view name) {
 // As a statement spells it. The names may come from a record, and must not command the terminal.
 std::string spell_member(field::origin part, member_path path) {
   if (part == field::origin::key_member) path.insert(path.begin(), path_step{"_key"});
-  const auto text = to_text(path);
+  const auto text = to_sql(path);
   const bool is_printable = is_utf8(text) && std::ranges::none_of(text, [](unsigned char c) {
                               return c < ' ' || c == 0x7f || c == 0xc2;
                             });
@@ -95,8 +96,9 @@ std::string describe(const std::string& topic, record_origin of) {
 
 row_reader::row_reader(const plan& of, size_t source, part_decoder decode, content_finder find_content)
     : source_(of.sources[source]), index_(source), decode_(std::move(decode)), found_(source_.fields.size()),
-      refuses_repeats_(!source_.is_table && !of.only_lists), empty_cells_(source_, std::move(find_content)),
-      similar_(source_.fields.size()), hidden_members_(source_.hidden_members) {
+      refuses_repeats_(!source_.is_table && !of.only_lists), empty_cells_(source_, find_content),
+      spellings_(of, source, std::move(find_content)), similar_(source_.fields.size()),
+      hidden_members_(source_.hidden_members) {
   for (const auto& name : hidden_members_)
     in_value_.add({path_step{name}}, std::nullopt);
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
@@ -131,6 +133,7 @@ void row_reader::read_unchanged(const client::received& record, source_row& out)
 bool row_reader::read(const client::received& record, source_row& out) {
   read_unchanged(record, out);
   empty_cells_.replace(out.columns);
+  spellings_.respell(out.columns);
   if (!all_hold(source_.filter, alone(out))) return false;
   if (refuses_repeats_) refuse_repeated_row(record, source_);
   return true;
@@ -172,6 +175,8 @@ std::vector<misspelling> row_reader::misspellings() const {
 
 std::vector<std::string> row_reader::take_warnings(bool at_end) {
   auto out = empty_cells_.take_warnings();
+  for (auto& each : spellings_.take_warnings())
+    out.push_back(std::move(each));
   std::erase_if(hidden_members_, [&](const std::string& name) {
     if (!in_value_.has_met(name)) return false;
     out.push_back(joined("GROUP BY takes ", describe(name),
@@ -185,11 +190,12 @@ std::vector<std::string> row_reader::take_warnings(bool at_end) {
   const auto count = std::min(records_, sampled_records);
   const auto members = first_value_.empty() ? named_values{} : members_of(first_value_);
   for (const auto& [name, member] : members)
-    if (const auto text = to_text(member_path{{name}});
-        source_.qualifiers.contains(name) && std::holds_alternative<json_tree>(member))
+    if (source_.qualifiers.contains(name) && std::holds_alternative<json_tree>(member)) {
+      const auto text = to_sql({{name}});
       out.push_back(joined(text, " stands for the topic ", source_.topic,
                            ", whose records also have a member of that name; write ", text, ".", text,
                            ".x to reach into that, or choose another alias"));
+    }
   for (size_t slot = 0; slot < found.size(); ++slot)
     if (!found[slot] && !source_.fields[slot].is_guess)
       out.push_back(

@@ -4,6 +4,7 @@
 #include "pessoa/record.hpp"
 #include "sql/evaluator/json_paths.hpp"
 #include "sql/execution/empty_cells.hpp"
+#include "sql/execution/member_spellings.hpp"
 #include "sql/planner/plan.hpp"
 
 namespace pessoa::sql {
@@ -63,6 +64,7 @@ private:
   bool has_warned_ = false;
   bool refuses_repeats_;
   empty_cells empty_cells_;
+  member_spellings spellings_;
   std::vector<std::string> similar_;        // by slot; empty: none
   std::vector<std::string> hidden_members_; // without a warning so far
 };

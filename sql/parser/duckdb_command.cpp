@@ -3,6 +3,10 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
+#include "sql/text/local_days.hpp"
+#include "sql/text/time_text.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
@@ -25,11 +29,20 @@ std::string_view without_quotes(std::string_view token) {
   return is_quoted ? token.substr(1, token.size() - 2) : token;
 }
 
+// Left alone, DuckDB would take the machine's zone. It reads offsets only in the form GMT+05:30.
+std::string duckdb_zone(const time_zone& zone) {
+  if (is_always_utc(zone)) return "UTC";
+  if (zone.name().front() >= 'A') return zone.name();
+  const auto minutes = zone.offset_at(0) / micros_per_minute;
+  return fmt::format("GMT{}{:02}:{:02}", minutes < 0 ? '-' : '+', std::abs(minutes) / 60,
+                     std::abs(minutes) % 60);
+}
+
 class duckdb_rewriter {
 public:
   explicit duckdb_rewriter(const statement_text& text) : tokens_(text.tokens()), levels_(1) {}
 
-  std::string run() {
+  std::string run(const time_zone& zone) {
     std::string query;
     for (bool expects_source = false; next_ < tokens_.size();) {
       const auto& token = tokens_[next_];
@@ -39,7 +52,7 @@ public:
       query += view ? joined('"', *view, '"') : std::string{token.text};
       expects_source = !view && take_token(expects_source);
     }
-    std::string exports, views;
+    std::string exports, views = joined("SET TimeZone = $$", duckdb_zone(zone), "$$; ");
     for (const auto& [view, source] : sources_) {
       const auto file = view + ".pessoa.csv";
       exports +=
@@ -136,6 +149,8 @@ private:
 
 } // namespace
 
-std::string make_duckdb_command(const statement_text& text) { return duckdb_rewriter{text}.run(); }
+std::string make_duckdb_command(const statement_text& text, const time_zone& zone) {
+  return duckdb_rewriter{text}.run(zone);
+}
 
 } // namespace pessoa::sql

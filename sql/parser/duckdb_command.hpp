@@ -5,10 +5,11 @@
 #pragma once
 
 #include "sql/parser/statement_text.hpp"
+#include "sql/text/time_zone.hpp"
 
 namespace pessoa::sql {
 
 // Requires: PostgreSQL's parser accepts the text.
-std::string make_duckdb_command(const statement_text& text);
+std::string make_duckdb_command(const statement_text& text, const time_zone& zone);
 
 } // namespace pessoa::sql

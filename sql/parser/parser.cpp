@@ -346,14 +346,14 @@ public:
   statement_translator(const statement_text& text, statement& out)
       : text_(text), expressions_(text), out_(out) {}
 
-  void translate(const PgQuery__ParseResult& tree) {
+  void translate(const PgQuery__ParseResult& tree, const time_zone& zone) {
     if (tree.n_stmts == 0) refuse(0, "the statement is empty", joined("write one such as: ", example));
     if (tree.n_stmts > 1)
       refuse(tree.stmts[1]->stmt_location, "there is more than one statement", "run them one at a time");
     const auto* node = tree.stmts[0]->stmt;
     if (node->node_case == PG_QUERY__NODE__NODE_INSERT_STMT) return translate(*node->insert_stmt);
     if (node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT) {
-      if (out_.hidden_bytes == 0) out_.duckdb_command = make_duckdb_command(text_);
+      if (out_.hidden_bytes == 0) out_.duckdb_command = make_duckdb_command(text_, zone);
       return translate(*node->select_stmt);
     }
     refuse(0, "only SELECT and INSERT INTO ... SELECT are supported",
@@ -608,21 +608,21 @@ statement_text scan(const std::string& text) {
   return {text, std::move(tokens)};
 }
 
-void parse_into(statement& out) {
+void parse_into(statement& out, const time_zone& zone) {
   const auto text = scan(out.text);
   const owned_result<PgQueryProtobufParseResult, pg_query_free_protobuf_parse_result> parsed{
       pg_query_parse_protobuf(out.text.c_str())};
   if (parsed.held.error != nullptr) refuse_syntax(*parsed.held.error, out.text, text);
   statement_translator{text, out}.translate(
-      *unpack<PgQuery__ParseResult>(pg_query__parse_result__descriptor, parsed.held.parse_tree));
+      *unpack<PgQuery__ParseResult>(pg_query__parse_result__descriptor, parsed.held.parse_tree), zone);
 }
 
 } // namespace
 
-client::result<statement> parse_statement(std::string text) {
+client::result<statement> parse_statement(std::string text, const time_zone& zone) {
   statement out{.text = std::move(text)};
   try {
-    parse_into(out);
+    parse_into(out, zone);
     if (out.select.empty()) refuse(0, "the select list is empty", "write SELECT * FROM topic");
   } catch (const refusal& why) {
     return explain(why, out);
@@ -634,7 +634,7 @@ client::result<statement> parse_condition(std::string text, const std::string& t
   constexpr std::string_view prefix = "SELECT WHERE ";
   statement out{.text = joined(prefix, text), .hidden_bytes = prefix.size()};
   try {
-    parse_into(out);
+    parse_into(out, {});
     if (!out.group_by.empty() || out.having || !out.order_by.empty() || out.limit || out.offset)
       refuse(0, "a condition has no further clauses", "write one such as: amount > 100 AND land = 'PT'");
   } catch (const refusal& why) {
@@ -642,6 +642,16 @@ client::result<statement> parse_condition(std::string text, const std::string& t
   }
   out.sources.push_back({.topic = topic, .alias = "", .read_as = source_syntax::reading::changes});
   return out;
+}
+
+// Behind a dot, a keyword is a name.
+std::string to_sql(const member_path& path) {
+  constexpr size_t keyword_bytes_max = 63;
+  auto text = to_text(path);
+  if (path.empty() || path.front().index || text.starts_with('"')) return text;
+  const auto& first = path.front().name;
+  if (first.size() > keyword_bytes_max || !scan(first).tokens().front().is_reserved) return text;
+  return joined('"', first, '"', text.substr(first.size()));
 }
 
 } // namespace pessoa::sql

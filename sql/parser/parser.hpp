@@ -4,12 +4,17 @@
 
 #include "pessoa/error.hpp"
 #include "sql/parser/syntax.hpp"
+#include "sql/text/time_zone.hpp"
 
 namespace pessoa::sql {
 
 // Error of both: invalid_argument, with the position and a form that works.
-client::result<statement> parse_statement(std::string text);
+// `zone` goes into the command that hands the statement to DuckDB.
+client::result<statement> parse_statement(std::string text, const time_zone& zone = {});
 // A condition alone, as the WHERE of a statement that selects nothing from the topic's records.
 client::result<statement> parse_condition(std::string text, const std::string& topic);
+
+// For advice: as a statement must spell it. Unlike to_text(), it quotes a keyword.
+std::string to_sql(const member_path& path);
 
 } // namespace pessoa::sql

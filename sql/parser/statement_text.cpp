@@ -51,8 +51,7 @@ client::error explain(const refusal& why, const statement& refused) {
   if (!why.suits_duckdb) return out;
   if (!refused.duckdb_command.empty())
     out.hint += joined(out.hint.empty() ? "" : "; or ",
-                       "hand the records to DuckDB (add your flags for the cluster and for decoding; "
-                       "it takes its time zone from TZ):\n    ",
+                       "hand the records to DuckDB (add your flags for the cluster and for decoding):\n    ",
                        refused.duckdb_command);
   else if (out.hint.empty())
     out.hint = refused.hidden_bytes > 0

@@ -1,5 +1,6 @@
 #include "sql/planner/group_scope.hpp"
 
+#include "sql/parser/parser.hpp"
 #include "sql/planner/joins.hpp"
 #include "sql/planner/names.hpp"
 #include "sql/text/local_days.hpp"
@@ -23,6 +24,22 @@ int64_t window_span_ms(const syntax& node, const expression_compiler& compiler) 
                   "a window's length is a constant interval of whole milliseconds, up to 100 years",
                   "write '1 minute'"};
   return micros / micros_per_ms;
+}
+
+// A name of USING behind several sources is the member of whichever has it, so either may stand for the other.
+bool is_merged_into(const syntax& member, const syntax& merged) {
+  return merged.is_operation("using")
+         && std::ranges::any_of(merged.arguments, [text = to_text(member)](const syntax& each) {
+              return to_text(each) == text;
+            });
+}
+
+// The normal form has topics in place of aliases, and does not quote keywords.
+std::string as_written(syntax node, const statement& in) {
+  node.qualifier.clear();
+  if (in.sources.size() > 1)
+    return to_sql({{in.sources[node.source].alias.value_or("")}}) + "." + to_text(node);
+  return node.of == syntax::kind::column ? to_sql(node.path) : to_text(node);
 }
 
 } // namespace
@@ -94,7 +111,8 @@ void group_scope::align_window(const syntax& call) {
 
 void group_scope::add_key(const syntax& key) {
   key_texts_.push_back(to_text(key));
-  out_.keys.push_back(rows_.compile(key));
+  key_nodes_.push_back(&key);
+  out_.keys.emplace_back(rows_.compile(key)).note_matching();
   auto name = default_name(key);
   const auto selected = std::ranges::find_if(statement_.select, [this](const select_item& item) {
     return item.alias && to_text(item.value) == key_texts_.back();
@@ -126,8 +144,9 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
                   "write one of them, without an alias in front"};
   if (sources_of(node) == 0) return std::nullopt;
   for (size_t i = 0; i < key_texts_.size(); ++i)
-    if (key_texts_[i] == text)
-      return make_column(out_.keys[i].of, 0, i, out_.keys[i].label, out_.keys[i].members);
+    if (key_texts_[i] == text) return key_column(i);
+  for (size_t i = 0; i < key_texts_.size(); ++i)
+    if (is_merged_into(node, *key_nodes_[i]) || is_merged_into(*key_nodes_[i], node)) return key_column(i);
   if (!node.reads_record()) return std::nullopt;
   const bool is_alias =
       node.of == syntax::kind::column && std::ranges::any_of(statement_.select, [&](const auto& item) {
@@ -136,7 +155,12 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
   throw refusal{node.position, text + " is neither in GROUP BY nor inside an aggregate",
                 node.of == syntax::kind::star ? "name the columns"
                 : is_alias ? "an alias of the select list cannot be used here: repeat its expression"
-                           : "add it to GROUP BY, or write min(" + text + ")"};
+                           : "add it to GROUP BY, or write min(" + as_written(node, statement_) + ")"};
+}
+
+expression group_scope::key_column(size_t index) const {
+  const auto& key = out_.keys[index];
+  return make_column(key.of, 0, index, key.label, key.members);
 }
 
 void group_scope::finish() {

@@ -21,6 +21,7 @@ private:
   void align_window(const syntax& call);
   void add_key(const syntax& key);
   std::optional<expression> resolve(const syntax& node);
+  [[nodiscard]] expression key_column(size_t index) const;
 
   const statement& statement_;
   const expression_compiler& rows_;
@@ -29,6 +30,7 @@ private:
   bool is_continuous_;
   rule_set rules_;
   std::vector<std::string> key_texts_;
+  std::vector<const syntax*> key_nodes_;
   std::string time_text_;
   std::map<std::string, grouping_plan::total>
       totals_; // by text, so that the state does not depend on their order

@@ -1,5 +1,6 @@
 #include "sql/planner/joins.hpp"
 
+#include "sql/parser/parser.hpp"
 #include "sql/planner/names.hpp"
 #include "sql/text/time_text.hpp"
 
@@ -161,8 +162,8 @@ private:
       throw refusal{statement_.sources[1].condition->position, "no two times can satisfy these bounds",
                     "write the earlier bound first"};
     if (out_.stream_join) return;
-    const auto first = to_text(member_path{{*statement_.sources[0].alias}}),
-               second = to_text(member_path{{*statement_.sources[1].alias}});
+    const auto first = to_sql(member_path{{*statement_.sources[0].alias}}),
+               second = to_sql(member_path{{*statement_.sources[1].alias}});
     throw refusal{statement_.sources[1].position,
                   "neither topic is a table, and a join of two streams must bound one's time by the other's",
                   (statement_.sources[1].follows_comma         ? "add to WHERE: AND "

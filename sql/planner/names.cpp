@@ -3,6 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "sql/evaluator/aggregate.hpp"
+#include "sql/parser/parser.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -218,7 +219,7 @@ private:
     if (node.of != column) node.path.clear();
     std::string out;
     for (const auto& each : sources_)
-      out += (out.empty() ? "" : " or ") + to_text(member_path{{each.alias}}) + "." + to_text(node);
+      out += (out.empty() ? "" : " or ") + to_sql({{each.alias}}) + "." + to_text(node);
     return out;
   }
 

@@ -20,6 +20,7 @@ struct field {
   empty_text empty_is = empty_text::text;
   bool is_tested_for_null = false;
   bool is_guess = true; // only the planner has named it, so it may well be absent
+  member_use use = {};  // left empty under the first rules
 
   [[nodiscard]] bool is_member() const { return from == origin::member || from == origin::key_member; }
   [[nodiscard]] bool is_star() const { return from == origin::member && path.empty(); }
@@ -96,6 +97,7 @@ struct plan {
   std::vector<order_key> order = {};
   std::optional<uint64_t> limit = {};
   uint64_t offset = 0;
+  bool ends = false;
   bool only_lists = false; // it ends, and neither groups nor joins
   std::vector<std::string> warnings = {};
 

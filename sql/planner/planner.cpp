@@ -81,12 +81,16 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   for (const auto& condition : conjuncts_of(of.having))
     out.grouping->having.push_back(compiler.compile_as(condition, type::boolean));
   out.only_lists = options.now_micros && !groups && out.sources.size() == 1;
+  out.ends = options.now_micros.has_value();
   out.is_distinct = of.is_distinct;
+  if (of.is_distinct)
+    for (const auto& each : out.columns)
+      each.value.note_matching();
   add_order(of, compiler, out);
   if (of.limit) out.limit = row_count_of(*of.limit, "LIMIT", rows.compiler());
   if (of.offset) out.offset = row_count_of(*of.offset, "OFFSET", rows.compiler()).value_or(0);
   if (groups) groups->finish();
-  if (options.rules == rule_set::current) rows.decide_empty_text(of, out);
+  if (options.rules == rule_set::current) rows.decide_members(of, out);
 }
 
 } // namespace

@@ -68,6 +68,25 @@ void visit_ingredients(const syntax& node, const std::function<void(const syntax
     if (!chooses_case(node, i)) visit_ingredients(node.arguments[i], visit);
 }
 
+bool is_text_test(const syntax& node) {
+  return !compared_operands(node).empty() || node.is_operation("~") || node.is_operation("~*");
+}
+
+// The innermost comparisons and patterns are the node itself, or the tests of a CASE with an operand.
+std::vector<syntax> plain_tests_of(const syntax& node) {
+  std::vector<syntax> out;
+  const auto is_plain = [](const syntax& each) { return !contains(each, is_text_test); };
+  if (node.is_operation("case of")) {
+    for (size_t i = 1; i + 1 < node.arguments.size(); i += 2)
+      if (is_plain(node.arguments[0]) && is_plain(node.arguments[i]))
+        out.push_back({syntax::kind::operation, "=", {node.arguments[0], node.arguments[i]}, node.position});
+  } else if (is_text_test(node) && std::ranges::all_of(node.arguments, is_plain)) {
+    out.push_back(node.name == "nullif" ? syntax{syntax::kind::operation, "=", node.arguments, node.position}
+                                        : node);
+  }
+  return out;
+}
+
 bool is_null_test(const syntax& node) {
   return node.is_operation("is null") || node.is_operation("is unknown")
          || (node.is_operation("is distinct from")
@@ -105,20 +124,64 @@ row_scope::row_scope(const statement& resolved, const plan_options& options, pla
   });
 }
 
-void row_scope::decide_empty_text(const statement& resolved, plan& out) const {
-  const auto otherwise = compiler_.now_micros() ? empty_text::by_other_values : empty_text::text;
-  for (size_t source = 0; source < out.sources.size(); ++source)
-    for (size_t slot = 0; slot < uses_[source].size(); ++slot)
-      if (auto& each = out.sources[source].fields[slot]; each.is_member())
-        each.empty_is = uses_[source][slot]->is_converted ? empty_text::null : otherwise;
+// No list of forms would have them all: length(x) = 0, x ~ '^$', x NOT LIKE '_%' and so on. So the condition is tried.
+const syntax* row_scope::member_searched_for_empty_text(const syntax& condition) const {
+  const syntax* member = nullptr;
+  const bool reads_more = contains(condition, [&member](const syntax& node) {
+    if (member == nullptr && node.of == syntax::kind::column) member = &node;
+    return is_aggregate(node) || node.of == syntax::kind::window_bound
+           || (node.reads_record() && (member == nullptr || to_text(node) != to_text(*member)));
+  });
+  if (reads_more || member == nullptr || !field_of(*member).is_member()) return nullptr;
+  const auto slot = slots_.at(to_text(*member));
+  if (!uses_[member->source][slot]->is_read_as_text) return nullptr;
+  try {
+    const auto test = compiler_.compile(condition);
+    values columns(slot + 1);
+    row in{};
+    in[member->source] = columns.data();
+    const auto answer_for = [&](value cell) -> std::optional<bool> {
+      columns[slot] = std::move(cell);
+      try {
+        if (const auto answer = test.evaluate(in); !is_null(answer)) return std::get<bool>(answer);
+      } catch (const data_error&) {
+        return std::nullopt; // as with NULL, such a row is not found
+      }
+      return std::nullopt;
+    };
+    const auto of_empty = answer_for(std::string{});
+    if (!of_empty || answer_for({}) == of_empty) return nullptr;
+    for (const char* other : {"0", "7", "-1.5", "12345678901234567890.25", "2026-01-05T10:00:05Z", "true"})
+      if (answer_for(std::string{other}) == of_empty) return nullptr;
+    return member;
+  } catch (const refusal&) {
+    return nullptr; // it stands in a branch that constants rule out
+  }
+}
+
+void row_scope::decide_members(const statement& resolved, plan& out) const {
+  std::set<std::pair<size_t, size_t>> keeps_text; // sources and slots
+  const auto keep_text = [&](const syntax& member) {
+    keeps_text.emplace(member.source, slots_.at(to_text(member)));
+  };
   for_each_node(resolved, [&](const syntax& node) {
     const auto operands = compared_operands(node);
-    if (std::ranges::none_of(operands, [](const syntax* each) { return is_empty_constant(*each); })) return;
-    for (const auto* each : operands)
-      visit_ingredients(*each, [&](const syntax& compared) {
-        out.sources[compared.source].fields[slots_.at(to_text(compared))].empty_is = empty_text::text;
-      });
+    if (std::ranges::any_of(operands, [](const syntax* each) { return is_empty_constant(*each); }))
+      for (const auto* each : operands)
+        visit_ingredients(*each, keep_text);
+    for (const auto& test : plain_tests_of(node))
+      if (const auto* member = member_searched_for_empty_text(test)) keep_text(*member);
   });
+  const auto otherwise = compiler_.now_micros() ? empty_text::by_other_values : empty_text::text;
+  for (size_t source = 0; source < out.sources.size(); ++source)
+    for (size_t slot = 0; slot < uses_[source].size(); ++slot) {
+      auto& each = out.sources[source].fields[slot];
+      auto& use = *uses_[source][slot];
+      if (each.is_member() && !keeps_text.contains({source, slot}))
+        each.empty_is = use.is_converted ? empty_text::null : otherwise;
+      use.is_never_empty = each.empty_is == empty_text::null;
+      each.use = use;
+    }
 }
 
 expression row_scope::column(const syntax& node) const {

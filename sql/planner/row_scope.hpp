@@ -17,11 +17,13 @@ public:
   [[nodiscard]] const expression_compiler& compiler() const { return compiler_; }
   // Also for a star, whose value is the record's whole object.
   [[nodiscard]] expression column(const syntax& node) const;
-  // After the last expression: sets what empty text stands for in each member.
-  void decide_empty_text(const statement& resolved, plan& out) const;
+  // After the last expression: gives each field its use, and the meaning of its empty text.
+  void decide_members(const statement& resolved, plan& out) const;
 
 private:
   [[nodiscard]] std::optional<expression> resolve(const syntax& node) const;
+  // Null unless the condition reads one member, as text, and tells its empty text from numbers, times and NULL.
+  [[nodiscard]] const syntax* member_searched_for_empty_text(const syntax& condition) const;
 
   std::map<std::string, size_t> slots_;       // by the column's text
   std::array<member_uses, sources_max> uses_; // by source and slot

@@ -27,7 +27,7 @@ std::optional<std::string> warn_of_utc_windows(const time_zone& zone, int64_t ad
   for (const auto day : {january_2026, july_2026})
     if (zone.offset_at(day * micros_per_day) / micros_per_ms % advance_ms != 0)
       return "these windows are aligned to UTC, not to " + zone.name()
-             + "; only those whose size and advance are days follow the time zone";
+             + "; only those whose size and advance are written in days follow the time zone";
   return std::nullopt;
 }
 

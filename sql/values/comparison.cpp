@@ -10,7 +10,7 @@ int compare_integers(int64_t a, int64_t b) { return a < b ? -1 : a > b ? 1 : 0; 
 
 // Booleans, numbers, times, text, and then objects and arrays.
 int rank_of(const value& of) {
-  constexpr int ranks[std::variant_size_v<value>] = {8, 0, 1, 2, 5, 3, 4, 6, 7};
+  constexpr int ranks[std::variant_size_v<value>] = {9, 0, 1, 2, 5, 3, 4, 7, 8, 6};
   return ranks[of.index()];
 }
 
@@ -22,7 +22,30 @@ std::string_view without_trailing_zeros(std::string_view plain_number) {
   return plain_number == "-0" ? "0" : plain_number;
 }
 
+// Times are compared in microseconds, so finer ones stay text.
+bool has_finer_digits(std::string_view time) {
+  constexpr size_t fraction_digits_max = 6;
+  const auto point = time.find_first_of(".,");
+  if (point == std::string_view::npos) return false;
+  const auto fraction = time.substr(point + 1, time.find_first_not_of("0123456789", point + 1) - point - 1);
+  return fraction.find_first_not_of('0', fraction_digits_max) != std::string_view::npos;
+}
+
 } // namespace
+
+std::optional<std::string_view> normal_number(std::string_view text) {
+  const auto number = split_number(text);
+  if (!number || !number->is_plain) return std::nullopt;
+  return without_trailing_zeros(text);
+}
+
+std::optional<std::string> normal_time(std::string_view text, const time_zone& zone) {
+  const auto time = parse_calendar_time(text);
+  if (!time || has_finer_digits(text)) return std::nullopt;
+  const auto utc = time->has_zone ? time->micros : zone.to_utc(time->micros);
+  if (utc < time_micros_min || utc > time_micros_max) return std::nullopt;
+  return format_rfc3339(utc);
+}
 
 int compare(const value& a, const value& b) {
   if (a.index() != b.index()) return rank_of(a) - rank_of(b);
@@ -50,6 +73,9 @@ value sort_key(const value& member, const time_zone& zone) {
 }
 
 bool are_equal_members(const value& a, const value& b) {
+  if (const auto* respelt = std::get_if<respelt_text>(&a))
+    return are_equal_members(b, respelt->text->own) || are_equal_members(b, respelt->text->normal);
+  if (std::holds_alternative<respelt_text>(b)) return are_equal_members(b, a);
   if (a.index() == b.index() && !std::holds_alternative<json_number>(a)) return compare(a, b) == 0;
   const auto *left = text_in(a), *right = text_in(b);
   if (left == nullptr) return right != nullptr && parse_boolean(*right) == std::get<bool>(a);
@@ -79,6 +105,8 @@ value normalized(const value& of) {
 
 void append_group_key(std::string& out, const value& of) {
   if (const auto* text = std::get_if<std::string>(&of)) return append_bytes(out += 's', *text);
+  if (const auto* respelt = std::get_if<respelt_text>(&of))
+    return append_bytes(out += 's', respelt->text->normal);
   if (is_null(of))
     out += 'n';
   else
@@ -87,8 +115,8 @@ void append_group_key(std::string& out, const value& of) {
 
 void append_join_key(std::string& out, const value& of) {
   const auto* text = std::get_if<std::string>(&of);
-  if (const auto number = text != nullptr ? split_number(*text) : std::nullopt; number && number->is_plain)
-    return append_bytes(out += 's', without_trailing_zeros(*text));
+  if (const auto number = text != nullptr ? normal_number(*text) : std::nullopt)
+    return append_bytes(out += 's', *number);
   append_group_key(out, of);
 }
 

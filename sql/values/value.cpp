@@ -55,8 +55,20 @@ std::string name_of(type of) {
 const std::string* text_in(const value& of) {
   if (const auto* text = std::get_if<std::string>(&of)) return text;
   if (const auto* number = std::get_if<json_number>(&of)) return &number->text;
+  if (const auto* respelt = std::get_if<respelt_text>(&of)) return &respelt->text->own;
   const auto* tree = std::get_if<json_tree>(&of);
   return tree != nullptr ? &tree->text : nullptr;
+}
+
+value make_respelt(std::string own, std::string normal) {
+  if (own == normal) return own;
+  return respelt_text{std::make_shared<const respelt_text::spellings>(
+      respelt_text::spellings{std::move(own), std::move(normal)})};
+}
+
+value as_spelt(value of) {
+  if (std::holds_alternative<respelt_text>(of)) return to_text(of);
+  return of;
 }
 
 time_value make_time(__int128_t micros) {
@@ -74,6 +86,10 @@ int64_t make_integer(const decimal& number) {
 value make_date(__int128_t local_micros) {
   const auto time = format_rfc3339(make_time(local_micros).micros);
   return time.substr(0, time.find('T'));
+}
+
+std::string spelt_day(const std::string& text) {
+  return parse_calendar_time(text) ? text.substr(0, text.find_first_of("Tt ")) : text;
 }
 
 value convert(const value& from, type to, const time_zone& zone) {
@@ -113,8 +129,8 @@ std::string to_text(const value& of) {
 }
 
 void append_json(std::string& out, const value& of) {
-  if (const auto* text = std::get_if<std::string>(&of))
-    append_json_string(out, *text);
+  if (std::holds_alternative<std::string>(of) || std::holds_alternative<respelt_text>(of))
+    append_json_string(out, *text_in(of));
   else if (const auto* json = text_in(of))
     out += *json;
   else if (std::holds_alternative<time_value>(of) || std::holds_alternative<interval_value>(of))
@@ -126,7 +142,7 @@ void append_json(std::string& out, const value& of) {
 std::string describe(const value& of) {
   constexpr size_t shown_bytes_max = 60;
   auto text = is_null(of) ? "NULL" : to_text(of);
-  if (std::holds_alternative<std::string>(of) || std::holds_alternative<json_tree>(of))
+  if (text_in(of) != nullptr && !std::holds_alternative<json_number>(of))
     return pessoa::quoted(text, shown_bytes_max);
   return abbreviated(text, shown_bytes_max);
 }
@@ -136,6 +152,9 @@ size_t heap_bytes(const std::string& of) {
 }
 
 size_t heap_bytes(const value& of) {
+  if (const auto* respelt = std::get_if<respelt_text>(&of))
+    return sizeof(respelt_text::spellings) + allocation_overhead + heap_bytes(respelt->text->own)
+           + heap_bytes(respelt->text->normal);
   if (const auto* text = text_in(of)) return heap_bytes(*text);
   const auto* number = std::get_if<decimal>(&of);
   return number != nullptr && !number->units() ? decimal::digits_max / 2 : 0;

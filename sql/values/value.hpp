@@ -42,9 +42,18 @@ struct json_tree {
   std::string text;
 };
 
+// A member's string that stands for a number or a time, and has a normal spelling other than its own, as "5.00" has "5".
+// Keys and equality go by that one. Only queries that end make it, and their results have the string again.
+struct respelt_text {
+  struct spellings {
+    std::string own, normal;
+  };
+  std::shared_ptr<const spellings> text;
+};
+
 // std::monostate is NULL.
 using value = std::variant<std::monostate, bool, int64_t, decimal, std::string, time_value, interval_value,
-                           json_number, json_tree>;
+                           json_number, json_tree, respelt_text>;
 using values = std::vector<value>;
 
 // Of one text, and of one row.
@@ -58,11 +67,17 @@ inline bool is_empty_text(const value& of) {
 // The bytes of a text or of JSON; null for other values.
 const std::string* text_in(const value& of);
 
+value make_respelt(std::string own, std::string normal);
+// A respelt text as its own string; any other value as it is.
+value as_spelt(value of);
+
 // Both throw data_error outside the years 1 to 9999, or beyond 64 bits.
 time_value make_time(__int128_t micros);
 int64_t make_integer(const decimal& number);
 // The date of a local time. Throws as make_time() does.
 value make_date(__int128_t local_micros);
+// The date in front of a calendar time, whatever its offset; other text as it is.
+std::string spelt_day(const std::string& text);
 
 // Empty text becomes NULL, unless `to` is text. Throws data_error.
 value convert(const value& from, type to, const time_zone& zone);

@@ -52,6 +52,10 @@ void append_value(std::string& out, const value& of) {
   if (const auto* text = std::get_if<std::string>(&of)) return append_bytes(out += 's', *text);
   if (const auto* number = std::get_if<json_number>(&of)) return append_bytes(out += 'x', number->text);
   if (const auto* tree = std::get_if<json_tree>(&of)) return append_bytes(out += 'j', tree->text);
+  if (const auto* respelt = std::get_if<respelt_text>(&of)) {
+    append_bytes(out += 'r', respelt->text->own);
+    return append_bytes(out, respelt->text->normal);
+  }
   if (const auto* whole = std::get_if<int64_t>(&of)) return append_integer(out += 'i', *whole);
   if (const auto* time = std::get_if<time_value>(&of)) return append_integer(out += '@', time->micros);
   if (const auto* span = std::get_if<interval_value>(&of)) {
@@ -110,6 +114,10 @@ value take_value(std::string_view& in) {
     return json_number{take_bytes(in)};
   case 'j':
     return json_tree{take_bytes(in)};
+  case 'r': {
+    auto own = take_bytes(in);
+    return make_respelt(std::move(own), take_bytes(in));
+  }
   default:
     throw_damaged();
   }

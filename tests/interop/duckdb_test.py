@@ -39,6 +39,13 @@ class DuckDb(SqlWorld):
         block = MANUAL.read_text().partition("## Hand records to DuckDB")[2].partition("```sh not-run\n")[2].partition("```")[0]
         self.assertIn("Porto,14.5,2", self.shell(block))
 
+    def test_the_line_keeps_the_time_zone(self):
+        self.stream("sales", [{"at": "2026-01-05T20:00:00Z"}])
+        self.env["TZ"] = "America/Lima"
+        for flags, answer in ((), "20:00"), (("--time-zone", "Asia/Tokyo"), "05:00"), (("--time-zone", "+05:30"), "01:30"):
+            refused = self.fails(2, "DuckDB", "sql", *flags, """SELECT strftime(median("at"), '%H:%M') FROM sales""")
+            self.assertEqual(self.shell(refused.err.decode().splitlines()[-1]), answer)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -8,14 +8,16 @@ COLUMNS = {"id": "numeric", "qty": "numeric", "price": "numeric", "big": "numeri
 
 
 def make_csv(rng):
-    """Each column has one format, as in an export, and a value in at least one row."""
-    form = rng.choice(["%Y-%m-%dT%H:%M:%SZ", "%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M:%S+01"])
+    """Each column has a value in at least one row. Equal prices and times have several spellings, and meet those of other columns."""
+    forms = rng.sample(["%Y-%m-%dT%H:%M:%SZ", "%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M:%S+01"], rng.choice([1, 3]))
     gaps = [0] + [rng.choice([0.05, 0.3, 0.8]) for _ in range(5)]
     count = rng.choice([3, 20, 60])
     full, lines = rng.randrange(count), [",".join(COLUMNS)]
     for i in range(count):
-        cells = [i, rng.randint(0, 12), f"{rng.randint(-20, 600) / 4:.2f}", rng.randint(-10**20, 10**20),
-                 (START + timedelta(minutes=rng.randint(-3000, 3000))).strftime(form), (START + timedelta(rng.randint(-4, 4))).date()]
+        price, day = rng.choice([rng.randint(-20, 600) / 4, rng.randint(0, 12)]), START + timedelta(rng.randint(-4, 4))
+        at = rng.choice([START + timedelta(minutes=rng.randint(-3000, 3000)), day.replace(hour=rng.randint(0, 1), minute=0, second=0)])
+        cells = [i, rng.randint(0, 12), format(price, rng.choice([".2f", ".2f", "g"])), rng.randint(-10**20, 10**20),
+                 at.strftime(rng.choice(forms)), day.date()]
         lines.append(",".join("" if i != full and rng.random() < gap else str(cell) for cell, gap in zip(cells, gaps)))
     return "".join(line + "\n" for line in lines)
 
@@ -44,7 +46,7 @@ class CsvGenerator(Generator):
         kind = self.pick("numeric", "timestamptz")
         a, b = self.member(kind).text, self.member(kind).text
         constant = "5" if kind == "numeric" else "'2026-01-05'"
-        return self.pick(f"({a} IS NULL)", f"({a} IS NOT NULL)", f"({a} >= {b})", f"({a} = {a})", f"({a} <> {constant})",
+        return self.pick(f"({a} IS NULL)", f"({a} IS NOT NULL)", f"({a} >= {b})", f"({a} = {b})", f"({a} <> {constant})",
                          f"({a} < {constant} OR {b} IS NULL)", lambda: self.boolean(depth - 1))
 
     def aggregate(self):
@@ -56,8 +58,10 @@ class CsvGenerator(Generator):
 
     def joined(self):
         column = self.pick("qty", "price", "due")
+        other = self.pick(column, "at" if column == "due" else "price")
         text = (f"SELECT a.id AS c0, b.price AS c1 FROM {self.source()} a" + self.pick(
-            ", {} b WHERE a.{c} = b.{c}", " JOIN {} b USING ({c})", " LEFT JOIN {} b ON a.{c} = b.{c}").format(self.tables[0], c=column))
+            ", {} b WHERE a.{c} = b.{d}", " JOIN {} b USING ({c})", " LEFT JOIN {} b ON a.{c} = b.{d}"
+        ).format(self.tables[0], c=column, d=other))
         return Statement(text, text, ["numeric"] * 2)
 
     def statement(self):

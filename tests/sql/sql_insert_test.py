@@ -26,6 +26,7 @@ class Insert(SqlWorld):
         self.assertEqual(self.await_written("copy", 3)[2:], [("1", None)])
         self.assertEqual(self.column("SELECT _key FROM copy"), ["2"])
         self.assertNotIn("warning", worker.log())
+        self.await_log(self.worker("keyed", *flags, "--to", "keyed", "--key", "key"), "give --delete-unmatched and leave out --key")
         self.fails(2, "no --key", "streams", "run", "a", *flags, "--delete-unmatched", "--key", "value")
 
     def test_a_record_sees_the_rows_that_were_written_while_its_transaction_was_open(self):

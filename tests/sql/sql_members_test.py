@@ -42,11 +42,89 @@ class EmptyCells(SqlWorld):
         self.assertEqual(self.column("SELECT count(n) FROM rows"), [1])
         self.assertEqual(self.column("SELECT count(*) FROM rows a JOIN rows b USING (n)"), [1])
 
+    def test_a_search_for_empty_text_finds_it_however_it_is_written(self):
+        self.load()
+        for condition in ("length(amount) = 0", "length(trim(amount)) < 1", "NOT length(amount) > 0", r"amount ~ '^\s*$'",
+                          "amount !~ '.'", "amount NOT LIKE '_%'", "amount || 'x' = 'x'", "nullif(length(amount), 0) IS NULL AND id > 1",
+                          "CASE length(amount) WHEN 0 THEN true END", "length(amount::text) = 0 OR amount > 1000"):
+            with self.subTest(condition):
+                self.assertEqual(self.column("SELECT id, amount FROM t WHERE " + condition), ["2", ""])
+        self.insert("INSERT INTO out SELECT id, amount * 2 AS twice FROM t WHERE length(amount) = 0")
+        self.assertEqual(self.await_written("out", 1)[0][1], {"id": "2", "twice": None})
+
+    def test_other_uses_as_text_warn_and_both_remedies_work(self):
+        self.load()
+        for rest, expected, warns in (("", [], True), (" OR amount IS NULL", ["2"], False), (" OR amount = ''", ["2"], False)):
+            ended = self.ok("sql", "--output", "csv", "SELECT id FROM t WHERE amount !~ '^[0-9]+$'" + rest)
+            self.assertEqual((ended.out.decode().split()[1:], b"find it with IS NULL" in ended.err), (expected, warns))
+
+    def test_a_reset_leaves_no_empty_key_beside_null(self):
+        """The record of its stages stands in for a query that began under the first rules."""
+        self.load()
+        self.table("sql-out.topology", [("#stages", {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1"})])
+        query = "INSERT INTO out SELECT amount, sum(amount) FROM t GROUP BY amount"
+
+        def keys_after(count):
+            worker = self.insert(query)
+            keys = [key for key, _ in self.await_written("out", count)]
+            self.assertEqual(worker.stop(), 0)
+            self.ok("streams", "reset", "sql-out", "--yes")
+            return keys, worker.log()
+        self.assertIn('{"amount":""}', keys_after(3)[0])
+        refused = self.insert(query)
+        self.until(lambda: refused.process.poll() is not None or len(self.written("out")) > 3, "the query decides")
+        self.assertRegex(refused.log(), '{"amount":""}(?s:.*)pessoa topic delete out --yes')
+        self.assertEqual(len(self.written("out")), 3)
+        self.insert(query.replace("out", "another", 1))
+        self.await_written("another", 3)
+        self.ok("topic", "delete", "out", "--yes")
+        keys, said = keys_after(3)
+        self.assertEqual((set(keys), "earlier result" in said), ({'{"amount":"5"}', '{"amount":null}', '{"amount":"200"}'}, False))
+        self.assertIn("out has earlier results", keys_after(6)[1])
+
     def test_a_continuous_query_goes_by_its_statement(self):
         self.load()
         self.insert("INSERT INTO out SELECT *, amount IS NULL AS unknown, amount * 2 AS twice FROM t")
         self.assertEqual(self.await_written("out", 3)[1][1],
                          {"id": "2", "amount": None, "note": "7", "paid": "", "unknown": True, "twice": None})
+
+
+class Spellings(SqlWorld):
+    def setUp(self):
+        super().setUp()
+        self.stream("t")
+        self.ok("produce", "t", "-f", "csv", stdin=b"id,qty,price,version,zip,label,at\n"
+                b"1,5,5.00,1.1,07,5,2026-01-05\n2,5,5,1.10,7,5.00,2026-01-05T01:00:00+01:00\n3,0,0.00,1.2,7,n/a,2026-01-06\n4,1,,1.2,7,,\n")
+
+    def test_numbers_and_times_match_by_value_and_keep_their_text(self):
+        self.table("prices", [("a", {"price": "5.0", "at": "2026-01-05 00:00:00"})])
+        for statement, expected in (
+                ("price, count(*) FROM t GROUP BY price ORDER BY price", ["0.00", 1, "5.00", 2, None, 1]),
+                ("DISTINCT price FROM t", ["5.00", "0.00", None]), ("id FROM t WHERE qty = price", ["1", "2", "3"]),
+                ("id FROM t WHERE price IS DISTINCT FROM qty", ["4"]), ("id FROM t WHERE price = label", ["1", "2"]),
+                ("count(DISTINCT price), count(DISTINCT at), count(DISTINCT zip), count(DISTINCT label) FROM t", [2, 2, 2, 4]),
+                ("count(DISTINCT coalesce(price, '0.00')), count(DISTINCT coalesce(at, '2026-01-06')) FROM t", [2, 2]),
+                ("t.id, p.price FROM t JOIN prices p USING (price, at)", ["1", "5.0", "2", "5.0"]),
+                ("count(*) FROM t GROUP BY version HAVING version = '1.10'", []), ("id FROM t WHERE version = '1.10'", ["2"])):
+            with self.subTest(statement):
+                self.assertEqual(self.column("SELECT " + statement), expected)
+        self.stream("fine", [{"at": f"2026-01-05T00:00:00.00000000{digit}Z"} for digit in "12"])
+        self.assertEqual(self.column("SELECT count(DISTINCT at) FROM fine"), [2])
+
+    def test_a_doubt_draws_a_warning_whose_remedies_work(self):
+        for statement, expected, warning in (
+                ("count(DISTINCT version) FROM t", 2, "cast it with ::text"), ("count(DISTINCT version::text) FROM t", 3, None),
+                ("count(DISTINCT version::numeric) FROM t", 2, None), ("count(*) FROM t WHERE price = '5'", 1, "without quotes"),
+                ("count(*) FROM t WHERE price = 5", 2, None)):
+            ended = self.ok("sql", "--output", "csv", "SELECT " + statement)
+            self.assertEqual(ended.out.split()[1], b"%d" % expected, statement)
+            self.assertRegex(ended.err.decode(), warning or r"\A(?s:(?!warning).)*\Z")
+
+    def test_a_continuous_query_keeps_its_keys_and_says_so(self):
+        for topic, key, count in ("plain", "price", 4), ("numbers", "price::numeric", 3), ("texts", "price::text", 4):
+            worker = self.insert(f"INSERT INTO {topic} SELECT count(*) FROM t GROUP BY {key}")
+            self.assertEqual(len(dict(self.await_written(topic, 4))), count)
+            self.assertEqual((worker.stop(), "price is matched as text" in worker.log()), (0, topic == "plain"))
 
 
 class Names(SqlWorld):
@@ -65,6 +143,19 @@ class Names(SqlWorld):
             self.assertIn(b"is NULL so far", self.ok("sql", f"SELECT count({absent}) FROM t").err)
         self.fails(1, "write at;", "sql", "SELECT count(*) FROM t WHERE amount > 0 GROUP BY tumble(At, '1 day')")
 
+    def test_advice_quotes_keywords_and_uses_aliases(self):
+        self.stream("t", [{"id": 1, "order": {"end": 2}, "user": 3}])
+        self.table("group", [("1", {"id": 1})])
+        for status, statement, wrong, advice, expected in (
+                (1, "SELECT {} FROM t", "ordre.end", r"write (\S+);", [2]), (1, "SELECT {} FROM t", "usre", r"write (\S+);", [3]),
+                (2, "SELECT {} FROM t GROUP BY id", '"user"', r"write (min\S+)", [3]),
+                (2, 'SELECT {} FROM t a JOIN "group" USING (id) GROUP BY id', "a.user", r"write (min\S+)", [3]),
+                (2, 'SELECT {} FROM t JOIN "group" ON t.id = "group".id', "id", r"write t.id or (\S+)", [1]),
+                (2, 'SELECT t.id FROM t JOIN t "left" ON t.id = "left".id {}', "", r"add to ON: (.*?);", [1])):
+            with self.subTest(statement):
+                right = re.search(advice, self.fails(status, advice, "sql", statement.format(wrong)).err.decode())[1]
+                self.assertEqual(self.column(statement.format(right)), expected)
+
     def test_a_limit_neither_hides_a_slip_nor_invents_one(self):
         self.stream("t", [{"userId": 1}, {"userid": 2}])
         self.assertEqual(self.column("SELECT userid FROM t LIMIT 1"), [None])
@@ -81,6 +172,7 @@ class Names(SqlWorld):
         self.stream("sales", [{"shop": "Porto", "region": "north"}, {"shop": "Braga", "region": "north"}])
         self.assertEqual(self.column("SELECT region AS shop, count(*) FROM sales GROUP BY shop, region"), ["north", 1] * 2)
         self.assertIn(b"choose another alias", self.ok("sql", "SELECT region AS shop FROM sales GROUP BY shop").err)
+        self.assertEqual(self.column("SELECT min(region) AS area FROM sales GROUP BY shop"), ["north"] * 2)
         for keys in ("area", "area, region"):
             ended = self.ok("sql", f"SELECT region AS area FROM sales GROUP BY {keys}")
             self.assertEqual((ended.out, ended.err), (b"area\nnorth\n", b"1 row\n"))
@@ -95,6 +187,8 @@ class Names(SqlWorld):
         self.assertIn(b"nothing matches c", self.ok("sql", join + "USING (z)").err)
         self.fails(1, "USING is ambiguous.*with ON", "sql", join + "USING (id)")
         self.assertEqual(self.column(join + "ON c.id = a.id"), [1])
+        for item, key in ("y", "y"), ("a.y", "y"), ("y", "a.y"), ("a.y + 0", "y"):
+            self.assertEqual(self.column(f"SELECT {item}, count(*) FROM a JOIN b USING (x) JOIN c USING (y) GROUP BY {key}"), [2, 1])
 
 
 if __name__ == "__main__":

@@ -53,11 +53,43 @@ REFUSED = [
 
 
 class Select(SqlWorld):
-    def test_a_number_and_its_text_with_zeros_draw_a_warning_as_keys(self):
-        self.stream("t", [{"n": 7.5}, {"n": "7.50"}])
+    def test_a_number_and_its_text_with_zeros_draw_a_warning_as_keys_beside_other_text(self):
+        self.stream("t", [{"n": 7.5}, {"n": "7.50"}, {"n": "other"}])
         for rest, warns in (("count(*) FROM t GROUP BY n", True), ("DISTINCT n FROM t", True), ("count(DISTINCT n) FROM t", True),
-                            ("count(*) FROM t GROUP BY n::numeric", False), ("sum(n), count(n) FROM t", False)):
+                            ("1 FROM t WHERE _offset < 2 GROUP BY n::numeric", False), ("count(n) FROM t", False)):
             self.assertEqual(b"::numeric" in self.ok("sql", "SELECT " + rest).err, warns, rest)
+
+    def test_the_forms_that_refusals_name_work(self):
+        self.stream("orders", [{"id": 1, "customer": 7, "at": "2026-01-05T10:00:00Z"}])
+        self.table("people", [("7", {"id": 7})])
+        bound = "AND b._time BETWEEN a._time AND a._time + interval '1 hour'"
+        for refused, advice, followed in (
+                ("1 FROM orders o, people c", "WHERE c.id = o.customer", "1 FROM orders o, people c WHERE c.id = o.customer"),
+                ("1 FROM orders a, orders b WHERE a.id = b.id", "add to WHERE: " + bound, "{} " + bound),
+                ("1 FROM orders a JOIN orders b USING (id)", "write ON for USING, and add: " + bound,
+                 "1 FROM orders a JOIN orders b ON a.id = b.id " + bound),
+                ("customer FROM orders INTERSECT SELECT id FROM people", "use a join",
+                 "1 FROM orders JOIN people p ON p.id = orders.customer"),
+                ("count(*) OVER (ORDER BY at) FROM orders", "tumble(at, '1 minute')",
+                 "count(*) FROM orders GROUP BY tumble(at, '1 minute')"),
+                ("percentile_disc(0) WITHIN GROUP (ORDER BY id) FROM orders", "min or max", "min(id) FROM orders"),
+                ("interval '1.5' hour", "interval '90' minute, or interval '1 hour 30 minutes'",
+                 "(interval '90' minute = interval '1 hour 30 minutes')::int"),
+                ("1 OFFSET -1", "OFFSET 10", "1 OFFSET 10"),
+                ("at::timestamp FROM orders", "use timestamptz", "count(at::timestamptz) FROM orders"),
+                ("coalesce(at, date '2026-01-01') FROM orders", "x::date", "count(coalesce(at::date, date '2026-01-01')) FROM orders")):
+            with self.subTest(refused):
+                self.assertIn(advice, self.fails(2, "try: ", "sql", "SELECT " + refused).err.decode())
+                self.assertEqual(self.column("SELECT " + followed.format(refused)), [] if "OFFSET" in advice else [1])
+        self.fails(2, "let another INSERT write", "sql", "INSERT INTO out SELECT n + 1 AS m FROM (SELECT id AS n FROM orders) t")
+        self.insert("INSERT INTO middle SELECT id AS n FROM orders")
+        self.await_written("middle", 1)
+        self.insert("INSERT INTO out SELECT n + 1 AS m FROM middle")
+        self.assertEqual(self.await_written("out", 1)[0][1], {"m": 2})
+
+    def test_the_line_for_duckdb_has_the_time_zone(self):
+        for flags, zone in ((), "UTC"), (("--time-zone", "Asia/Tokyo"), "Asia/Tokyo"), (("--time-zone=-0330",), "GMT-03:30"):
+            self.assertIn(f"SET TimeZone = $${zone}$$;", self.fails(2, "duckdb", "sql", *flags, "SELECT (SELECT 1)").err.decode())
 
     def test_statements_outside_the_subset_are_refused_with_their_position(self):
         self.stream("orders", ["not JSON, and never read"])

@@ -41,6 +41,20 @@ class Days(SqlWorld):
         for size, warns in (("6 hours", True), ("24 hours", True), ("1 hour", False), ("1 day", False)):
             self.assertEqual(b"aligned to UTC" in self.ok("sql", *BERLIN, f"SELECT 1 FROM t GROUP BY tumble(at, '{size}')").err, warns)
 
+    def test_hours_are_no_days_in_the_flags_either(self):
+        self.stream("t", SALES[:3])
+        for lengths, expected in (("1d",), [1, 2]), (("24h",), [2, 1]), (("1d", "--advance", "1440m"), [2, 1]):
+            shown = self.ok("streams", "run", "a", *DAILY, "--window", *lengths, *BERLIN, "-e")
+            self.assertEqual([json.loads(line.split(b"\t")[1])["count"] for line in shown.out.splitlines()], expected)
+            self.assertEqual(b"written in days" in shown.err, expected == [2, 1])
+        worker = self.worker("local", *DAILY, "--window", "1d", "--to", "local", *BERLIN)
+        self.await_written("local", 1)
+        self.assertEqual(worker.stop(), 0)
+        self.produce("t", SALES[3:])
+        worker = self.worker("local", *DAILY, "--window", "24h", "--to", "local", *BERLIN)
+        self.assertEqual(self.counts("local"), [1, 2])
+        self.assertIn("keeps its windows, which begin at midnight in Europe/Berlin", worker.log())
+
     def test_a_running_query_keeps_its_rules_and_a_new_one_has_the_current(self):
         """PESSOA_OLD_BIN begins it with a real earlier release. Otherwise its record of the stages stands in."""
         query = "SELECT n, count(*), sum(1) / 4 AS part, sum(n) FROM t GROUP BY n, tumble(at, '1 day')"
@@ -96,6 +110,31 @@ class Lateness(SqlWorld):
             self.assertEqual((large[1], large[2]["pessoa.offset"]), (None, "3"))
             self.assertIn("left out for their size", large[2]["pessoa.reason"])
         self.assertEqual(self.records("pairs", 2)[1], ("match", '{"id":3}', {}))
+
+    def test_originals_travel_only_when_no_earlier_worker_can_read_them(self):
+        """A worker without dead letters stands in for one of an earlier release, which would copy their headers to its results."""
+        self.stream("t", [{"at": SECOND}, {"at": SECOND + 10}])
+        query, late = ("INSERT INTO out SELECT count(*) FROM t GROUP BY tumble(at, '1 s')", *PROMPT), {"at": SECOND}
+        earlier = self.insert(*query)
+        self.await_written("out", 1)
+
+        def letter_from(worker, count):
+            self.produce("t", [late])
+            self.until(lambda: len(self.letter_places()) == count, "a dead letter")
+            self.assertEqual(worker.stop(), 0)
+            return self.letter_places()[-1], "#provenance" in dict(self.written("sql-out.topology"))
+        beside = self.insert(*query, "--on-bad-record", "dead-letter")
+        self.await_log(beside, "stop all workers once")
+        self.assertEqual(earlier.stop(), 0)
+        self.assertEqual(letter_from(beside, 1), ("sql-out.groups.repartition", False))
+        self.assertEqual(letter_from(self.insert(*query, "--on-bad-record", "dead-letter"), 2), ("t", True))
+        self.assertNotIn(b"#provenance", self.ok("streams", "describe", "sql-out").out)
+        if "PESSOA_OLD_BIN" in os.environ:
+            self.await_log(self.spawn([os.environ["PESSOA_OLD_BIN"], "sql", *query]), "upgrade this program")
+
+    def letter_places(self):
+        found = map(json.loads, self.run_command("consume", "sql-out.dead", "-o", "start", "-e", "-f", "json").out.splitlines())
+        return [one["value"] for each in found for one in each["headers"] if one["key"] == "pessoa.topic"]
 
     def test_a_partition_behind_an_open_transaction_is_not_idle(self):
         self.stream("t", partitions=2)

@@ -179,6 +179,7 @@ pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers
   SOURCES
     sql/command.cpp
     sql/continuous.cpp
+    sql/earlier_results.cpp
     sql/followed_tables.cpp
     sql/result_printer.cpp
     sql/topology.cpp

@@ -109,7 +109,7 @@ int run_statement(console& term, const sql_options& o, command app) {
     return term.refuse(exit_usage, "the argument is a statement, not a file", "pessoa sql --file FILE");
   auto text = read_statement(o, term);
   if (!text) return term.fail(text.error());
-  auto parsed = sql::parse_statement(std::move(*text));
+  auto parsed = sql::parse_statement(std::move(*text), o.zone);
   if (!parsed) return fail(term, parsed.error());
   const auto target = parsed->target;
   auto continuous = o.continuous;
@@ -118,11 +118,9 @@ int run_statement(console& term, const sql_options& o, command app) {
     return term.usage(*contradiction, program_name);
   const auto cluster = connect(o.continuous.worker, term);
   if (!cluster) return fail(term, cluster.error());
-  if (target) {
-    const auto rules = find_rules(*cluster, *target, continuous, term);
-    if (!rules) return fail_at_runtime(term, rules.error());
-    continuous.rules = *rules;
-  }
+  if (target)
+    if (const auto recalled = recall_earlier_runs(*cluster, *target, continuous, term); !recalled)
+      return fail_at_runtime(term, recalled.error());
   auto query = plan_query(*cluster, std::move(*parsed), o.zone, target || o.follows, continuous.rules);
   if (!query) return fail(term, query.error());
   const auto schemas = open_record_schemas(o.schemas, *cluster, term, target.value_or(""));

@@ -1,6 +1,7 @@
 #include "tools/cli/sql/continuous.hpp"
 
 #include "streams/core/remedies.hpp"
+#include "tools/cli/sql/earlier_results.hpp"
 #include "tools/cli/sql/topology.hpp"
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_setup.hpp"
@@ -178,16 +179,17 @@ private:
 
 } // namespace
 
-client::result<sql::rule_set> find_rules(const client::cluster& cluster, const std::string& target,
-                                         const continuous_options& options, console& term) {
+client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
+                                         continuous_options& options, console& term) {
   const auto application = application_of(options, target);
   PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application, term));
-  if (earlier.stages.empty() || earlier.statement.ends_with(current_rules_suffix))
-    return sql::rule_set::current;
+  options.is_new = earlier.stages.empty();
+  if (options.is_new || earlier.statement.ends_with(current_rules_suffix)) return {};
   term.say(
       application
       + " began under an earlier release, and keeps its rules for empty text, windows and sums of integers");
-  return sql::rule_set::first;
+  options.rules = sql::rule_set::first;
+  return {};
 }
 
 int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
@@ -205,6 +207,9 @@ int run_continuous(const client::cluster& cluster, const planned_query& query, c
                       "pessoa sql");
   for (const auto& each : query.plan->warnings)
     term.warn(each);
+  if (target && options.is_new)
+    if (const auto checked = check_earlier_results(cluster, *query.plan, *target, schemas, term); !checked)
+      return fail_at_runtime(term, checked.error());
   streams::set_remedy_wording(in_terms_of_sql);
   continuous_run run{cluster, query, schemas, options, term};
   const auto ended = run.run(target);

@@ -13,11 +13,12 @@ struct continuous_options {
   std::optional<std::chrono::milliseconds> grace;
   std::string statement = {}; // with the flags that decide its results
   sql::rule_set rules = sql::rule_set::current;
+  bool is_new = true; // it has never run, or was reset
 };
 
-// The rules under which an INSERT has begun, or the current ones if it is new.
-client::result<sql::rule_set> find_rules(const client::cluster& cluster, const std::string& target,
-                                         const continuous_options& options, console& term);
+// Sets whether an INSERT is new, and otherwise the rules under which it has begun.
+client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
+                                         continuous_options& options, console& term);
 
 // Returns the exit status, after a signal or an error.
 int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,

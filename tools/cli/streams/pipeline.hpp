@@ -24,6 +24,7 @@ struct pipeline_options {
   std::vector<std::pair<std::string, std::string>> select; // names and expressions
   std::vector<aggregate_column> aggregates;
   span window, advance, session, grace;
+  bool counts_days = true; // the window and its advance are written in days or longer units
   std::optional<std::string> emit;
   schema_flags schemas;
   std::optional<repeat_policy> repeated_rows;

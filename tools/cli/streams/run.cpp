@@ -1,6 +1,7 @@
 // pessoa streams run APP --from TOPIC [--to TOPIC] ...
 #include "pessoa/streams/run.hpp"
 
+#include "schema/base/joined.hpp"
 #include "sql/text/local_days.hpp"
 #include "streams/core/remedies.hpp"
 #include "tools/cli/streams/commands.hpp"
@@ -25,26 +26,32 @@ struct run_options {
   bool ends = false;
 };
 
-// Windows of whole days follow the zone, unless the application has begun with others.
+// As in SQL, windows that are written in whole days follow the zone. An application keeps those with which it has begun.
 client::result<void> choose_calendar(const client::cluster& cluster, run_options& o, console& term) {
   auto& pipeline = o.pipeline;
   const auto& zone = pipeline.time_zone;
   if (!pipeline.window || sql::is_always_utc(zone)) return {};
   const auto advance = pipeline.advance.value_or(*pipeline.window).count();
   if (advance <= 0) return {}; // the topology refuses it
-  if (pipeline.window->count() % sql::ms_per_day != 0 || advance % sql::ms_per_day != 0) {
-    if (const auto warning = sql::warn_of_utc_windows(zone, advance)) term.warn(*warning);
-    return {};
+  bool follows_zone = false;
+  if (pipeline.window->count() % sql::ms_per_day == 0 && advance % sql::ms_per_day == 0) {
+    PESSOA_TRY(const auto earlier,
+               o.to ? find_earlier_runs(cluster, pipeline.application, term) : streams::topology_record{});
+    const auto totals = earlier.names.find("totals");
+    follows_zone = totals == earlier.names.end()
+                       ? pipeline.counts_days
+                       : totals->second.definition.find(streams::calendar_prefix) != std::string::npos;
+    if (follows_zone) pipeline.calendar = calendar_of(zone);
+    if (follows_zone != pipeline.counts_days) {
+      term.warn(joined("this application keeps its windows, which begin at midnight ",
+                       follows_zone ? "in " + zone.name() : "UTC", "; for ",
+                       follows_zone ? "days of 24 hours" : "the days of " + zone.name(),
+                       ", run it with a new id and a new topic"));
+      return {};
+    }
   }
-  PESSOA_TRY(const auto earlier,
-             o.to ? find_earlier_runs(cluster, pipeline.application, term) : streams::topology_record{});
-  const auto totals = earlier.names.find("totals");
-  if (totals == earlier.names.end()
-      || totals->second.definition.find(streams::calendar_prefix) != std::string::npos)
-    pipeline.calendar = calendar_of(zone);
-  else
-    term.warn("this application keeps its windows, which begin at midnight UTC; for the days of "
-              + zone.name() + ", run it with a new id and a new topic");
+  if (const auto warning = follows_zone ? std::nullopt : sql::warn_of_utc_windows(zone, advance))
+    term.warn(*warning);
   return {};
 }
 
@@ -151,8 +158,12 @@ void add_pipeline_flags(command app, pipeline_options& o) {
           return {};
         },
         std::string{"NAME=EXPR: the "} + (flag + 2) + " for each key; may be repeated");
-  app.add_parsed("--window", o.window, parse_duration, "Aggregate in windows of this length, such as 1m");
-  app.add_parsed("--advance", o.advance, parse_duration, "Begin a window this often, so that they overlap");
+  const auto parse_length = [&o](const std::string& text) {
+    o.counts_days = o.counts_days && text.find_first_of("dwyDWY") != std::string::npos;
+    return parse_duration(text);
+  };
+  app.add_parsed("--window", o.window, parse_length, "Aggregate in windows of this length, such as 1m");
+  app.add_parsed("--advance", o.advance, parse_length, "Begin a window this often, so that they overlap");
   app.add_parsed("--session", o.session, parse_duration, "Aggregate in sessions that end after this gap");
   app.add_parsed("--grace", o.grace, parse_duration,
                  "How long a window waits for records that are out of order");

@@ -108,7 +108,7 @@ private:
 
 client::result<bounded_query> bounded_query::prepare(const client::cluster& cluster, const std::string& user,
                                                      query_request wanted) {
-  auto parsed = sql::parse_statement(wanted.statement);
+  auto parsed = sql::parse_statement(wanted.statement, wanted.zone);
   if (!parsed) return without_flags(parsed.error());
   if (parsed->target) return refuse_insert(wanted.statement);
   auto planned = plan_query(cluster, std::move(*parsed), wanted.zone, false);
@@ -133,7 +133,7 @@ client::result<std::string> bounded_query::run(const observer& observe) {
                           [&](const std::string& text) {
                             notices.push_back(text.starts_with(waiting) ? text : without_flags(text));
                           },
-                          [&](const std::string& text) { warnings.push_back(text); },
+                          [&](const std::string& text) { warnings.push_back(without_flags(text)); },
                           [&](double share) -> client::result<void> {
                             if (!observe(share, notices)) return {ec::shutting_down, "the caller has gone"};
                             if (std::chrono::steady_clock::now() < deadline) return {};
