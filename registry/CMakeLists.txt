@@ -67,6 +67,7 @@ pessoa_library(pessoa_registry
     schema_sources.cpp
     store/guid.cpp
     store/matching.cpp
+    store/mirror_maker.cpp
     store/provenance.cpp
     store/provenance_notes.cpp
   LINK pessoa_registry_formats pessoa_client

@@ -1,13 +1,18 @@
 // The cluster's store and another registry as sources of schemas. Each refuses the records that were written with the other.
 #include "client/worker/remedy.hpp"
 #include "registry/record_codec.hpp"
+#include "registry/store/mirror_maker.hpp"
 #include "registry/store/provenance_notes.hpp"
+#include "registry/store/topic_guards.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
 
+#include "pessoa/threads.hpp"
+
 #include <algorithm>
 #include <atomic>
+#include <mutex>
 
 namespace pessoa::registry {
 
@@ -27,6 +32,7 @@ struct stored_meaning {
   record_prefix differing_records; // their store is known to have had another schema under the id
   bool is_topics_own = false, is_store_empty = true;
   std::optional<std::string> other_subject;
+  bool may_be_copied = false; // neither the user nor an import has said that the id holds for copied records
   std::string topic_id;
 };
 
@@ -38,6 +44,18 @@ record_prefix find_differing_records(const topic_provenance& known, int32_t id,
     if (range.differing_ids.contains(id))
       out.extend_to(range.ends.empty() && !topic.origins.empty() ? topic.origins.front().ends : range.ends);
   return out;
+}
+
+// One of the id's subjects, if they are all named after other topics, or if the record's own subject exists and lacks the id.
+std::optional<std::string> find_unexpected_subject(const store_state& state, int32_t id,
+                                                   const schema_name& name) {
+  if (auto other = subject_of_other_topic(state, id, name.topic)) return other;
+  const auto own = guarded_part{name.topic, name.is_key}.subject();
+  const auto versions = state.versions_with_id(id, true);
+  if (versions.empty() || state.subject(own).versions.empty()
+      || std::ranges::count(versions, own, &subject_version::subject) > 0)
+    return std::nullopt;
+  return versions.front().subject;
 }
 
 client::result<stored_meaning> find_meaning(store& schemas, const schema_name& name) {
@@ -56,8 +74,10 @@ client::result<stored_meaning> find_meaning(store& schemas, const schema_name& n
     out.foreign_records = find_foreign_records(state, id, topic, store_topic);
     out.differing_records = find_differing_records(state.provenance_of(topic.id), id, topic);
     out.is_topics_own = is_of_topic(state, id, topic.name);
-    if (!state.provenance_of(topic.id).is_trusted)
-      out.other_subject = subject_of_other_topic(state, id, topic.name);
+    if (!state.provenance_of(topic.id).is_trusted) {
+      out.other_subject = find_unexpected_subject(state, id, name);
+      out.may_be_copied = state.about(id).origin != id_origin::imported;
+    }
     return out.foreign_records.empty();
   });
   if (!looked) return looked.error().to_error();
@@ -95,9 +115,16 @@ public:
     found_schema out{*meaning.schema};
     if (!meaning.foreign_records.empty())
       out.check_record = make_foreign_check(name, meaning.foreign_records);
-    if (meaning.other_subject && !meaning.foreign_records.contains(0, INT64_MAX))
-      out.doubt = joined("topic ", name.topic, " is decoded by schema ", name.id, ", which belongs to ",
-                         *meaning.other_subject, ". If that is wrong, ", readers_remedy(name));
+    if (meaning.foreign_records.contains(0, INT64_MAX)) return out;
+    const auto doubt = [&name](const std::string& reason) {
+      return joined("topic ", name.topic, " is decoded by schema ", name.id, reason, ". If that is wrong, ",
+                    readers_remedy(name));
+    };
+    if (meaning.other_subject)
+      out.doubt = doubt(", which belongs to " + *meaning.other_subject);
+    else if (const auto source = meaning.may_be_copied ? mirror_maker_source(name.topic) : std::nullopt)
+      out.doubt = doubt(" of this cluster, but MirrorMaker has copied records into it from "
+                        + pessoa::quoted(*source));
     return out;
   }
 
@@ -133,7 +160,23 @@ public:
   }
 
 private:
+  static constexpr std::chrono::minutes copies_known_for{5};
+
+  // Another thread that asks meanwhile waits, so that its records do not pass without their warning.
+  std::optional<std::string> mirror_maker_source(const std::string& topic) {
+    const std::lock_guard lock{mutex_};
+    if (!copies_found_at_ || pessoa::now() - *copies_found_at_ > copies_known_for) {
+      copies_ = find_mirror_maker_copies(store_->cluster());
+      copies_found_at_ = pessoa::now();
+    }
+    const auto found = copies_.find(topic);
+    return found != copies_.end() ? std::optional{found->second} : std::nullopt;
+  }
+
   std::shared_ptr<store> store_;
+  std::mutex mutex_;
+  std::map<std::string, std::string> copies_;
+  std::optional<std::chrono::steady_clock::time_point> copies_found_at_;
 };
 
 class checked_source : public schema_source {

@@ -6,6 +6,7 @@
 #include "connect/runtime/restored_topics.hpp"
 #include "connect/runtime/resuming_sink.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/id_headers.hpp"
 #include "schema/row_headers.hpp"
 
 #include <algorithm>
@@ -118,6 +119,8 @@ struct sink_runner::buffer {
     for (const auto index : indexes) {
       auto& added = out.emplace_back(*entries[index].record);
       if (const auto* output = entries[index].changed) {
+        if (output->key != added.key) drop_id_header(added.headers, true);
+        if (output->value != added.value) drop_id_header(added.headers, false);
         added.key = output->key;
         added.value = output->value;
       }

@@ -6,6 +6,7 @@
 #include "connect/runtime/setup.hpp"
 #include "connect/runtime/table_topics.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/id_headers.hpp"
 
 #include <algorithm>
 
@@ -15,6 +16,12 @@ namespace {
 
 constexpr duration empty_read_pause = std::chrono::milliseconds{5};
 constexpr size_t warnings_remembered = 1000;
+
+void rewrite_part(client::record& record, bool is_key, std::optional<std::string> bytes) {
+  auto& part = is_key ? record.key : record.value;
+  if (!record.headers.empty() && bytes != part) drop_id_header(record.headers, is_key);
+  part = std::move(bytes);
+}
 
 // Returns how many records were filtered out.
 uint64_t transform_batch(const record_transform& transform, source_batch& batch, int64_t now_ms) {
@@ -30,8 +37,8 @@ uint64_t transform_batch(const record_transform& transform, source_batch& batch,
       } else if (auto& output = *changed; output && (output->value || !record.value || !each.only_marks)) {
         // A row that has become a tombstone neither survives a sweep nor repeats an earlier row.
         each.is_compared = each.is_compared && output->value;
-        record.key = std::move(output->key);
-        record.value = std::move(output->value);
+        rewrite_part(record, true, std::move(output->key));
+        rewrite_part(record, false, std::move(output->value));
       } else {
         filtered += each.only_marks ? 0 : 1;
         continue;
@@ -53,11 +60,11 @@ result<void> encode_batch(record_conversion& conversion, source_batch& batch) {
     if (!key) continue;
     if (each.refusal.empty() && !each.only_marks) {
       auto value = conversion.encode_value(each);
-      if (value) each.record.value = std::move(*value);
+      if (value) rewrite_part(each.record, false, std::move(*value));
       if (!value) each.refusal = value.error().message;
     }
     if (each.refusal.empty())
-      each.record.key = std::move(*key);
+      rewrite_part(each.record, true, std::move(*key));
     else
       marks.push_back({.topic = each.topic, .record = {.key = std::move(*key)}, .only_marks = true});
   }

@@ -14,6 +14,8 @@ std::string shortened(std::string_view text);
 std::string in_quotes(std::string_view text);
 // ".price", or ["unit price"] for a name that would be unclear in a path.
 std::string member_step(std::string_view name);
+// In a reason, before the path of each fault but the first.
+inline constexpr const char* further_fault_separator = "; also ";
 
 // "; did you mean id?", or nothing if none of the names is similar.
 std::string suggest_name(std::string_view given, const std::vector<std::string>& names);

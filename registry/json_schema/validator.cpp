@@ -12,6 +12,7 @@
 #include <valijson/validation_results.hpp>
 #include <valijson/validator.hpp>
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 
@@ -188,17 +189,28 @@ struct member_rules {
   }
 };
 
-// The first of the deepest faults: the others are those of its parents, or of other branches.
-std::string explain_faults(const ValidationResults& faults) {
-  const auto deepest = std::max_element(faults.begin(), faults.end(), [](const auto& a, const auto& b) {
-    return a.context.size() < b.context.size();
-  });
-  if (deepest == faults.end()) return "it breaks the schema";
+std::string explain_fault(const ValidationResults::Error& fault) {
   std::string path;
-  for (size_t i = 1; i < deepest->context.size(); ++i)
-    path += deepest->context[i];
-  const auto reason = abbreviated(deepest->description, 300);
+  for (size_t i = 1; i < fault.context.size(); ++i)
+    path += fault.context[i];
+  const auto reason = abbreviated(fault.description, 300);
   return path.empty() ? reason : path.substr(path.starts_with('.') ? 1 : 0) + ": " + reason;
+}
+
+// The first of the deepest faults, and then one in each other outermost member, which another branch may have refused.
+std::string explain_faults(const ValidationResults& faults) {
+  constexpr size_t explained_members_max = 8;
+  std::vector<ValidationResults::Error> by_depth{faults.begin(), faults.end()};
+  if (by_depth.empty()) return "it breaks the schema";
+  std::ranges::stable_sort(by_depth, std::greater{}, [](const auto& each) { return each.context.size(); });
+  if (by_depth.front().context.size() < 2) return explain_fault(by_depth.front());
+  std::string out;
+  std::set<std::string> members;
+  for (const auto& fault : by_depth)
+    if (fault.context.size() >= 2 && members.size() < explained_members_max
+        && members.insert(fault.context[1]).second)
+      out.append(out.empty() ? "" : further_fault_separator).append(explain_fault(fault));
+  return out;
 }
 
 } // namespace

@@ -151,6 +151,7 @@ class Migrations(CaptureWorld):
 
         files = {"type": "file", "topics": ["shop.t"], "directory": self.path(""), "repeated_rows": "keep", **where}
         self.assertIn("stops matching is not deleted", self.catch_up({"sink.files": files}))
+        self.assertNotIn("not deleted", self.catch_up({"sink.files": {**files, "where": "key->>'id' < 50"}}))
         for sections, reason in (({"sink.files": {**files, "delete_unmatched": True}}, "only appends"),
                                  (self.sink(delete_unmatched=True), "needs where"),
                                  (self.sink(**where, delete_unmatched=True, key="key"), "leave out key")):

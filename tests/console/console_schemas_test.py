@@ -60,6 +60,23 @@ class Open(SchemaWorld):
         [large] = self.lines("decode=true&offset=4")
         self.assertEqual((json.loads(large["value"])["item"], large["valueSchemaId"]), ("x" * 100_000, self.order))
 
+    def test_an_id_of_another_topic_draws_a_warning_on_every_route(self):
+        self.write("copy", [{"value": binary(self.order, 1, "tea")}], "-f", "json")
+        route, doubt = "topics/copy/records?decode=true", "belongs to orders-value.*starting the console with --registry.*schema trust copy"
+        page = self.api.get(route)
+        exported = self.api.request("GET", route + "&format=csv").headers["Pessoa-Warnings"]
+        followed = self.api.request("GET", route + "&follow=true&limit=1").json()["valueWarning"]
+        queried = self.api.call("POST", "query", {"statement": "SELECT id FROM copy", "decode": True})["warnings"]
+        for said in page["records"][0]["valueWarning"], page["warnings"], exported, followed, queried:
+            self.assertRegex(str(said), doubt)
+        self.ok("schema", "trust", "copy")
+        self.until(lambda: self.api.get(route)["warnings"] == [], "the console has the declaration")
+
+    def test_an_encoded_record_loses_the_id_header_of_its_input(self):
+        headers = [{"key": "__value_schema_id", "value": binary(self.name)}]
+        self.api.call("POST", RECORDS + "encode=orders-value", [{"value": TEA, "headers": headers}])
+        self.assertEqual(self.api.get(RECORDS + "offset=4")["records"][0]["headers"], [])
+
     def test_a_query_decodes_and_a_body_is_encoded_as_a_whole_or_not_at_all(self):
         query = {"statement": "SELECT id FROM orders ORDER BY id", "skipBadRecords": True}
         self.assertEqual(self.api.call("POST", "query", {**query, "decode": True})["rows"], [[3], [LARGE]])

@@ -85,7 +85,13 @@ class ClientForms(RestWorld, RegistryWorld):
         self.api.call("PUT", "config/s", {"compatibility": "NONE"})
         self.api.register("s", ADDRESS)
         self.api.register("s", ORDER, references=reference("s"))
-        self.assert_error(42206, self.api.request("DELETE", "subjects/s/versions/1"))
+        self.assert_error(42206, self.api.request("DELETE", "subjects/s/versions/1"), "Version 2 of .*delete that first")
+        self.api.call("DELETE", "subjects/s/versions/2")
+        self.api.call("DELETE", "subjects/s/versions/1")
+        self.api.call("DELETE", "subjects/s?permanent=true")
+        self.api.call("PUT", "config/s", {"compatibility": "NONE"})
+        self.api.register("s", ADDRESS)
+        self.api.register("s", ORDER, references=reference("s"))
         for query in "", "?permanent=true":
             self.assertEqual(self.api.call("DELETE", "subjects/s" + query), [1, 2])
 
@@ -123,6 +129,20 @@ class ClientForms(RestWorld, RegistryWorld):
         printed = self.ok("consume", "t", "-e", "--decode", "-f", "json").json()
         self.assertEqual([each["key"] for each in printed["headers"]], ["other"])
 
+    def test_an_encoded_record_loses_the_id_header_of_its_input(self):
+        self.api.register("payment", avro_record("Payment", cents="long", a="long", b="long", c="long", d="long", e="long"))
+        self.api.register("t-value", avro_record("Order", n="long"))
+        record = {"value": {"n": 5}, "headers": [{"key": "__value_schema_id", "value": "\0\0\0\0\1"}]}
+        self.ok("produce", "t", "--create", "-f", "json", "--encode", stdin=json.dumps(record).encode())
+        self.assertEqual(self.ok("consume", "t", "-e", "--decode").json(), {"n": 5})
+
+    def test_a_header_without_an_id_spares_the_other_part(self):
+        self.api.register("s", '"long"')
+        record = {"key": "k", "value": "\0\0\0\0\1\4", "headers": [{"key": "__key_schema_id", "value": "x"}]}
+        self.ok("produce", "t", "--create", "-f", "json", stdin=json.dumps(record).encode())
+        self.fails(1, "has no schema id(?s:.*)only the values", "consume", "t", "-e", "--decode")
+        self.assertEqual(self.ok("consume", "t", "-e", "--decode=values").out, b"2\n")
+
     def test_a_refusal_names_a_level_at_which_the_schema_passes(self):
         self.api.register("s", OPEN, schemaType="JSON")
         for schema, level in (WIDER, "FORWARD"), (OPEN | {"title": "again"}, "BACKWARD"), ({"type": "string"}, "NONE"):
@@ -137,6 +157,9 @@ class ClientForms(RestWorld, RegistryWorld):
         self.ok("schema", "delete", "s", "--yes")
         for schema in OPEN, WIDER:
             self.assertNotIn(b"warning", self.ok(*add, stdin=json.dumps(schema | CLOSED).encode()).err)
+        self.assertIn(b"set the level FORWARD", self.ok("schema", "add", "t", *add[3:], stdin=json.dumps(OPEN).encode()).err)
+        self.ok("schema", "compatibility", "t", "--set", "FORWARD")
+        self.add_schema("t", WIDER, extension="json")
 
     def test_a_protobuf_file_keeps_its_messages(self):
         body = proto("\r// orders\rmessage A { int32 n = 1; }\r")

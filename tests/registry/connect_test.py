@@ -53,6 +53,17 @@ class Sinks(FileWorld):
         self.put_records("orders", {"value": '{"item":"tea"}', "headers": headers}, {"value": "\2\6tea", "headers": headers})
         self.is_blocked(self.sink(), "offset 1: its value cannot be decoded.*__value_schema_id")
 
+    def test_a_part_with_new_bytes_loses_its_id_header(self):
+        order, name = self.add_schema("orders-value", ORDER), self.add_schema("orders-key", '"string"')
+        headers = [{"key": "__key_schema_id", "value": binary(name)}, {"key": "__value_schema_id", "value": binary(order)}]
+        self.put_records("orders", {"key": "\2a", "value": "\2\6tea", "headers": headers})
+        for number, (settings, kept) in enumerate((({}, []), ({"decode": "values"}, ["__key_schema_id"]),
+                                                   ({"decode": False, "key": "'b'"}, ["__value_schema_id"]))):
+            directory = Path(self.path(f"out{number}"))
+            self.catch_up({f"sink.out{number}": self.sink(**settings, directory=str(directory))["sink.out"]})
+            [file] = directory.rglob("*.jsonl")
+            self.assertEqual([each["key"] for each in json.loads(file.read_text())["headers"]], kept)
+
     def test_values_alone_are_decoded_and_records_that_outgrow_the_memory_are_written_in_parts(self):
         wide = self.add_schema("orders-value", avro_record("Wide", **{"n" * 100_000: "long"}))
         self.put_records("orders", *((binary(999, n), binary(wide, n)) for n in range(30)))
@@ -101,6 +112,14 @@ class Sources(FileWorld):
         self.add_schema("orders-value", {"type": "object", "required": ["id"], "format": "order"}, extension="json")
         self.is_blocked(self.source([{}]), "cannot be encoded.*'id'")
         self.assertIn("in: warning: records are not validated", self.catch_up(self.source([{"id": 1}])))
+
+    def test_a_part_with_new_bytes_loses_its_id_header(self):
+        self.add_schema("orders-value", ORDER)
+        headers = [{"key": name, "value": binary(7)} for name in ("__key_schema_id", "__value_schema_id")]
+        line = {"key": "a", "value": '{"id":1,"item":"tea"}', "headers": headers}
+        self.catch_up(self.source([line], format="json"))
+        self.catch_up({"source.keyed": self.source([line], format="json", encode=False, key="'b'")["source.in"]})
+        self.assertEqual([list(each["headers"]) for each in self.records("orders")], [["__key_schema_id"], ["__value_schema_id"]])
 
     def test_a_time_in_another_unit_needs_a_setting(self):
         self.add_schema("orders-value", avro_record("Order", at={"type": "long", "logicalType": "timestamp-millis"}))
@@ -161,6 +180,19 @@ class Secured(SecuredWorld, RegistryWorld):
         self.fails(1, "the schemas cannot be read.*__pessoa_schemas", "connect", "run", config, "-e", *login)
         self.ok("acl", "add", "ana", "read", "--topic", "__pessoa_schemas")
         self.assertIn(b"1 records written", self.ok("connect", "run", config, "-e", *login).err)
+
+    def test_a_writer_that_cannot_mark_its_topic_names_the_command_that_does(self):
+        self.node()
+        other = OtherRegistry(self.addCleanup)
+        self.add_schema("names", '"string"')
+        self.ok("topic", "create", "orders", "-p", "1")
+        login = "--client-settings", self.user("ana")
+        self.ok("acl", "add", "ana", "all", "--topic", "orders")
+        self.ok("acl", "add", "ana", "read", "--topic", "__pessoa_schemas")
+        produce = ("produce", "orders", "--encode", "--registry", other.url, *login)
+        self.assertIn(b"pessoa schema trust orders --off", self.ok(*produce, stdin=b'{"id":1,"item":"tea"}').err)
+        self.ok("schema", "trust", "orders", "--off")
+        self.assertNotIn(b"warning", self.ok(*produce, stdin=b'{"id":1,"item":"tea"}').err)
 
 
 class Postgres(CaptureWorld, RegistryWorld):

@@ -93,6 +93,25 @@ class EncodingChecks(RecordsWorld):
         self.add_schema("t-value", {"properties": {"zip": {"type": "string", "pattern": r"^\d{5}$"}}}, extension="json")
         self.fails(1, "zip: .*does not match the pattern", *ENCODE, "-f", "csv", stdin=b"zip\n1234\n")
 
+    def test_each_row_of_csv_finds_its_branch(self):
+        def branch(kind, **types):
+            return {"properties": {"kind": {"const": kind}, **{name: {"type": each} for name, each in types.items()}},
+                    "additionalProperties": False}
+        counts = {f"n{index}": "integer" for index in range(20)}
+        rows = [{"kind": "card", "code": 7, "paid": True}, {"kind": "cash", "code": "7"}, {"kind": 3, "code": None, "paid": "true"}]
+        branches = [branch("card", code="integer", paid="boolean", **counts), branch("cash", code="string", **counts),
+                    branch(3, code="null", paid="string", **counts)]
+        self.add_schema("t-value", {"oneOf": branches}, extension="json")
+        head, lines = "kind,code,paid," + ",".join(counts), [f"{line}{',1' * 20}" for line in ("card,7,true", "cash,7,", "3,,true")]
+        self.ok(*ENCODE, "-f", "csv", stdin="\n".join([head, *lines, *reversed(lines)]).encode())
+        self.assertEqual(self.decoded(), [row | dict.fromkeys(counts, 1) for row in rows + rows[::-1]])
+        self.fails(1, "does not fit", *ENCODE, "-f", "csv", stdin=b"kind,code\ncard,seven\n")
+
+    def test_a_number_beyond_a_double_passes_as_a_string(self):
+        self.add_schema("t-value", {"type": ["number", "string"]}, extension="json")
+        self.fails(1, "does not fit", *ENCODE, stdin=b"1e999")
+        self.ok(*ENCODE, stdin=b'"1e999"')
+
     def test_checking_is_bounded(self):
         for count, branches in (40, 2), (10_000, 1):
             steps = {str(n): {"minimum": 0, "allOf": [{"$ref": f"#/$defs/{n + 1}"}] * branches} for n in range(count)}
@@ -115,6 +134,7 @@ class EncodingChecks(RecordsWorld):
         decimal = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
         self.add_schema("t-value", avro_record("Sale", id="long", amount=decimal))
         self.fails(1, "amount: an empty cell does not fit the decimal", *ENCODE, "-f", "csv", stdin=b"id,amount\n1,\n")
+        self.ok(*ENCODE, "-f", "csv", stdin=b"id,amount\n1,2.50\n")
         self.add_schema("t-value", avro_record("Sale", id="long", amount=["null", decimal]))
         self.ok(*ENCODE, "-f", "csv", stdin=b"id,amount\n1,\n")
 

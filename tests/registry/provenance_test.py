@@ -146,6 +146,10 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.assert_refused()
         self.assertEqual(self.ok(*READ, *other).out, ORDERED)
         self.fails(1, "another registry's(?s:.*)--registry", "produce", "orders", "--encode=payments-value", stdin=PAID)
+        self.ok("produce", "orders", "--encode", *other, stdin=ORDERED)
+        self.ok("produce", "another", "--create", "--encode=payments-value", stdin=PAID)
+        self.ok("schema", "trust", "orders")
+        self.ok("produce", "orders", "--encode=payments-value", stdin=PAID)
 
     def test_the_clusters_own_records_are_not_decoded_by_another_registry(self):
         self.register_at_source()
@@ -175,6 +179,93 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.assertRegex(self.ok(*READ).err, b"belongs to payments-value.*schema trust orders")
         self.ok("schema", "trust", "orders")
         self.assertNotIn(b"belongs", self.ok(*READ).err)
+
+    def test_an_id_that_the_topics_own_subject_lacks_draws_a_warning(self):
+        self.add_schema("shop.Payment", PAYMENT)
+        self.ok("produce", "orders", "--create", stdin=DATA)
+        self.assertNotIn(b"warning", self.ok(*READ).err)
+        self.add_schema("orders-value", ORDER)
+        self.assertRegex(self.ok(*READ).err, b"belongs to shop.Payment.*--registry")
+        self.register_at_source()
+        self.assertEqual(self.ok(*READ, *self.source_registry()).out, ORDERED)
+
+    def test_a_topic_that_mirror_maker_has_filled_draws_a_warning(self):
+        self.add_schema("shop.Payment", PAYMENT)
+        for topic in "orders", "refunds", "kafka.refunds":
+            self.ok("produce", topic, "--create", stdin=DATA)
+        keys = [json.dumps(["MirrorSourceConnector", {"cluster": "kafka", "partition": 0, "topic": each}])
+                for each in ("orders", "refunds")] + ["[", '["MirrorSourceConnector",1]']
+        self.produce("mm2-offsets.kafka.internal", [{"key": key, "value": '{"offset":0}'} for key in keys], "--create", "-f", "json")
+        for topic, warns in ("orders", True), ("refunds", False), ("kafka.refunds", True):
+            self.assertEqual(b"MirrorMaker has copied records into it from 'kafka'" in self.ok("consume", topic, *READ[2:]).err, warns)
+        self.ok("schema", "trust", "orders")
+        self.assertNotIn(b"warning", self.ok(*READ).err)
+
+    def test_the_mirror_brings_the_schemas_once_an_unused_store_is_deleted(self):
+        self.register_at_source()
+        self.write_at_source()
+        self.add_schema("orders-value", PAYMENT)
+        self.assertIn("delete it if no record here has a schema", self.copy())
+        self.ok("topic", "delete", STORE, "--yes")
+        self.copy(also=[STORE])
+        self.assertEqual(self.ok(*READ).out, ORDERED)
+
+    def test_the_advice_for_own_topics_beside_a_mirrored_store_ends_their_misreading(self):
+        self.register_at_source()
+        self.write_at_source()
+        self.ok("produce", "payments", "--create", stdin=DATA)
+        self.assertIn(f"delete topic {STORE} here, and give --no-schemas", self.copy(also=[STORE]))
+        self.ok("topic", "delete", STORE, "--yes")
+        self.copy("--no-schemas")
+        self.fails(1, "not in the registry", "consume", "payments", *READ[2:])
+        self.assertEqual(self.ok(*READ, *self.source_registry()).out, ORDERED)
+
+    def test_schemas_that_the_source_gains_after_a_promotion_need_its_registry(self):
+        self.add_schema("names", '"string"', "-b", self.source.rpc)
+        self.at_source("produce", "first", "--create", stdin=b"x")
+        mirror = self.mirror()
+        self.until_copied("first", STORE)
+        mirror.stop()
+        self.ok("mirror", "promote", "--force")
+        self.register_at_source()
+        self.write_at_source(framed(2, DATA[5:]))
+        self.assertIn("give --no-schemas, and decode those records with --registry URL", self.copy())
+        self.assertNotIn("have changed", self.copy("--no-schemas"))
+        self.assertEqual(self.ok(*READ, *self.source_registry()).out, ORDERED)
+
+    def test_a_restore_replaces_a_store_that_its_backup_contains(self):
+        self.add_schema("names", '"string"', "-b", self.source.rpc)
+        self.register_at_source()
+        self.write_at_source(framed(2, DATA[5:]))
+        self.at_source("backup", self.path("saved"), "--no-cut")
+        self.add_schema("names", '"string"')
+        self.fails(1, f"delete topic {STORE}, and run the command again", "restore", self.path("saved"))
+        self.ok("topic", "delete", STORE, "--yes")
+        self.ok("restore", self.path("saved"))
+        self.assertEqual(self.ok(*READ).out, ORDERED)
+
+    def test_schemas_that_a_backup_has_missed_decode_again_after_its_advice(self):
+        self.add_schema("names", '"string"')
+        self.ok("backup", self.path("saved"))
+        self.add_schema("orders-value", ORDER)
+        self.ok("produce", "orders", "--create", "-p", "0", "--encode", stdin=ORDERED)
+        self.ok("topic", "delete", STORE, "--yes")
+        self.assertIn(b"register those again first", self.ok("restore", self.path("saved"), "--topic", STORE).err)
+        self.add_schema("orders-value", ORDER)
+        self.ok("schema", "trust", "orders")
+        self.assertEqual(self.ok(*READ).out, ORDERED)
+
+    def test_a_connector_that_is_refused_decodes_with_the_setting_that_it_names(self):
+        self.register_at_source()
+        self.ok("produce", "orders", "--create", "-p", "0", stdin=DATA)
+        self.add_schema("orders-value", PAYMENT)
+        sink = pathlib.Path(self.path("sink.toml"))
+        sink.write_text(f'[sink.out]\ntype = "file"\ntopics = ["orders"]\ndirectory = "{self.path("out")}"\ndecode = true\n'
+                        'format = "values"\n')
+        self.fails(1, "with the setting registry", "connect", "run", sink, "-e")
+        sink.write_text(sink.read_text() + f'registry = {{ url = "{self.source_registry()[1]}" }}\n')
+        self.ok("connect", "run", sink, "-e")
+        self.assertIn(ORDERED, [each.read_bytes() for each in pathlib.Path(self.path("out")).rglob("*") if each.is_file()])
 
 
 if __name__ == "__main__":

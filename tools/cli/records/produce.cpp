@@ -1,5 +1,6 @@
 // pessoa produce TOPIC: records from stdin or files. Exit status 0 means that every record was acknowledged.
 #include "schema/base/text.hpp"
+#include "schema/id_headers.hpp"
 #include "schema/limits.hpp"
 #include "tools/cli/records/atomic_write.hpp"
 #include "tools/cli/records/delivery_log.hpp"
@@ -180,6 +181,8 @@ private:
       headers_.push_back({h.key, text(h.value)});
     for (auto& h : o_.headers)
       headers_.push_back({h.first, h.second});
+    if (encoders_.keys) drop_id_header(headers_, true);
+    if (encoders_.values) drop_id_header(headers_, false);
     out.headers = headers_;
     if (from.record.time != no_timestamp) out.timestamp_ms = from.record.time.value();
     if (o_.partition)

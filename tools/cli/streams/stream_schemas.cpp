@@ -1,6 +1,7 @@
 #include "tools/cli/streams/stream_schemas.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/id_headers.hpp"
 #include "sql/values/data_error.hpp"
 #include "streams/core/failure.hpp"
 #include "tools/common/schemas/text_encoder.hpp"
@@ -41,8 +42,7 @@ std::string describe_conversions(const schema_flags& flags, const sql::time_zone
 std::vector<std::string> stale_id_headers(bool rewrites_key, bool rewrites_value) {
   std::vector<std::string> out;
   for (const bool is_key : {true, false})
-    if (is_key ? rewrites_key : rewrites_value)
-      out.emplace_back(registry::record_part{.bytes = {}, .is_key = is_key}.header_name());
+    if (is_key ? rewrites_key : rewrites_value) out.emplace_back(id_header_name(is_key));
   return out;
 }
 

@@ -45,9 +45,48 @@ std::string field_of_column(const std::string& column, const std::vector<json_me
 }
 
 // As a reason begins with it.
-std::string path_of_member(const std::string& name) {
+std::string path_of_member(const std::string& name, const char* behind = "): ") {
   const auto step = registry::member_step(name);
-  return "): " + step.substr(step.starts_with('.') ? 1 : 0) + ": ";
+  return behind + step.substr(step.starts_with('.') ? 1 : 0) + ": ";
+}
+
+void append_cell(std::string& object, const std::string& name, std::string_view json) {
+  append_json_string(object.size() > 1 ? object += ',' : object, name);
+  (object += ':') += json;
+}
+
+// The branches of a JSON Schema may differ in the type of a column, so that no one reading fits all rows. From a row of
+// strings, each refusal leads on to the next reading of each cell that it names.
+bool encode_by_any_reading(const registry::record_encoder& by, const std::vector<json_member>& cells,
+                           std::string& bytes) {
+  constexpr size_t attempts_max = 2000;
+  constexpr char as_text = 0, as_json = 1, as_absent = 2;
+  std::vector<std::string> open{std::string(cells.size(), as_text)};
+  std::set<std::string> seen;
+  for (size_t attempts = 0; !open.empty() && attempts < attempts_max; ++attempts) {
+    const auto readings = std::move(open.back());
+    open.pop_back();
+    std::string object = "{";
+    for (size_t i = 0; i < cells.size(); ++i)
+      if (const auto& [name, text] = cells[i]; readings[i] != as_absent)
+        append_cell(object, name, readings[i] == as_json ? cell_as_json(text) : std::string{text});
+    const auto encoded = by.encode(object += '}', bytes);
+    if (encoded) return true;
+    const auto& reason = encoded.error().message;
+    for (size_t i = 0; i < cells.size(); ++i) {
+      const auto& [name, text] = cells[i];
+      const bool has_next =
+          readings[i] == as_text ? cell_as_json(text) != text : readings[i] == as_json && text == R"("")";
+      if (!has_next
+          || (reason.find(path_of_member(name)) == std::string::npos
+              && reason.find(path_of_member(name, registry::further_fault_separator)) == std::string::npos))
+        continue;
+      auto next = readings;
+      ++next[i];
+      if (seen.insert(next).second) open.push_back(std::move(next));
+    }
+  }
+  return false;
 }
 
 bool refuses_type(const client::error& why, const std::string& name) {
@@ -80,13 +119,22 @@ client::result<void> csv_row_encoder::encode(const registry::record_encoder& by,
       fields_[cell.name] = field_of_column(cell.name, cells, by.member_names());
   for (auto& cell : cells)
     cell.name = fields_[cell.name];
+  auto encoded = encode_by_columns(by, cells, bytes);
+  if (!encoded && by.schema().format() == registry::schema_format::json
+      && encode_by_any_reading(by, cells, bytes))
+    return {};
+  return encoded;
+}
+
+client::result<void> csv_row_encoder::encode_by_columns(const registry::record_encoder& by,
+                                                        const std::vector<json_member>& cells,
+                                                        std::string& bytes) {
   std::map<std::string, client::error> first_faults; // by field
   for (;;) {
     std::string object = "{";
     for (const auto& [name, text] : cells) {
       if (text == R"("")" && omitted_.contains(name)) continue;
-      append_json_string(object.size() > 1 ? object += ',' : object, name);
-      (object += ':') += columns_of(text).contains(name) ? cell_as_json(text) : std::string{text};
+      append_cell(object, name, columns_of(text).contains(name) ? cell_as_json(text) : std::string{text});
     }
     auto encoded = by.encode(object += '}', bytes);
     if (encoded) return encoded;

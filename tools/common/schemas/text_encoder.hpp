@@ -4,6 +4,7 @@
 #pragma once
 
 #include "registry/record_codec.hpp"
+#include "tools/common/formats/json_members.hpp"
 
 #include <set>
 
@@ -24,6 +25,9 @@ public:
   client::result<void> encode(const registry::record_encoder& by, std::string_view row, std::string& bytes);
 
 private:
+  // With the readings that the earlier rows have needed, and further ones.
+  client::result<void> encode_by_columns(const registry::record_encoder& by,
+                                         const std::vector<json_member>& cells, std::string& bytes);
   std::set<std::string>& columns_of(std::string_view cell) { return cell == R"("")" ? nullable_ : typed_; }
 
   std::set<std::string> typed_,

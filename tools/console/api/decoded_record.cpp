@@ -2,16 +2,15 @@
 
 #include "schema/base/joined.hpp"
 #include "tools/console/api/arguments.hpp"
+#include "tools/console/api/without_flags.hpp"
 
 namespace pessoa::cli::web {
 
-namespace {
-
 // Records that cannot be decoded do not end a request, so each would ask again, and wait as long as the first.
-class source_with_recent_failures final : public registry::schema_source {
+// So it remembers recent failures, and also the source's doubts.
+class request_decoder::request_source final : public registry::schema_source {
 public:
-  explicit source_with_recent_failures(std::shared_ptr<registry::schema_source> source)
-      : source_(std::move(source)) {}
+  explicit request_source(std::shared_ptr<registry::schema_source> source) : source_(std::move(source)) {}
 
   client::result<registry::found_schema> find(const registry::schema_name& id) override {
     const registry::schema_name every_id;
@@ -19,6 +18,7 @@ public:
     for (const auto& key : {id, every_id})
       if (const auto known = failures_.find(key); known != failures_.end()) return known->second;
     auto found = source_->find(id);
+    if (found && !found->doubt.empty()) doubts[id] = without_flags(found->doubt);
     if (found) return found;
     if (failures_.empty()) forget_at_ = std::chrono::steady_clock::now() + remembered_for;
     const bool is_of_id = found.error().code == ec::not_found || registry::is_bad_record(found.error());
@@ -30,6 +30,9 @@ public:
     return source_->latest(subject);
   }
 
+  std::map<registry::schema_name, std::string> doubts;
+  std::vector<std::string> warnings; // the decoder's, which has the doubts among them
+
 private:
   static constexpr std::chrono::seconds remembered_for{3};
 
@@ -38,10 +41,13 @@ private:
   std::chrono::steady_clock::time_point forget_at_;
 };
 
+namespace {
+
 void append_part_members(std::string& out, std::string_view name, const decoded_part& part) {
   if (part.schema_id) out += joined(",\"", name, "SchemaId\":", *part.schema_id);
   if (!part.schema_guid.empty()) out += joined(",\"", name, "SchemaGuid\":\"", part.schema_guid, '"');
   if (part.failure) out += joined(",\"", name, "Error\":", print(json(part.failure->message)));
+  if (!part.warning.empty()) out += joined(",\"", name, "Warning\":", print(json(part.warning)));
 }
 
 } // namespace
@@ -66,7 +72,11 @@ result<decode_options> parse_decode_choice(const std::string& text) {
 }
 
 request_decoder::request_decoder(decode_options parts, std::shared_ptr<registry::schema_source> source)
-    : parts_(parts), decoder_(std::make_shared<source_with_recent_failures>(std::move(source))) {}
+    : parts_(parts), source_(std::make_shared<request_source>(std::move(source))),
+      decoder_(source_,
+               [to = source_](const std::string& text) { to->warnings.push_back(without_flags(text)); }) {}
+
+std::vector<std::string> request_decoder::warnings() const { return source_->warnings; }
 
 decoded_part request_decoder::decode_part(const registry::record_part& part, std::string& json_text) {
   decoded_part out{registry::framed_id(part.id_header.value_or(part.bytes))};
@@ -74,9 +84,11 @@ decoded_part request_decoder::decode_part(const registry::record_part& part, std
     out.is_decoded = *decoded;
   else
     out.failure = decoded.error();
-  if (registry::schema_name name;
-      !out.schema_id && (out.is_decoded || out.failure) && read_schema_name(part, name))
-    out.schema_guid = name.guid;
+  registry::schema_name name;
+  if ((!out.is_decoded && !out.failure) || !read_schema_name(part, name)) return out;
+  out.schema_guid = name.guid;
+  if (const auto doubt = source_->doubts.find(name); out.is_decoded && doubt != source_->doubts.end())
+    out.warning = doubt->second;
   return out;
 }
 

@@ -11,6 +11,7 @@ struct decoded_part {
   std::optional<client::error> failure; // it has kept its bytes; of record_decoder::decode()
   bool is_decoded = false;
   std::string schema_guid = {}; // if it has one in place of an id
+  std::string warning = {};     // its id may be another registry's
 
   [[nodiscard]] bool is_json() const { return is_decoded; }
 };
@@ -36,11 +37,16 @@ public:
   [[nodiscard]] bool is_on() const { return parts_.any(); }
   // Valid until the next call.
   decoded_record decode(const client::received& stored);
+  // About the records so far, each once.
+  [[nodiscard]] std::vector<std::string> warnings() const;
 
 private:
+  class request_source;
+
   decoded_part decode_part(const registry::record_part& part, std::string& json_text);
 
   decode_options parts_;
+  std::shared_ptr<request_source> source_;
   registry::record_decoder decoder_;
   std::string key_, value_;
   client::received readable_;

@@ -1,5 +1,6 @@
 // POST topics/T/records. The whole body is checked before the first record is sent.
 #include "schema/base/joined.hpp"
+#include "schema/id_headers.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/formats/record_input.hpp"
 #include "tools/common/reports/mirror_status.hpp"
@@ -152,6 +153,10 @@ result<warning_list> for_each_encoded_record(const request& from, const topic_en
       if (!done) return refuse("value", done.error());
       record.value = value;
     }
+    std::vector<client::header_ref> headers{record.headers.begin(), record.headers.end()};
+    if (by.keys) drop_id_header(headers, true);
+    if (by.values) drop_id_header(headers, false);
+    record.headers = headers;
     take(record);
   });
   if (failure) return *failure;

@@ -182,11 +182,13 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
   if (options.filter.where || options.decoder.is_on()) {
     progress["badRecords"] = bad;
     progress["firstBadRecord"] = first_bad;
+    progress["warnings"] = options.decoder.warnings();
   }
   if (auto& where = options.filter.where) {
     // The warnings speak of the first records, which a later page has not seen.
-    progress["warnings"] =
-        from.query.contains("cursor") ? std::vector<std::string>{} : where->take_warnings();
+    if (!from.query.contains("cursor"))
+      for (auto& each : where->take_warnings())
+        progress["warnings"].push_back(std::move(each));
     progress["notices"] = where->take_notices();
   }
   if (scanned == 0 && !scan.is_done() && scan_clock::now() > deadline) {
@@ -252,12 +254,11 @@ bool stream_records(record_scan& scan, read_options& options, const body_writer&
   return write(std::move(chunk));
 }
 
-// An export has only records, so the warnings of its condition come from a trial before its headers are sent.
-client::result<std::vector<std::string>> try_condition(const call& c, const scan_request& wanted) {
+// An export has only records, so the warnings of its condition and its schemas come from a trial before its headers are sent.
+client::result<std::vector<std::string>> try_export(const call& c, const scan_request& wanted) {
   constexpr int64_t tried_records_max = 1000;
   PESSOA_TRY(auto options, parse_read_options(c, false));
   auto& filter = options.filter;
-  if (!filter.where) return std::vector<std::string>{};
   PESSOA_TRY(auto scan, record_scan::open(c.caller->cluster, wanted));
   const auto deadline = scan_clock::now() + search_time_max;
   for (int64_t tried = 0; tried < tried_records_max && !scan.is_done();) {
@@ -267,9 +268,11 @@ client::result<std::vector<std::string>> try_condition(const call& c, const scan
     const auto decoded = options.decoder.decode(*record);
     if (const auto found = filter.text.matches(decoded); !found || !*found) continue;
     ++tried;
-    (void)filter.where->holds(decoded); // the export deals with bad records
+    if (filter.where) (void)filter.where->holds(decoded); // the export deals with bad records
   }
-  auto warnings = filter.where->take_warnings();
+  auto warnings = options.decoder.warnings();
+  if (!filter.where) return warnings;
+  std::ranges::move(filter.where->take_warnings(), std::back_inserter(warnings));
   std::ranges::move(filter.where->take_notices(), std::back_inserter(warnings));
   return warnings;
 }
@@ -302,8 +305,8 @@ reply read_records(const call& c) {
   // The body has only records. The text has no control characters: describe_blocked() escapes them.
   if (!scan.blocked().empty())
     out.headers["Pessoa-Blocked"] = describe_blocked(c.admin(), scan.blocked()).substr(0, header_bytes_max);
-  if (options.filter.where && !wanted.follow) {
-    PESSOA_TRY(auto warnings, try_condition(c, wanted));
+  if ((options.filter.where || options.decoder.is_on()) && !wanted.follow) {
+    PESSOA_TRY(auto warnings, try_export(c, wanted));
     if (!warnings.empty()) out.headers["Pessoa-Warnings"] = warnings_as_header(std::move(warnings));
   }
   out.stream = [scan = std::make_shared<record_scan>(std::move(scan)),

@@ -7,6 +7,7 @@ std::string without_flags(std::string advice) {
       {"give --on-bad-record skip", "choose to skip bad records"},
       {"--on-bad-record", "skipping bad records"},
       {"give --literal-times", "send literalTimes=true to the API"},
+      {"with --registry URL", "by starting the console with --registry URL"},
       {"give --decode", "choose to decode"},
       {"--decode=values", "decoding only values"},
       {"give --time-zone", "choose a time zone for the query"},

@@ -79,6 +79,7 @@ class Reading {
         if (failure) throw new ApiError(200, failure.error);
         if (lines.length > bad.length) this.heldBack = null;
         this.countBad(bad.length, bad[0]?.badRecord);
+        lines.flatMap(line => [line.keyWarning, line.valueWarning]).filter(Boolean).forEach(text => this.remarks.add(text));
         this.rows = [...lines.filter(line => !line.badRecord).reverse(), ...this.rows].slice(0, ROWS_MAX);
       }
       return 'done';
