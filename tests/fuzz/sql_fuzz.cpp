@@ -30,15 +30,14 @@ void run_over(const sql::plan& of, const std::vector<std::string>& lines) {
   auto count_step = [&steps] {
     if (++steps > steps_max) throw sql::query_failure{ec::timed_out, "too many steps", "none"};
   };
-  sql::finite_query query{of,
-                          memory,
-                          {emit,
-                           [](auto&&...) {},
-                           count_step,
-                           {},
-                           [](const sql::field& member) {
-                             return static_cast<sql::member_content>(member.path.front().name.size() % 3);
-                           }}};
+  sql::finite_query query{
+      of,
+      memory,
+      {emit,
+       [](auto&&...) {},
+       count_step,
+       {},
+       [](const sql::field& member) { return static_cast<sql::member_content>(member.name.size() % 3); }}};
   for (size_t source = of.sources.size(); source-- > 0;) {
     for (size_t i = 1; i < lines.size(); ++i) {
       const auto key = std::to_string(i % 3);

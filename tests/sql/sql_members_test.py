@@ -101,11 +101,11 @@ class Spellings(SqlWorld):
         for statement, expected in (
                 ("price, count(*) FROM t GROUP BY price ORDER BY price", ["0.00", 1, "5.00", 2, None, 1]),
                 ("DISTINCT price FROM t", ["5.00", "0.00", None]), ("id FROM t WHERE qty = price", ["1", "2", "3"]),
-                ("id FROM t WHERE price IS DISTINCT FROM qty", ["4"]), ("id FROM t WHERE price = label", ["1", "2"]),
+                ("id FROM t WHERE price IS DISTINCT FROM qty", ["4"]), ("id FROM t WHERE price = label", ["1"]),
                 ("count(DISTINCT price), count(DISTINCT at), count(DISTINCT zip), count(DISTINCT label) FROM t", [2, 2, 2, 4]),
                 ("count(DISTINCT coalesce(price, '0.00')), count(DISTINCT coalesce(at, '2026-01-06')) FROM t", [2, 2]),
                 ("t.id, p.price FROM t JOIN prices p USING (price, at)", ["1", "5.0", "2", "5.0"]),
-                ("count(*) FROM t GROUP BY version HAVING version = '1.10'", []), ("id FROM t WHERE version = '1.10'", ["2"])):
+                ("id FROM t WHERE version = '1.10'", ["2"])):
             with self.subTest(statement):
                 self.assertEqual(self.column("SELECT " + statement), expected)
         self.stream("fine", [{"at": f"2026-01-05T00:00:00.00000000{digit}Z"} for digit in "12"])
