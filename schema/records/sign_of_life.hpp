@@ -1,4 +1,4 @@
-// What a node writes to its archive to show that it runs (protocol/archive/sign_of_life.hpp).
+// The object with which a node shows that it runs (protocol/archive/sign_of_life.hpp).
 #pragma once
 
 #include "schema/ids.hpp"
