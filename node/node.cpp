@@ -110,8 +110,13 @@ ec run_node(const node_settings& settings) {
   seams.boot = machine_boot();
   seams.memory_bytes = usable_memory_bytes();
   seams.make_pool = make_thread_pool;
-  seams.make_store = [](const node_settings& given) {
-    return persistence::open_object_store(given.bucket, given.bucket_credentials);
+  seams.make_store = [&log](const node_settings& given) {
+    std::vector<std::string> warnings;
+    auto store = persistence::open_object_store(
+        given.bucket, {given.bucket_credentials, given.bucket_provider, given.bucket_profile}, warnings);
+    for (const auto& warning : warnings)
+      log->warn("bucket", warning);
+    return store;
   };
   seams.direct_delivery = true;
   seams.fatal = [](const std::string& what) {

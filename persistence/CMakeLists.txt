@@ -57,8 +57,8 @@ pessoa_library(pessoa_persistence PLANTED
 # The real object stores. Only a node's process has them; the simulator brings its own.
 pessoa_library(pessoa_stores
   SOURCES
-    bucket/credentials_posix.cpp
     bucket/directory_store_posix.cpp
+    bucket/expiry_watch.cpp
     bucket/open_store_posix.cpp
     bucket/s3_store.cpp
     bucket/threaded_store_posix.cpp

@@ -58,10 +58,19 @@ if(PROJECT_IS_TOP_LEVEL) # the client alone needs neither
     LINK pessoa_schema
     PRIVATE_LINK ${CMAKE_DL_LIBS})
   target_include_directories(pessoa_http SYSTEM PRIVATE ${libcurl_INCLUDE_DIRS})
+  find_package(nlohmann_json REQUIRED)
   pessoa_library(pessoa_s3
-    SOURCES http/s3_messages.cpp http/s3_signature.cpp
+    SOURCES
+      http/aws_login.cpp
+      http/aws_profiles_posix.cpp
+      http/command_output_posix.cpp
+      http/credential_issuers.cpp
+      http/credentials_source.cpp
+      http/request_retries_posix.cpp
+      http/s3_messages.cpp
+      http/s3_signature.cpp
     LINK pessoa_http
-    PRIVATE_LINK PkgConfig::pugixml)
+    PRIVATE_LINK PkgConfig::pugixml nlohmann_json::nlohmann_json)
 endif()
 
 set(CAPNPC_IMPORT_DIRS ${PROJECT_SOURCE_DIR})

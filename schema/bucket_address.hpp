@@ -1,4 +1,5 @@
-// The value of --bucket: s3://BUCKET/PREFIX?endpoint=URL&region=R&addressing=host&ca=FILE, or a directory.
+// The value of --bucket: s3://BUCKET/PREFIX?endpoint=URL&region=R&addressing=host&ca=FILE&encryption=E&kms-key=ID, or a
+// directory.
 #pragma once
 
 #include "schema/base/result.hpp"
@@ -16,6 +17,7 @@ struct bucket_address {
   std::string region;   // empty: not given
   std::string ca_file;
   bool by_host = false;
+  std::string encryption, kms_key; // that uploads ask for; both may be empty
 
   // The normal form, without options: "s3://events/prod", or the directory.
   [[nodiscard]] std::string name() const;

@@ -63,8 +63,16 @@ result<void> read_bucket_option(const std::string& name, const std::string& valu
   } else if (name == "ca") {
     if (value.empty()) return bad_bucket("ca must name a file");
     into.ca_file = value;
+  } else if (name == "encryption") {
+    if (value != "AES256" && value != "aws:kms" && value != "aws:kms:dsse")
+      return bad_bucket("encryption must be AES256, aws:kms or aws:kms:dsse");
+    into.encryption = value;
+  } else if (name == "kms-key") {
+    if (value.empty()) return bad_bucket("kms-key must name a key");
+    into.kms_key = value;
   } else {
-    return bad_bucket("the address has an unknown option; there are endpoint, region, addressing and ca");
+    return bad_bucket("the address has an unknown option; there are endpoint, region, addressing, ca, "
+                      "encryption and kms-key");
   }
   return {};
 }
@@ -82,6 +90,8 @@ result<void> read_bucket_options(std::string_view query, bucket_address& into) {
   }
   if (!into.ca_file.empty() && into.endpoint.starts_with("http://"))
     return bad_bucket("ca needs an endpoint with https://");
+  if (!into.kms_key.empty() && !into.encryption.starts_with("aws:kms"))
+    return bad_bucket("kms-key needs encryption=aws:kms");
   if (into.by_host && !into.endpoint.empty() && has_numeric_host(into.endpoint))
     return bad_bucket("addressing=host needs an endpoint with a host's name, not an IP address");
   return {};

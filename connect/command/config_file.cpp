@@ -111,9 +111,12 @@ std::optional<std::string> plain_text(const settings::entry& given) {
 
 // Workers may differ in how they reach the other system, and in their tuning.
 std::map<std::string, uint32_t> routing_digest(const entries& given) {
-  const std::set<std::string> local{"url",        "user",          "access_key", "ca_file",  "headers",
-                                    "addressing", "on_bad_record", "truncate",   "interval", "object_size",
-                                    "object_age", "partitions",    "replicas"};
+  std::set<std::string> local{"url",        "user",          "access_key", "ca_file",  "headers",
+                              "addressing", "on_bad_record", "truncate",   "interval", "object_size",
+                              "object_age", "partitions",    "replicas"};
+  // Other types may have settings of these names, whose checksums are stored.
+  if (const auto type = given.find("type"); type != given.end() && plain_text(type->second) == "s3")
+    local.insert({"credentials_from", "profile", "encryption", "kms_key"});
   std::map<std::string, uint32_t> digest;
   for (const auto& [key, each] : given)
     if (const auto text = plain_text(each); text && !local.contains(key.substr(0, key.find('.'))))

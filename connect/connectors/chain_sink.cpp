@@ -79,6 +79,8 @@ public:
     return rejections{};
   }
 
+  sink_events take_events() override { return {store_->take_warnings(), {}}; }
+
 private:
   [[nodiscard]] std::string object_name(const sink_partition& of, int64_t from) const {
     return fmt::format("{}{:0{}}.jsonl{}", partition_directory(of, of.topic.id), from, offset_digits,

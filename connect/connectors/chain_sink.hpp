@@ -24,6 +24,8 @@ public:
   virtual result<void> recover(const std::string& /*directory*/) { return {}; }
   // None: it has no such attribute.
   virtual result<std::optional<int64_t>> next_offset(const std::string& name) = 0;
+  // About its settings; each is given once.
+  virtual notes take_warnings() { return {}; }
 };
 
 // Reads the settings format, compression, object_size and object_age.

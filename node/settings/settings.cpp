@@ -121,6 +121,13 @@ result<void> set_bucket(node_settings& s, std::string_view text) {
   s.bucket = std::string{text};
   return {};
 }
+result<void> set_bucket_provider(node_settings& s, std::string_view text) {
+  if (!text.empty() && text != "variables" && text != "profile" && text != "web-identity"
+      && text != "container")
+    return {ec::invalid_argument, "no such source of credentials"};
+  s.bucket_provider = std::string{text};
+  return {};
+}
 result<void> set_log_level(node_settings& s, std::string_view text) {
   auto word = lower_case(text);
   if (word == "warn") word = "warning"; // as Kafka's log4j has it
@@ -347,7 +354,7 @@ const std::vector<row>& rows() {
        set_duration<&s::producer_expiry, 3 * minute_ms, 3650 * day_ms>},
       // -- the bucket ---
       {{"bucket", "s3://bucket/prefix or path",
-        "with optional ?endpoint=url&region=name&addressing=host&ca=path", "",
+        "with optional ?endpoint=url&region=name&addressing=host&ca=path&encryption=kind&kms-key=id", "",
         "Object storage to which committed records are copied, so that old ones can leave the disks. Set it "
         "alike on all nodes."},
        set_bucket},
@@ -355,6 +362,14 @@ const std::vector<row>& rows() {
         "A file in the form of AWS's credentials, read again when it changes; without one, the variables "
         "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN count."},
        set_text<&s::bucket_credentials>},
+      {{"bucket-credentials-from", "word", "variables, profile, web-identity or container", "",
+        "Where the bucket's credentials come from; by default the first of these whose AWS_* variables are "
+        "set."},
+       set_bucket_provider},
+      {{"bucket-profile", "name", "", "",
+        "The profile with the bucket's credentials: in the file of bucket-credentials, or else in AWS's own "
+        "files."},
+       set_text<&s::bucket_profile>},
       {{"bucket-interval", "duration", "100ms to 1d", "10m",
         "Time after which a partition's new records are copied to the bucket, even if they are few.", "200ms",
         "10m"},
@@ -480,6 +495,14 @@ result<void> check_security(const node_settings& given) {
   return {};
 }
 
+result<void> check_bucket_login(const node_settings& given) {
+  if (given.bucket_provider.empty() || given.bucket_provider == "profile"
+      || (given.bucket_credentials.empty() && given.bucket_profile.empty()))
+    return {};
+  return {ec::invalid_argument, "bucket-credentials-from is " + given.bucket_provider
+                                    + ", so leave out bucket-credentials and bucket-profile"};
+}
+
 result<void> check_bucket_directory(const node_settings& given) {
   if (given.bucket.empty() || is_s3_address(given.bucket) || given.data.empty()) return {};
   const auto resolved = [](const std::string& path) {
@@ -541,8 +564,12 @@ result<loaded_settings> load_settings(const settings_sources& sources) {
                  "secret-file is empty: name a file, or leave the setting out for an open cluster"};
   PESSOA_CHECK(check_security(out));
   PESSOA_CHECK(check_bucket_directory(out));
-  if (!out.bucket_credentials.empty() && !is_s3_address(out.bucket))
-    loaded.warnings.emplace_back("bucket-credentials is ignored, because bucket is no address with s3://");
+  PESSOA_CHECK(check_bucket_login(out));
+  for (const auto& [name, value] : {std::pair{"bucket-credentials", out.bucket_credentials},
+                                    std::pair{"bucket-credentials-from", out.bucket_provider},
+                                    std::pair{"bucket-profile", out.bucket_profile}})
+    if (!value.empty() && !is_s3_address(out.bucket))
+      loaded.warnings.push_back(std::string{name} + " is ignored, because bucket is no address with s3://");
   // No error, since a node of an earlier release may have its records there.
   if (const auto why = why_no_local_path(out.data))
     loaded.warnings.push_back("data " + *why + ", so it is taken as a path below the working directory");

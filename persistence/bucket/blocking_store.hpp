@@ -20,6 +20,8 @@ public:
   }
   // No more results are needed: calls that run should end soon.
   virtual void cancel() {}
+  [[nodiscard]] virtual std::optional<std::string> announced_expiry() const { return std::nullopt; }
+  [[nodiscard]] virtual uint64_t repeated_requests() const { return 0; }
 
   virtual result<bool> create(const std::string& key, byte_view content) = 0;
   virtual result<void> overwrite(const std::string& key, byte_view content) = 0;

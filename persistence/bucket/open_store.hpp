@@ -7,9 +7,14 @@
 
 namespace pessoa::persistence {
 
-// Does not reach for the bucket: one that is unavailable fails its requests. An empty `credentials_file` chooses the AWS_*
-// variables. Error: invalid_argument.
-result<std::unique_ptr<object_store>> open_object_store(std::string_view address,
-                                                        std::string credentials_file);
+// The node's settings for the credentials of S3, as in schema/http/aws_login.hpp. Each may be empty.
+struct bucket_login {
+  std::string file = {}, provider = {}, profile = {};
+};
+
+// Does not reach for the bucket, nor for an issuer of credentials: one that is unavailable fails the requests. Adds a sentence to
+// `warnings` for each of AWS's variables that it ignores. Error: invalid_argument.
+result<std::unique_ptr<object_store>> open_object_store(std::string_view address, const bucket_login& login,
+                                                        std::vector<std::string>& warnings);
 
 } // namespace pessoa::persistence

@@ -1,9 +1,13 @@
 #include "persistence/bucket/s3_store.hpp"
 
-#include "persistence/bucket/credentials.hpp"
+#include "persistence/bucket/expiry_watch.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/http/request_retries.hpp"
+#include "schema/http/s3_messages.hpp"
 #include "schema/seams/seams_posix.hpp"
 #include "schema/topic_config.hpp"
+
+#include <algorithm>
 
 namespace pessoa::persistence {
 
@@ -18,9 +22,22 @@ struct s3_connection {
 
 struct s3_exchange {
   std::string what; // "cannot read 's3://BUCKET/KEY'"
-  credentials_source::reading login;
+  bool is_write = false;
+  credentials_source::reading login = {};
   http_response answer = {};
+  bool may_have_been_applied = false; // by an earlier attempt
 };
+
+// In the order of bytes, or in that of a server that walks folders, where a slash comes before all else.
+bool may_be_listed_after(std::string_view key, std::string_view before) {
+  const auto [own, other] = std::ranges::mismatch(key, before);
+  return key > before || (own != key.end() && other != before.end() && *other == '/');
+}
+
+// A gateway's error or a lost answer leaves open what the server has done. Throttling does not.
+bool leaves_outcome_open(const result<http_response>& answer) {
+  return !answer || (answer->status >= 500 && answer->status != 503);
+}
 
 bytes shared_body(std::string body) {
   const auto owner = std::make_shared<const std::string>(std::move(body));
@@ -38,13 +55,21 @@ public:
   [[nodiscard]] std::chrono::milliseconds time_allowed(uint64_t size) const override {
     return transfer_time_max(size) + std::chrono::seconds{2};
   }
-  void cancel() override { cancelled_ = true; }
+  void cancel() override {
+    cancelled_ = true;
+    credentials_->cancel();
+  }
+  [[nodiscard]] std::optional<std::string> announced_expiry() const override { return expiry_.announced(); }
+  [[nodiscard]] uint64_t repeated_requests() const override { return repeated_; }
 
   result<bool> create(const std::string& key, byte_view content) override {
     auto call = put_call(key, content);
     call.headers.emplace_back("If-None-Match", "*");
     PESSOA_TRY(const auto sent, send("write", key, call, content.size()));
     if (!sent.answer.succeeded() && sent.answer.status != 412) return failure(sent);
+    if (sent.answer.status == 412 && sent.may_have_been_applied)
+      return error{ec::disconnected,
+                   sent.what + ": the key exists, perhaps by an attempt whose answer was lost"};
     return sent.answer.succeeded();
   }
 
@@ -58,8 +83,7 @@ public:
     constexpr uint64_t beyond_any_object = uint64_t{1} << 60U;
     position = std::min(position, beyond_any_object);
     size = std::min(size, beyond_any_object);
-    const s3_call call{"GET", root_ + key, {{"Range", joined("bytes=", position, '-', position + size - 1)}}};
-    PESSOA_TRY(auto sent, send("read", key, call, size));
+    PESSOA_TRY(auto sent, send("read", key, get_call(key, position, size), size));
     auto& answer = sent.answer;
     if (answer.status == 416) return bytes{};
     if (lacks_key(answer)) return error{ec::not_found, path_of(key) + " does not exist"};
@@ -77,6 +101,19 @@ public:
   }
 
   result<object_listing> list(const std::string& prefix, const std::string& after, size_t keys_max) override {
+    PESSOA_TRY(auto listing, list_keys(prefix, after, keys_max));
+    check_expiry(listing);
+    return listing;
+  }
+
+  result<void> remove(const std::string& key) override {
+    PESSOA_TRY(const auto sent, send("delete", key, {"DELETE", root_ + key}, 0));
+    if (!sent.answer.succeeded() && !lacks_key(sent.answer)) return failure(sent);
+    return {};
+  }
+
+private:
+  result<object_listing> list_keys(const std::string& prefix, const std::string& after, size_t keys_max) {
     constexpr int pages_max = 100; // a page may be empty, such as among deleted versions
     object_listing out;
     // Some servers refuse a start outside the prefix.
@@ -93,7 +130,8 @@ public:
       if (!listing)
         return error{ec::invalid_config, sent.what + ": the answer is no listing of S3; check endpoint"};
       for (const auto& object : listing->objects) {
-        if (!object.key.starts_with(root_ + prefix) || object.key <= last || object.size < 0)
+        if (!object.key.starts_with(root_ + prefix) || !may_be_listed_after(object.key, last)
+            || object.size < 0)
           return error{ec::invalid_config,
                        sent.what + ": the listing is out of order; use a server with ordered listings"};
         last = object.key;
@@ -108,19 +146,37 @@ public:
     return error{ec::timed_out, "cannot list " + path_of(prefix) + ": the server sends only empty pages"};
   }
 
-  result<void> remove(const std::string& key) override {
-    PESSOA_TRY(const auto sent, send("delete", key, {"DELETE", root_ + key}, 0));
-    if (!sent.answer.succeeded() && !lacks_key(sent.answer)) return failure(sent);
-    return {};
+  // An idle node sends nothing but listings, and must still learn that a rule was removed.
+  void check_expiry(const object_listing& listing) {
+    const auto key =
+        expiry_.take_key_to_check(clock_->now(), listing.objects.empty() ? "" : listing.objects.front().key);
+    if (!key.empty()) (void)send_within(std::chrono::seconds{2}, "read", key, get_call(key, 0, 1));
   }
 
-private:
+  void watch_expiry(const std::string& key, const s3_call& call, const http_response& answer) {
+    const bool has_no_bytes = answer.status == 416 || lacks_key(answer); // so it cannot be a witness
+    if (call.key.empty() || !(answer.succeeded() || has_no_bytes)) return;
+    if (call.method == "DELETE" || has_no_bytes)
+      expiry_.on_gone(key);
+    else if (call.body)
+      expiry_.on_written(key, answer.header("x-amz-expiration"));
+    else
+      expiry_.on_read(key, answer.header("x-amz-expiration"));
+  }
+
   [[nodiscard]] std::string path_of(const std::string& key) const {
     return pessoa::quoted("s3://" + address_.bucket + '/' + root_ + key, 400);
   }
 
   [[nodiscard]] s3_call put_call(const std::string& key, byte_view content) const {
-    return {"PUT", root_ + key, {{"Content-Type", "application/octet-stream"}}, as_text(content)};
+    s3_call call{"PUT", root_ + key, s3_encryption_headers(address_.encryption, address_.kms_key),
+                 as_text(content)};
+    call.headers.emplace_back("Content-Type", "application/octet-stream");
+    return call;
+  }
+
+  [[nodiscard]] s3_call get_call(const std::string& key, uint64_t position, uint64_t size) const {
+    return {"GET", root_ + key, {{"Range", joined("bytes=", position, '-', position + size - 1)}}};
   }
 
   // A missing bucket, and a server that is not S3, answer 404 too.
@@ -140,32 +196,62 @@ private:
     return taken;
   }
 
-  result<s3_exchange> send(const std::string& verb, const std::string& key, const s3_call& call,
-                           uint64_t size) {
-    s3_exchange out{"cannot " + verb + ' ' + path_of(key), credentials_->current()};
+  // An error has its remedy.
+  result<http_response> attempt(const s3_call& call, const s3_credentials& credentials,
+                                const request_retries& retries) {
     auto connection = take_connection();
     const auto once = [&] {
-      auto request = connection.endpoint.request_for(call, out.login.credentials, clock_->wall());
-      request.time_max = transfer_time_max(size);
+      auto request = connection.endpoint.request_for(call, credentials, clock_->wall());
+      request.time_max = retries.time_left();
       auto sent = connection.transport.send(request);
       if (sent) correct_s3_status(call, *sent);
       return sent;
     };
     auto answer = call.body ? connection.endpoint.put(once) : once();
     const auto remedy = answer ? "" : connection.transport.remedy_for(answer.error());
-    {
-      const std::lock_guard guard{mutex_};
-      idle_.push_back(std::move(connection));
+    if (!remedy.empty()) answer = error{answer.error().code, joined(answer.error().message, "; ", remedy)};
+    const std::lock_guard guard{mutex_};
+    idle_.push_back(std::move(connection));
+    return answer;
+  }
+
+  result<s3_exchange> send(const std::string& verb, const std::string& key, const s3_call& call,
+                           uint64_t size) {
+    return send_within(transfer_time_max(size), verb, key, call);
+  }
+
+  result<s3_exchange> send_within(std::chrono::seconds time_max, const std::string& verb,
+                                  const std::string& key, const s3_call& call) {
+    s3_exchange out{"cannot " + verb + ' ' + path_of(key), call.body.has_value()};
+    const auto failed = [&](const error& why) { return error{why.code, out.what + ": " + why.message}; };
+    request_retries retries{time_max, &cancelled_};
+    for (bool has_new_login = false;; ++repeated_) {
+      auto login = credentials_->current();
+      if (!login) return failed(login.error());
+      out.login = std::move(*login);
+      auto answer = attempt(call, out.login.credentials, retries);
+      if (answer && !has_new_login && credentials_->replaces_after(*answer, out.login.credentials)) {
+        has_new_login = true;
+      } else if (retries.pause_after(answer)) {
+        out.may_have_been_applied = out.may_have_been_applied || leaves_outcome_open(answer);
+      } else {
+        if (!answer) return failed(answer.error());
+        watch_expiry(key, call, *answer);
+        out.answer = std::move(*answer);
+        return out;
+      }
     }
-    if (!answer)
-      return error{answer.error().code,
-                   joined(out.what, ": ", answer.error().message, remedy.empty() ? "" : "; ", remedy)};
-    out.answer = std::move(*answer);
-    return out;
+  }
+
+  [[nodiscard]] const char* encryption_remedy() const {
+    return address_.encryption.empty()
+               ? "; if the bucket's policy demands an encryption header, give encryption=AES256 or "
+                 "encryption=aws:kms in its address"
+               : "; check that the bucket allows the encryption and kms-key of its address";
   }
 
   [[nodiscard]] error failure(const s3_exchange& sent) const {
-    const auto& [login, problem] = sent.login;
+    const auto& [login, origin, problem] = sent.login;
     auto refusal = read_s3_refusal(sent.answer, address_.region);
     if (refusal.code.empty())
       refusal.brief.body.clear(); // a page of another server may repeat the headers in any encoding
@@ -177,9 +263,13 @@ private:
                                       + refusal.other_region + " in its address"};
     const bool is_about_token = refusal.code.find("Token") != std::string::npos;
     if (is_about_token || (refusal.remedy.empty() && (status == 401 || status == 403)))
-      return {ec::denied,
-              message + "; check the credentials in " + credentials_->origin() + ", and their rights"
-                  + (problem.empty() ? "" : "; they are the earlier ones, because of " + problem)};
+      return {ec::denied, message + "; check the credentials in " + origin + ", and their rights"
+                              + (problem.empty() ? "" : "; they are the earlier ones, because of " + problem)
+                              + (sent.is_write && refusal.code == "AccessDenied" ? encryption_remedy() : "")};
+    if (sent.is_write && !address_.encryption.empty() && (status == 400 || status == 501)
+        && !refusal.is_transient)
+      return {ec::invalid_config,
+              joined(message, refusal.remedy.empty() ? "" : "; ", refusal.remedy, encryption_remedy())};
     if (!refusal.remedy.empty()) return {ec::invalid_config, joined(message, "; ", refusal.remedy)};
     // A conditional write gets NoSuchKey if a deletion overtakes it.
     if (refusal.is_transient || sent.answer.may_pass() || refusal.code == "NoSuchKey")
@@ -197,22 +287,17 @@ private:
   const std::unique_ptr<credentials_source> credentials_;
   const std::unique_ptr<clock> clock_ = make_system_clock(); // the server compares it with its own
   std::atomic<bool> cancelled_{false};
+  std::atomic<uint64_t> repeated_{0};
+  expiry_watch expiry_;
   std::mutex mutex_;
   std::vector<s3_connection> idle_;
 };
 
 } // namespace
 
-result<std::shared_ptr<blocking_store>> make_s3_store(bucket_address address, std::string credentials_file) {
-  PESSOA_TRY(auto credentials, credentials_source::open(std::move(credentials_file)));
-  if (address.region.empty()) {
-    PESSOA_TRY(address.region, default_s3_region());
-  }
-  if (address.endpoint.empty()) address.endpoint = s3_endpoint::amazon_url(address.region);
-  if (const auto valid = parse_http_url(address.endpoint); !valid)
-    return error{ec::invalid_argument, "the bucket's endpoint " + valid.error().message};
-  return std::shared_ptr<blocking_store>{
-      std::make_shared<s3_store>(std::move(address), std::move(credentials))};
+std::shared_ptr<blocking_store> make_s3_store(bucket_address address,
+                                              std::unique_ptr<credentials_source> credentials) {
+  return std::make_shared<s3_store>(std::move(address), std::move(credentials));
 }
 
 } // namespace pessoa::persistence

@@ -3,10 +3,12 @@
 
 #include "persistence/bucket/blocking_store.hpp"
 #include "schema/bucket_address.hpp"
+#include "schema/http/credentials_source.hpp"
 
 namespace pessoa::persistence {
 
-// Sends nothing. An empty `credentials_file` chooses the AWS_* variables. Error: invalid_argument.
-result<std::shared_ptr<blocking_store>> make_s3_store(bucket_address address, std::string credentials_file);
+// Sends nothing. Requires: the address has an endpoint and a region.
+std::shared_ptr<blocking_store> make_s3_store(bucket_address address,
+                                              std::unique_ptr<credentials_source> credentials);
 
 } // namespace pessoa::persistence

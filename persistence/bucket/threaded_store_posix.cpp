@@ -110,6 +110,10 @@ public:
   }
 
   [[nodiscard]] std::string name() const override { return store_->name(); }
+  [[nodiscard]] std::optional<std::string> announced_expiry() const override {
+    return store_->announced_expiry();
+  }
+  [[nodiscard]] uint64_t repeated_requests() const override { return store_->repeated_requests(); }
 
   void create(std::string key, bytes content, answer<bool> done) override {
     submit<bool>(

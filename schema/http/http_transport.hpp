@@ -23,6 +23,7 @@ struct http_request {
   std::optional<std::string_view> body = {};
   std::string user = {}, password = {};
   std::optional<std::chrono::seconds> time_max = {}; // instead of that of the options
+  bool avoids_proxy = false;
 };
 
 struct http_response {
@@ -39,6 +40,9 @@ struct http_response {
   // "HTTP 403: the beginning of its body", without these secrets: a server may repeat what it was sent.
   [[nodiscard]] std::string summary(const std::set<std::string>& secrets) const;
 };
+
+// With *** in place of each.
+std::string without_secrets(std::string text, const std::set<std::string>& secrets);
 
 struct http_url {
   std::string authority;   // HOST:PORT

@@ -129,14 +129,17 @@ std::chrono::seconds http_response::retry_after() const {
   return std::chrono::seconds{std::clamp<int64_t>(seconds, 0, 3600)};
 }
 
-std::string http_response::summary(const std::set<std::string>& secrets) const {
+std::string without_secrets(std::string text, const std::set<std::string>& secrets) {
   constexpr std::string_view mask = "***";
-  auto shown = body.substr(0, 64 << 10);
-  for (const auto& text : secrets)
-    for (auto at = shown.find(text); !text.empty() && at != shown.npos;
-         at = shown.find(text, at + mask.size()))
-      shown.replace(at, text.size(), mask);
-  shown = abbreviated(shown, summary_bytes_max);
+  for (const auto& secret : secrets)
+    for (auto at = text.find(secret); !secret.empty() && at != text.npos;
+         at = text.find(secret, at + mask.size()))
+      text.replace(at, secret.size(), mask);
+  return text;
+}
+
+std::string http_response::summary(const std::set<std::string>& secrets) const {
+  auto shown = abbreviated(without_secrets(body.substr(0, 64 << 10), secrets), summary_bytes_max);
   std::ranges::replace_if(
       shown, [](char c) { return std::iscntrl(static_cast<unsigned char>(c)) != 0; }, ' ');
   return joined("HTTP ", status, shown.empty() ? "" : ": ", shown);
@@ -231,6 +234,7 @@ result<http_response> http_transport::send(const http_request& request) {
     curl.easy_setopt(handle, CURLOPT_USERNAME, request.user.c_str());
     curl.easy_setopt(handle, CURLOPT_PASSWORD, request.password.c_str());
   }
+  if (request.avoids_proxy) curl.easy_setopt(handle, CURLOPT_PROXY, "");
   if (request.time_max)
     curl.easy_setopt(handle, CURLOPT_TIMEOUT, static_cast<long>(request.time_max->count()));
   http_response answer;

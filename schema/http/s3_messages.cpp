@@ -85,6 +85,14 @@ bool s3_endpoint::may_refuse_checksum(const http_response& answer) {
              && answer.body.find("BadDigest") == answer.body.npos);
 }
 
+std::vector<std::pair<std::string, std::string>> s3_encryption_headers(const std::string& kind,
+                                                                       const std::string& kms_key) {
+  std::vector<std::pair<std::string, std::string>> out;
+  if (!kind.empty()) out.emplace_back("x-amz-server-side-encryption", kind);
+  if (!kms_key.empty()) out.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", kms_key);
+  return out;
+}
+
 void correct_s3_status(const s3_call& call, http_response& answer) {
   if (!answer.succeeded() || (call.method == "GET" && !call.key.empty())) return;
   const bool is_foreign = call.method == "PUT" && !answer.body.empty() && answer.header("etag").empty();

@@ -48,6 +48,10 @@ private:
   bool takes_checksums_ = true;
 };
 
+// The headers by which an upload asks for an encryption, such as "aws:kms". Both arguments may be empty.
+std::vector<std::pair<std::string, std::string>> s3_encryption_headers(const std::string& kind,
+                                                                       const std::string& kms_key);
+
 // S3 may begin an answer with status 200, and then send an error. Such an answer gets the status 500, and so does a page
 // without an ETag in answer to a write, as from a proxy. The content of an object is taken as it comes.
 void correct_s3_status(const s3_call& call, http_response& answer);

@@ -71,7 +71,7 @@ void sign_s3_request(http_request& request, const s3_credentials& credentials,
   const auto headers = canonical_headers_of(request);
   const auto canonical_request = joined(request.method, '\n', canonical_target(request.url), headers.lines,
                                         '\n', headers.names, '\n', body_hash);
-  const auto scope = joined(time.substr(0, 8), '/', context.region, "/s3/aws4_request");
+  const auto scope = joined(time.substr(0, 8), '/', context.region, '/', context.service, "/aws4_request");
   auto key = "AWS4" + credentials.secret_key;
   for (const auto& part : split_at(scope, '/'))
     key = hmac(digest_kind::sha256, key, part);

@@ -11,6 +11,7 @@ namespace pessoa {
 struct s3_credentials {
   std::string access_key, secret_key;
   std::string session_token = {}; // may be empty
+  friend bool operator==(const s3_credentials&, const s3_credentials&) = default;
 };
 
 struct s3_signing_context {
@@ -18,6 +19,7 @@ struct s3_signing_context {
   std::string_view region;
   std::string_view body_sha256; // raw bytes
   timestamp now;
+  std::string_view service = "s3";
 };
 
 // Adds Authorization and the headers that it refers to. The signature covers all headers of the request.

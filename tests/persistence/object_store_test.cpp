@@ -1,7 +1,8 @@
 #include "persistence/bucket/blocking_store.hpp"
-#include "persistence/bucket/credentials.hpp"
+#include "persistence/bucket/expiry_watch.hpp"
 #include "persistence/bucket/open_store.hpp"
 #include "schema/bucket_address.hpp"
+#include "schema/http/aws_profiles.hpp"
 #include "tests/support/object_store_contract.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -20,10 +21,15 @@ namespace {
 
 void let_threads_work() { std::this_thread::sleep_for(100us); }
 
+std::unique_ptr<object_store> open_store(const std::string& address) {
+  std::vector<std::string> warnings;
+  return open_object_store(address, {}, warnings).value();
+}
+
 struct directory_bucket {
   tests::temporary_directory parent;
   std::string path = parent.path() + "/bucket";
-  std::unique_ptr<object_store> opened = open_object_store(path, "").value();
+  std::unique_ptr<object_store> opened = open_store(path);
   awaited_store store{*opened, let_threads_work};
 
   [[nodiscard]] std::set<std::string> files() const {
@@ -81,7 +87,7 @@ TEST_CASE("S3 store: keeps the contract", "[.s3]") {
   REQUIRE((endpoint.starts_with("http://127.0.0.1:") || endpoint.starts_with("http://localhost:")));
   const auto order = std::getenv("TEST_BUCKET_WALKS_FOLDERS") == nullptr ? tests::key_order::bytes
                                                                          : tests::key_order::folders;
-  tests::check_object_store_contract(*open_object_store(address, "").value(), let_threads_work, order);
+  tests::check_object_store_contract(*open_store(address), let_threads_work, order);
 }
 
 TEST_CASE("directory store: one that has vanished fails every request, and is not made again") {
@@ -102,7 +108,7 @@ TEST_CASE("directory store: one that has vanished fails every request, and is no
 
 TEST_CASE("directory store: waits for a missing parent, and never makes it") {
   const tests::temporary_directory root;
-  const auto opened = open_object_store(root.path() + "/mount/bucket", "").value();
+  const auto opened = open_store(root.path() + "/mount/bucket");
   awaited_store store{*opened, let_threads_work};
   CHECK_THAT(store.list("").error().message, Contains("check the path"));
   REQUIRE(fs::create_directory(root.path() + "/mount"));
@@ -137,7 +143,7 @@ TEST_CASE("directory store: no key leads out of it") {
 
 TEST_CASE("directory store: one writes into a folder that another empties and removes") {
   directory_bucket bucket;
-  const auto other = open_object_store(bucket.path, "").value();
+  const auto other = open_store(bucket.path);
   for (int round = 0; round < 100; ++round) {
     const auto key = "a/b/c/" + std::to_string(round);
     awaited_store::pending<void> removal;
@@ -175,7 +181,11 @@ TEST_CASE("threaded store: runs 16 requests, and ends without them or their answ
 
 TEST_CASE("credentials file: the profile default or the only one, or a file of variables") {
   const auto read = [](std::string_view text) {
-    const auto found = parse_credentials_file(text);
+    const auto found = [&]() -> result<s3_credentials> {
+      PESSOA_TRY(const auto profiles, parse_aws_profiles(text));
+      PESSOA_TRY(const auto profile, default_aws_profile(profiles));
+      return profile.keys();
+    }();
     return found ? found->access_key + ' ' + found->secret_key + ' ' + found->session_token
                  : found.error().message;
   };
@@ -184,11 +194,46 @@ TEST_CASE("credentials file: the profile default or the only one, or a file of v
         == "id s/+= ");
   CHECK(read("[ci]\naws_access_key_id=id\naws_secret_access_key=s\naws_session_token=t==\n") == "id s t==");
   CHECK(read("AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=\"s\"\n") == "id s ");
-  CHECK(read("[a]\n[b]\n") == "it has several profiles; name one of them [default]");
+  CHECK(read("export AWS_ACCESS_KEY_ID=id\nexport AWS_SECRET_ACCESS_KEY='s'\n") == "id s ");
+  CHECK(read("aws_access_key_id=id\naws_secret_access_key=s\nexport AWS_SESSION_TOKEN=t") == "id s ");
+  CHECK_THAT(read("[a]\n[b]\n"), Contains("it has several profiles; name one of them [default]"));
   CHECK(read("") == "it lacks a line aws_access_key_id = KEY");
   CHECK(read("aws_access_key_id=id") == "it lacks a line aws_secret_access_key = KEY");
   CHECK(read("\nid:secret") == "line 2 must be like aws_access_key_id = KEY, or [default]");
   CHECK_THAT(read("aws_access_key_id=i\rd\naws_secret_access_key=s"), Contains("control character"));
+}
+
+TEST_CASE("expiry watch: only the object that an announcement was about takes it back") {
+  const std::string rule = R"(expiry-date="Mon, 01 Feb 2027 00:00:00 GMT", rule-id="company")";
+  expiry_watch watch;
+  watch.on_written("a/1", "NotImplemented");
+  CHECK_FALSE(watch.announced());
+  CHECK(watch.take_key_to_check(instant{}, "other").empty());
+  watch.on_written("a/1", rule);
+  watch.on_read("a/1", rule);
+  watch.on_written("a/small", "");
+  watch.on_read("b/1", "");
+  CHECK(watch.announced() == rule);
+  CHECK(watch.take_key_to_check(instant{}, "other") == "a/1");
+  CHECK(watch.take_key_to_check(instant{500ms}, "other").empty());
+  SECTION("its answer") { watch.on_read("a/1", ""); }
+  SECTION("any answer, once it has gone") {
+    watch.on_gone("a/1");
+    CHECK(watch.announced() == rule);
+    CHECK(watch.take_key_to_check(instant{1s}, "other") == "other");
+    watch.on_read("other", "");
+  }
+  CHECK_FALSE(watch.announced());
+}
+
+TEST_CASE("expiry watch: reads prove nothing on a server that tells only writers") {
+  expiry_watch watch;
+  watch.on_written("a/1", "rule");
+  watch.on_read("a/1", "");
+  watch.on_written("b/1", "");
+  CHECK(watch.announced() == "rule");
+  watch.on_written("a/2", "");
+  CHECK_FALSE(watch.announced());
 }
 
 TEST_CASE("bucket address: its parts and its normal form") {
@@ -232,6 +277,8 @@ TEST_CASE("bucket address: an error says what is wrong, and never repeats the te
       {"s3://events?addressing=host&endpoint=http://[::1]", "not an IP address"},
       {"s3://events?ca=%zz", "escape"},
       {"s3://events?ca=x&endpoint=http://host", "https://"},
+      {"s3://events?encryption=hunter2", "AES256, aws:kms"},
+      {"s3://events?encryption=AES256&kms-key=k", "needs encryption=aws:kms"},
       {"/", "root directory"},
   }));
   const auto parsed = parse_bucket_address(text);

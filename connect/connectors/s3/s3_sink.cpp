@@ -10,9 +10,17 @@ namespace {
 
 constexpr size_t key_bytes_max = 1024;
 
+s3_client::headers read_encryption(settings& given) {
+  const auto kind = given.choice("encryption", {"none", "AES256", "aws:kms", "aws:kms:dsse"});
+  const auto key = given.text("kms_key", "");
+  if (!key.empty() && !kind.starts_with("aws:kms")) given.refuse("kms_key", "needs encryption = \"aws:kms\"");
+  return s3_encryption_headers(kind == "none" ? "" : kind, key);
+}
+
 class bucket_store final : public object_store {
 public:
-  explicit bucket_store(settings& given) : client_(given), prefix_(given.text("prefix", "")) {
+  explicit bucket_store(settings& given)
+      : client_(given), prefix_(given.text("prefix", "")), encryption_(read_encryption(given)) {
     if (!prefix_.empty() && !prefix_.ends_with('/')) prefix_ += '/';
     if (prefix_.starts_with('/')) given.refuse("prefix", "cannot begin with a slash");
   }
@@ -34,14 +42,13 @@ public:
         {"Content-Type", name.ends_with(".zst") ? "application/zstd" : "application/x-ndjson"},
         {"If-None-Match", "*"},
         {next_offset_header, std::to_string(next_offset)}};
-    PESSOA_TRY(const auto answer, client_.put(prefix_ + name, headers, content));
+    PESSOA_TRY(const auto answer, put(name, headers, content));
     if (answer.succeeded() || answer.status == 412) return answer.succeeded();
     return client_.failure("write", prefix_ + name, answer);
   }
 
   result<void> replace(const std::string& name, std::string_view content) override {
-    PESSOA_TRY(const auto answer,
-               client_.put(prefix_ + name, {{"Content-Type", "application/json"}}, content));
+    PESSOA_TRY(const auto answer, put(name, {{"Content-Type", "application/json"}}, content));
     return answer.succeeded() ? result<void>{} : client_.failure("write", prefix_ + name, answer);
   }
 
@@ -60,9 +67,17 @@ public:
     return client_.next_offset(prefix_ + name);
   }
 
+  notes take_warnings() override { return client_.take_warnings(); }
+
 private:
+  result<http_response> put(const std::string& name, s3_client::headers headers, std::string_view content) {
+    headers.insert(headers.end(), encryption_.begin(), encryption_.end());
+    return client_.put(prefix_ + name, headers, content);
+  }
+
   s3_client client_;
   std::string prefix_;
+  s3_client::headers encryption_;
 };
 
 } // namespace

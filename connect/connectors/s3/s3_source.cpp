@@ -141,6 +141,7 @@ public:
 
   result<source_batch> read(size_t bytes, std::chrono::milliseconds /*wait*/) override {
     source_batch batch;
+    batch.warnings = client_.take_warnings();
     const bool was_idle = !reader_ && queue_.empty() && token_.empty();
     // The other objects do not wait for one that cannot be read.
     if (was_idle && obstacle_) return *obstacle_;
