@@ -4,6 +4,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 
 namespace pessoa::protocol {
 
@@ -15,9 +16,14 @@ struct paged_listing {
   std::string prefix;
   std::function<std::string(std::vector<listed_object>& page)> take;
   object_store::answer<void> done;
+  std::set<std::string> starts = {};
 };
 
 void list_pages(const std::shared_ptr<paged_listing>& job, std::string after) {
+  if (!job->starts.insert(after).second)
+    return job->done(
+        error{ec::invalid_config, "the listing of " + job->store->name()
+                                      + " goes round in a circle; use a server with ordered listings"});
   job->store->list(job->prefix, std::move(after), object_store::listed_max,
                    [job](result<object_listing> page) {
                      if (!page) return job->done(page.error());
@@ -28,15 +34,18 @@ void list_pages(const std::shared_ptr<paged_listing>& job, std::string after) {
                    });
 }
 
-template <class T, class Take>
+// The answer is sorted by `key_of`, and has each key once.
+template <class T, class Take, class Key>
 void collect_pages(object_store& store, std::string prefix, object_store::answer<std::vector<T>> done,
-                   Take take) {
+                   Take take, Key key_of) {
   auto found = std::make_shared<std::vector<T>>();
   auto job = std::make_shared<paged_listing>();
   *job = {&store, std::move(prefix),
           [found, take](std::vector<listed_object>& page) { return take(page, *found); },
-          [found, done = std::move(done)](const result<void>& listed) {
+          [found, key_of, done = std::move(done)](const result<void>& listed) {
             if (!listed) return done(listed.error());
+            std::ranges::sort(*found, {}, key_of);
+            found->erase(std::ranges::unique(*found, {}, key_of).begin(), found->end());
             done(std::move(*found));
           }};
   list_pages(job, "");
@@ -94,11 +103,13 @@ void remove_pages(object_store& store, const std::string& prefix, std::string af
 
 void list_all(object_store& store, std::string prefix,
               object_store::answer<std::vector<listed_object>> done) {
-  collect_pages<listed_object>(store, std::move(prefix), std::move(done),
-                               [](std::vector<listed_object>& page, std::vector<listed_object>& found) {
-                                 std::ranges::move(page, std::back_inserter(found));
-                                 return found.back().key;
-                               });
+  collect_pages<listed_object>(
+      store, std::move(prefix), std::move(done),
+      [](std::vector<listed_object>& page, std::vector<listed_object>& found) {
+        std::ranges::move(page, std::back_inserter(found));
+        return found.back().key;
+      },
+      &listed_object::key);
 }
 
 void list_folders(object_store& store, std::string prefix,
@@ -110,10 +121,10 @@ void list_folders(object_store& store, std::string prefix,
       if (folder == before) continue;
       if (const auto id = parse_uuid(folder); id && uuid_text(*id) == folder) found.push_back(*id);
     }
-    // '0' follows '/', so this skips the rest of the last folder.
-    return folder.empty() ? page.back().key : prefix + std::string{folder} + '0';
+    // This skips the rest of the last folder. It lies inside, since servers differ in what follows a folder.
+    return folder.empty() ? page.back().key : std::max(page.back().key, prefix + std::string{folder} + "/~");
   };
-  collect_pages<folder_id>(store, std::move(prefix), std::move(done), take);
+  collect_pages<folder_id>(store, std::move(prefix), std::move(done), take, std::identity{});
 }
 
 void remove_keys(object_store& store, std::vector<std::string> keys, object_store::answer<void> done) {

@@ -7,7 +7,7 @@
 
 namespace pessoa::protocol {
 
-// All pages.
+// All pages, in the order of the keys' bytes, whichever order the store has.
 void list_all(object_store& store, std::string prefix, object_store::answer<std::vector<listed_object>> done);
 
 // The folders directly below `prefix` whose names are ids: archives below "", topics below topics_folder(). At most one request

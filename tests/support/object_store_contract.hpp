@@ -72,12 +72,14 @@ public:
   std::vector<std::string> list_all(const std::string& prefix, std::string after = "",
                                     size_t keys_max = object_store::listed_max) {
     std::vector<std::string> out;
+    std::set<std::string> seen{after};
     for (bool more = true; more;) {
       const auto page = list(prefix, after, keys_max).value();
       REQUIRE(page.objects.size() <= keys_max);
       REQUIRE(!(page.more && page.objects.empty()));
       for (const auto& object : page.objects) {
-        REQUIRE(object.key > std::exchange(after, object.key));
+        REQUIRE(seen.insert(object.key).second);
+        after = object.key;
         out.push_back(object.key + '=' + std::to_string(object.size));
       }
       more = page.more;
@@ -131,7 +133,7 @@ inline void check_object_ranges(awaited_store& store) {
 }
 
 // SeaweedFS walks folders instead of sorting keys. That is enough for nodes: their prefixes are folders, they start after no
-// folder's own name, and no name of theirs lies between those of a folder with and without its slash.
+// folder's own name, and they do not care whether a partition's receipt comes before or after its folder.
 enum class key_order : uint8_t { bytes, folders };
 
 inline void check_object_listings(awaited_store& store, key_order order) {
@@ -158,6 +160,23 @@ inline void check_object_listings(awaited_store& store, key_order order) {
     }
   for (const auto& key : keys)
     CHECK(store.read(key).value() == key);
+}
+
+// Whichever order the store has, pages of every size give each key once.
+inline void check_files_beside_folders(awaited_store& store) {
+  const std::vector<std::string> keys{"t/0.receipt", "t/0/1",        "t/0/2",  "t/1.receipt",
+                                      "t/1/1",       "t/10.receipt", "t/10/1", "t/2.receipt"};
+  for (const auto& key : keys)
+    REQUIRE(store.create(key, "").value());
+  const auto whole = store.list_all("t/");
+  REQUIRE(whole.size() == keys.size());
+  for (size_t keys_max = 1; keys_max < 4; ++keys_max)
+    CHECK(store.list_all("t/", "", keys_max) == whole);
+  const auto rest = store.list_all("t/", "t/0/~");
+  CHECK(std::ranges::count_if(rest, [](const auto& entry) { return !entry.starts_with("t/0.receipt"); })
+        == 5);
+  for (const auto& key : keys)
+    store.remove(key).value();
 }
 
 inline void check_object_races(awaited_store& awaited, object_store& store) {
@@ -188,6 +207,7 @@ inline void check_object_store_contract(object_store& empty_store, const std::fu
   check_object_changes(store);
   check_object_ranges(store);
   check_object_listings(store, order);
+  check_files_beside_folders(store);
   check_object_races(store, empty_store);
   const auto all = store.list_all("", "", 4);
   CHECK(all.size() == 19);
