@@ -27,6 +27,10 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     archive/partition_archive.cpp
     archive/path_retention.cpp
     archive/evictor.cpp
+    archive/follower_check.cpp
+    archive/guarded_store.cpp
+    archive/sign_writer.cpp
+    archive/store_probe.cpp
     archive/uploader.cpp
     broker/broker.cpp
     broker/broker_queues.cpp

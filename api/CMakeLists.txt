@@ -4,6 +4,7 @@ pessoa_library(pessoa_api
     access.cpp
     actor_tree.cpp
     bucket_restore.cpp
+    bucket_lacks.cpp
     bucket_report.cpp
     caller.cpp
     front.cpp

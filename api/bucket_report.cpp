@@ -1,5 +1,6 @@
 #include "api/bucket_report.hpp"
 
+#include "api/bucket_lacks.hpp"
 #include "api/rights.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/utf8.hpp"
@@ -41,6 +42,8 @@ const char* bucket_state_name(bucket_state state) {
     return "no_catalog";
   case bucket_state::restoring:
     return "restoring";
+  case bucket_state::rehearsing:
+    return "rehearsing";
   case bucket_state::shared:
     break;
   }
@@ -98,14 +101,61 @@ std::string why_local_only(const actors::topic_route& topic) {
   return topic.config.remote_storage ? "" : "remote.storage.enable is false";
 }
 
+std::string why_unsaved(const actors::archive_report& report, const actors::bucket_access& access) {
+  if (std::max(report.saved_start, offset{0}) >= report.log_start)
+    return "its newest records are uploaded at the end of --bucket-interval";
+  return joined("a restore would bring back deleted records below offset ", report.log_start,
+                ": that log start is saved ",
+                access.has_permit ? "within --bucket-interval"
+                                  : "when its leader is sure that no copy of the cluster uses the archive");
+}
+
+std::string describe_kept(const actors::kept_records& kept, const std::string& topic, partition_id partition,
+                          node_id self) {
+  return joined(
+      topic, "[", partition, "]: node ", self, " keeps offsets ", kept.from, " to ", kept.to - 1,
+      " on its disk", kept.is_outrun ? ", and so cannot catch up" : "",
+      ", because it does not find them in the bucket: ", store_text(kept.why.message),
+      kept.is_damage ? joined(
+          "; its disk may have their last copy: check that the node sees the same bucket as the others, put "
+          "the object back, or delete all records up to its end with '",
+          give_up_command(topic, partition), " --before OFFSET'")
+                     : std::string{});
+}
+
+// `is_shown`: by a topic's name. Failures of the store are left out while the node's own problem names them.
+std::vector<std::string> eviction_problems(const node_view& view,
+                                           const std::function<bool(const std::string&)>& is_shown) {
+  constexpr size_t named_max = 5;
+  std::vector<std::string> out;
+  const auto status = view.bucket->status();
+  if (status && !status->expiry.empty())
+    out.push_back(joined("node ", view.self, ": ", store_text(status->expiry)));
+  size_t count = 0;
+  for (const auto& [key, kept] : view.bucket->kept()) {
+    const auto* topic = view.routes->find(key.topic);
+    if (topic == nullptr || (!kept.is_damage && status && !status->problem.empty()) || !is_shown(topic->name))
+      continue;
+    if (++count <= named_max) out.push_back(describe_kept(kept, topic->name, key.index, view.self));
+  }
+  if (count > named_max)
+    out.push_back(joined("and ", count - named_max, " more partitions whose records node ", view.self,
+                         " keeps for such reasons"));
+  return out;
+}
+
 std::string why_waiting(const actors::archive_report& report, const actors::topic_route& topic,
-                        partition_id partition) {
+                        partition_id partition, const actors::bucket_access& access) {
   if (report.what == archive_state::stuck) return why_stuck(report, topic.name, partition);
   if (report.failure) return store_text(report.failure->message);
   if (report.what == archive_state::local_only) return why_local_only(topic);
   if (topic.restore.awaits_archive()) return "'pessoa restore' has not finished";
   if (report.what == archive_state::listing) return "its leader is looking for the newest object";
-  if (report.what == archive_state::unconfirmed) return "its leader has not found the cluster's catalog yet";
+  if (report.what == archive_state::waiting) return why_unsaved(report, access);
+  if (report.what == archive_state::rehearsing) return "a rehearsal uploads nothing";
+  if (report.what == archive_state::unconfirmed)
+    return access.only_reads ? "the store has not passed its leader's probe"
+                             : "its leader has not found the cluster's catalog yet";
   if (report.what == archive_state::no_permit)
     return "its leader may not delete objects until it is sure that no copy of the cluster uses them";
   return "";
@@ -122,10 +172,12 @@ bucket_partition_report local_partition(const node_view& view, const actors::top
     if (!topic.config.uploads()) report->what = archive_state::local_only;
   }
   out.state = name_of(report->what);
-  out.reason = view.bucket ? why_waiting(*report, topic, index) : "its leader has no --bucket";
+  out.reason =
+      view.bucket ? why_waiting(*report, topic, index, view.bucket->access()) : "its leader has no --bucket";
   out.log_start = report->log_start;
   out.local_start = report->local_start;
   out.uploaded_end = report->uploaded_end;
+  out.saved_start = report->saved_start;
   out.objects = report->objects;
   out.bucket_bytes = report->bucket_bytes;
   out.abandoned_objects = report->abandoned_objects;
@@ -137,7 +189,7 @@ bucket_partition_report local_partition(const node_view& view, const actors::top
   return out;
 }
 
-void add_local_node(const node_view& view, bucket_report& out) {
+void add_local_node(const front& caller, const node_view& view, bucket_report& out) {
   auto& node = out.nodes.emplace_back();
   node.id = view.self;
   node.state = "no_bucket";
@@ -152,6 +204,12 @@ void add_local_node(const node_view& view, bucket_report& out) {
   node.foreign_catalogs = status.foreign_catalogs;
   if (node.problem.empty()) node.problem = store_text(status.problem);
   node.memory_bytes = view.bucket->memory_in_use();
+  node.may_evict = view.bucket->may_evict();
+  node.eviction_problems =
+      eviction_problems(view, [&caller](const std::string& topic) { return sees_topic(caller, topic); });
+  out.waiting = unsaved_at_node(*view.bucket, *view.routes, view.self, view.now);
+  if (auto queues = left_out_queues(*view.bucket, *view.routes, view.self))
+    out.left_out.push_back(std::move(*queues));
   for (const auto& id : status.strays.topics)
     out.folders.push_back(to_string(id));
   for (const auto& id : status.strays.archives)
@@ -168,6 +226,8 @@ void add_page(const front& node, const node_view& view, const bucket_cursor& fro
         out.next = bucket_cursor{name, i};
         return;
       }
+      if (auto lack = i == 0 ? left_out_topic(*view.routes->find(id)) : std::nullopt)
+        out.left_out.push_back(std::move(*lack));
       const auto leader = partitions[i].leader;
       auto& added = out.partitions.emplace_back(
           bucket_partition_report{{id, partition_id{static_cast<int32_t>(i)}}, name, leader});
@@ -179,6 +239,10 @@ void add_page(const front& node, const node_view& view, const bucket_cursor& fro
 
 void merge_answer(bucket_report& page, size_t node, bucket_report answer, bool has_folders) {
   if (answer.nodes.size() == 1) page.nodes[node] = std::move(answer.nodes.front());
+  std::ranges::move(answer.waiting, std::back_inserter(page.waiting));
+  for (auto& lack : answer.left_out)
+    if (std::ranges::count(page.left_out, lack.kind, &bucket_lack::kind) == 0)
+      page.left_out.push_back(std::move(lack));
   std::map<partition_key, bucket_partition_report*> by_key;
   for (auto& partition : answer.partitions)
     by_key[partition.key] = &partition;
@@ -197,7 +261,10 @@ kj::Promise<bucket_report> ask_all_nodes(front& node, other_nodes& others, const
   page->bucket = bucket_name(*view.routes);
   page->archive = view.routes->archive;
   if (page->bucket.empty()) return std::move(*page);
+  page->rehearsal = view.routes->bucket.rehearsal;
+  page->waiting = unsaved_without_node(*view.routes);
   add_page(node, view, from, *page);
+  if (auto access = left_out_access(*view.routes)) page->left_out.push_back(std::move(*access));
   kj::Vector<kj::Promise<void>> asked;
   for (const auto& [id, route] : view.routes->nodes) {
     std::vector<partition_key> keys;
@@ -218,7 +285,10 @@ kj::Promise<bucket_report> ask_all_nodes(front& node, other_nodes& others, const
             page->nodes[place].silence = answer.error();
         }));
   }
-  return kj::joinPromises(asked.releaseAsArray()).then([page] { return std::move(*page); });
+  return kj::joinPromises(asked.releaseAsArray()).then([page] {
+    std::ranges::stable_sort(page->waiting, {}, &bucket_lack::node);
+    return std::move(*page);
+  });
 }
 
 kj::Promise<std::optional<error>> survey_bucket(front& node) {
@@ -271,6 +341,10 @@ const char* name_of(archive_state state) {
     return "listing";
   case archive_state::current:
     return "current";
+  case archive_state::waiting:
+    return "waiting";
+  case archive_state::rehearsing:
+    return "rehearsing";
   case archive_state::uploading:
     return "uploading";
   case archive_state::local_only:
@@ -299,7 +373,7 @@ bucket_report local_bucket_report(const front& node, const std::vector<partition
   bucket_report out;
   out.bucket = bucket_name(*view.routes);
   out.archive = view.routes->archive;
-  add_local_node(view, out);
+  add_local_node(node, view, out);
   for (const auto& key : keys) {
     const auto* partition = view.routes->find_partition(key);
     if (partition == nullptr || partition->leader != view.self || partition->local == nullptr) continue;
@@ -324,12 +398,17 @@ void add_bucket_health(const node_view& view, health_verdict& verdict) {
   for (const auto& [id, node] : view.routes->nodes)
     if (auto why = why_wrong_bucket(id, *view.routes); !node.fenced && !why.empty())
       verdict.reasons.push_back(std::move(why));
+  if (view.routes->bucket.rehearsal)
+    verdict.notes.push_back(joined("this cluster rehearses a restore: it only reads archive ",
+                                   view.routes->archive, ", and what is written to it stays on its disks"));
   if (!view.bucket || !why_wrong_bucket(view.self, *view.routes).empty()) return;
   const auto status = view.bucket->status();
   if (status && !status->problem.empty())
     (needs_a_person(status->what) ? verdict.bucket_problems : verdict.transaction_notes)
         .push_back(joined("node ", view.self, ": ", store_text(status->problem)));
   add_partition_problems(view, verdict.bucket_problems.empty(), verdict.bucket_problems);
+  std::ranges::move(eviction_problems(view, [](const std::string& /*topic*/) { return true; }),
+                    std::back_inserter(verdict.bucket_problems));
   verdict.reasons.insert(verdict.reasons.end(), verdict.bucket_problems.begin(),
                          verdict.bucket_problems.end());
 }

@@ -12,7 +12,7 @@ namespace pessoa::api {
 // Of one page, and of one question to another node.
 inline constexpr size_t bucket_partitions_max = 2000;
 
-// The fields of these three are those of schema/wire/client.capnp.
+// The fields of these four are those of schema/wire/client.capnp.
 struct bucket_node_report {
   node_id id{-1};
   std::string state = "unknown";
@@ -22,6 +22,8 @@ struct bucket_node_report {
   std::string problem = {};
   uint64_t memory_bytes = 0;
   std::optional<error> silence = {};
+  bool may_evict = false;
+  std::vector<std::string> eviction_problems = {};
 };
 
 struct bucket_partition_report {
@@ -34,6 +36,15 @@ struct bucket_partition_report {
   uint64_t objects = 0, bucket_bytes = 0, abandoned_objects = 0, waiting_bytes = 0;
   int64_t waiting_ms = -1;
   std::string damage = {};
+  offset saved_start = no_offset;
+};
+
+struct bucket_lack {
+  std::string kind;
+  std::string name = {};
+  std::string reason = {};
+  node_id node{-1};
+  int64_t waiting_ms = -1;
 };
 
 struct bucket_cursor {
@@ -49,6 +60,8 @@ struct bucket_report {
   std::vector<std::string> folders, other_archives;
   std::optional<error> survey_error;
   std::optional<bucket_cursor> next;
+  bool rehearsal = false;
+  std::vector<bucket_lack> waiting, left_out;
 };
 
 [[nodiscard]] const char* name_of(actors::archive_report::state state);

@@ -31,11 +31,24 @@ bucket_node read_bucket_node(wire::BucketNode::Reader in) {
           read_bucket_texts(in.getForeignCatalogs()),
           text(in.getProblem()),
           in.getMemoryBytes(),
-          in.hasError() ? std::optional{error_of(in.getError())} : std::nullopt};
+          in.hasError() ? std::optional{error_of(in.getError())} : std::nullopt,
+          in.getMayEvict(),
+          read_bucket_texts(in.getEvictionProblems())};
+}
+
+std::optional<std::chrono::milliseconds> read_bucket_wait(int64_t ms) {
+  return ms < 0 ? std::nullopt : std::optional{std::chrono::milliseconds{ms}};
+}
+
+std::vector<bucket_lack> read_bucket_lacks(capnp::List<wire::BucketLack>::Reader in) {
+  std::vector<bucket_lack> out;
+  for (const auto lack : in)
+    out.push_back({text(lack.getKind()), text(lack.getName()), text(lack.getReason()), lack.getNode(),
+                   read_bucket_wait(lack.getWaitingMs())});
+  return out;
 }
 
 bucket_partition read_bucket_partition(wire::BucketPartition::Reader in) {
-  const std::chrono::milliseconds waiting{in.getWaitingMs()};
   return {{text(in.getAt().getTopic()), in.getAt().getPartition()},
           in.getLeader(),
           text(in.getState()),
@@ -47,8 +60,9 @@ bucket_partition read_bucket_partition(wire::BucketPartition::Reader in) {
           in.getBucketBytes(),
           in.getAbandonedObjects(),
           in.getWaitingBytes(),
-          waiting.count() < 0 ? std::nullopt : std::optional{waiting},
-          text(in.getDamage())};
+          read_bucket_wait(in.getWaitingMs()),
+          text(in.getDamage()),
+          in.getSavedStart()};
 }
 
 bucket_page read_bucket_page(wire::Admin::BucketStatusResults::Reader answer) {
@@ -65,6 +79,9 @@ bucket_page read_bucket_page(wire::Admin::BucketStatusResults::Reader answer) {
   out.folders = read_bucket_texts(in.getFolders());
   out.other_archives = read_bucket_texts(in.getOtherArchives());
   if (in.hasSurveyError()) out.survey_error = error_of(in.getSurveyError());
+  out.rehearsal = in.getRehearsal();
+  out.waiting = read_bucket_lacks(in.getWaiting());
+  out.left_out = read_bucket_lacks(in.getLeftOut());
   if (answer.hasNext())
     page.next = topic_partition{text(answer.getNext().getTopic()), answer.getNext().getPartition()};
   return page;
@@ -106,6 +123,8 @@ result<bucket_status> bucket_admin::status(bool survey) const {
     auto page = ask_bucket_page(*cluster_.internals(), *from, false);
     if (!page) return page.error();
     std::ranges::move(page->status.partitions, std::back_inserter(all.partitions));
+    std::ranges::copy_if(page->status.left_out, std::back_inserter(all.left_out),
+                         [](const bucket_lack& lack) { return lack.kind == "topic"; });
     from = page->next;
   }
   return all;

@@ -137,7 +137,10 @@ result<void> running_node::open_bucket() {
   PESSOA_TRY(auto store, seams_.make_store(settings_));
   env_.bucket = std::make_shared<actors::node_bucket>(
       std::move(store), *seams_.time,
-      actors::bucket_settings{settings_.bucket_interval, settings_.bucket_memory_bytes});
+      actors::bucket_settings{settings_.bucket_interval, settings_.bucket_memory_bytes}, [this] {
+        const auto routes = routes_.load();
+        return routes->bucket.rehearsal ? routes->archive : archive_id{};
+      });
   return {};
 }
 

@@ -1,4 +1,4 @@
-// The surroundings of the parts of one archiver. All of them run in its actor.
+// The surroundings of the parts of one archiver, or of a follower's check of objects. All of them run in its actor.
 #pragma once
 
 #include "actors/archive/archiver_messages.hpp"
@@ -26,6 +26,7 @@ struct archive_context {
     const auto all = bucket().access();
     return all.archive == archive ? all : bucket_access{};
   }
+  [[nodiscard]] bool may_evict() const { return access().may_upload && bucket().may_evict(); }
   template <class T>
   [[nodiscard]] std::function<void(result<T>)> then(std::function<void(result<T>)> handle) const {
     return in_actor<T>(actor, std::move(handle));

@@ -86,7 +86,7 @@ private:
         topic != nullptr && !topic->restore.awaits_archive() ? routes->archive : archive_id{};
     // A bucket that has lost its catalogs may have lost the objects too.
     const auto access = env_->bucket->access();
-    const bool confirmed = access.archive == archive && access.may_upload;
+    const bool confirmed = access.archive == archive && access.is_confirmed();
     const bool in_doubt = was_confirmed_ && *was_confirmed_ != confirmed;
     if (was_confirmed_ || confirmed) was_confirmed_ = confirmed;
     if (parts_ != nullptr && parts_->context.archive == archive && !in_doubt) return;

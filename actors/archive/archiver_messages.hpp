@@ -64,6 +64,7 @@ struct archive_request {
   struct raise_local_start {
     offset to;
     timestamp max_time;
+    instant checked_at = {}; // the oldest check of the objects
   };
 
   std::variant<read_block, measure, compare, head_found, raise_log_start, raise_local_start> what;

@@ -31,7 +31,7 @@ std::optional<error> block_loader::damage_at(offset at) const {
   if (chain_.head() != nullptr || at < readable_end) return std::nullopt;
   if (chain_.failure() && chain_.failure()->code == ec::corrupt_data) return chain_.failure();
   // Another bucket than the cluster's proves nothing.
-  if (!chain_.is_known() || !context_.access().may_upload
+  if (!chain_.is_known() || !context_.access().is_confirmed()
       || !protocol::is_stuck(chain_.tip(), context_.log.bounds))
     return std::nullopt;
   return error{ec::corrupt_data, joined("the records of ", to_string(context_.key), " at offsets ",

@@ -46,13 +46,17 @@ void bucket_state::handle(const bucket_answer& answer) {
 }
 
 void bucket_state::follow_routes() {
-  auto& [context, founder, archive] = *parts_;
+  auto& [context, probe, founder, archive] = *parts_;
   context.routes = env_->routes->load();
   const bool registered = context.registered() != nullptr;
   if (!registered) uploads_wait_since_ = context.now();
   const auto wanted = registered ? context.routes->archive : archive_id{};
-  if (wanted == (archive ? archive->catalogs.archive() : archive_id{})) return;
-  archive = wanted.is_nil() ? nullptr : std::make_unique<bucket_archive>(context, wanted);
+  const bool is_same = archive ? wanted == archive->catalogs.archive()
+                                     && context.routes->bucket.rehearsal == archive->catalogs.rehearses()
+                               : wanted.is_nil();
+  if (is_same) return;
+  archive = wanted.is_nil() ? nullptr
+                            : std::make_unique<bucket_archive>(context, wanted, wanted == founder.chosen());
   uploads_wait_since_ = context.now();
 }
 
@@ -61,6 +65,12 @@ void bucket_state::advance() {
   parts_->founder.advance();
   if (const auto& archive = parts_->archive) {
     archive->catalogs.advance();
+    // A bucket without the archive's catalogs gets nothing, and may be another store when they are back.
+    if (const auto& watch = archive->catalogs.watch(); watch.lacks_catalogs())
+      parts_->probe.forget();
+    else if (!watch.catalogs().empty() && !archive->catalogs.rehearses())
+      parts_->probe.advance(archive->catalogs.archive());
+    archive->signs.advance();
     archive->folders.advance();
     archive->groups.advance();
   }
@@ -74,7 +84,8 @@ void bucket_state::publish() {
   if (status.may_upload) uploads_wait_since_ = env_->time->now();
   const auto before = bucket.status();
   if (before && *before == status) return;
-  bucket.set_access({status.archive, status.may_upload, status.has_permit});
+  bucket.set_access(
+      {status.archive, status.may_upload, status.has_permit, status.only_reads, status.rehearses});
 
   const bool changed = !before || before->what != status.what;
   if (changed && status.what == state::ready)
@@ -86,6 +97,10 @@ void bucket_state::publish() {
                      status.problem);
     has_problem_ = true;
   }
+  if (changed && status.what == state::rehearsing)
+    env_->log->info("bucket",
+                    joined("this cluster rehearses a restore, and only reads archive ", status.archive));
+  if (!status.expiry.empty() && (!before || before->expiry.empty())) env_->log->warn("bucket", status.expiry);
   bucket.set_status(std::make_shared<const bucket_status>(std::move(status)));
 }
 

@@ -6,9 +6,10 @@
 
 namespace pessoa::actors {
 
-catalog_keeper::catalog_keeper(const bucket_context& context, const archive_id& archive)
+catalog_keeper::catalog_keeper(const bucket_context& context, const archive_id& archive, bool founded)
     : context_(&context), callbacks_(context), archive_(archive),
-      watch_(metadata_index{context.registered()->life.value()}, context.env->upkeep_interval) {}
+      rehearses_(context.routes->bucket.rehearsal),
+      watch_(metadata_index{context.registered()->life.value()}, context.env->upkeep_interval, founded) {}
 
 void catalog_keeper::advance() {
   follow_routes();
@@ -27,6 +28,10 @@ const protocol::catalog_duties* catalog_keeper::duties() const {
   return duties_ && duties_->has_written() ? duties_.get() : nullptr;
 }
 
+metadata_index catalog_keeper::saved_index() const {
+  return duties_ && duties_->has_current_topics() ? followed_ : metadata_index{-1};
+}
+
 bool catalog_keeper::is_agreed() const {
   return context_->routes->bucket.bucket == context_->store().name() || context_->other_buckets().empty();
 }
@@ -34,7 +39,9 @@ bool catalog_keeper::is_agreed() const {
 void catalog_keeper::follow_routes() {
   const auto& routes = *context_->routes;
   const bool elected = std::exchange(controller_, routes.controller) != routes.controller;
-  if (elected) duties_ = context_->is_controller() ? std::make_shared<protocol::catalog_duties>() : nullptr;
+  if (elected)
+    duties_ =
+        context_->is_controller() && !rehearses_ ? std::make_shared<protocol::catalog_duties>() : nullptr;
   if (std::exchange(followed_, routes.index) == routes.index && !elected) return;
   changed_at_ = context_->now();
   watch_.judge(*routes.history, routes.index);

@@ -8,8 +8,8 @@ namespace pessoa::actors {
 
 class catalog_keeper {
 public:
-  // Requires: registered().
-  catalog_keeper(const bucket_context& context, const archive_id& archive);
+  // `founded`: by this process. Requires: registered().
+  catalog_keeper(const bucket_context& context, const archive_id& archive, bool founded);
 
   void advance();
   // Answered after a listing that begins later.
@@ -17,6 +17,10 @@ public:
 
   [[nodiscard]] const archive_id& archive() const { return archive_; }
   [[nodiscard]] const protocol::catalog_watch& watch() const { return watch_; }
+  // The archive is another cluster's, and is only listed.
+  [[nodiscard]] bool rehearses() const { return rehearses_; }
+  // The newest record as of which this node has written the topics; -1 unless it is the controller and has done so.
+  [[nodiscard]] metadata_index saved_index() const;
   // Null unless this node is the controller, and has written a catalog.
   [[nodiscard]] const protocol::catalog_duties* duties() const;
   // Whether the cluster's metadata, or all running nodes, name this node's bucket.
@@ -41,6 +45,7 @@ private:
   const bucket_context* context_;
   bucket_callbacks callbacks_;
   archive_id archive_;
+  bool rehearses_;
   protocol::catalog_watch watch_;
   std::shared_ptr<protocol::catalog_duties>
       duties_; // another object each time this node becomes the controller

@@ -15,6 +15,11 @@ void bucket_commands::handle(const bucket_command& command) {
         error{ec::invalid_argument, joined("the cluster has no archive yet: ",
                                            problem.empty() ? "try again in a moment" : problem)});
   }
+  if (parts_->archive->catalogs.rehearses())
+    return command.reply->answer(
+        error{ec::invalid_argument,
+              "this cluster rehearses a restore, and changes nothing in the bucket: to take the archive "
+              "over, start a new cluster and run 'pessoa restore' without --rehearse"});
   if (running_) {
     if (running_->what != command.what || running_->id != command.id)
       return command.reply->answer(

@@ -10,14 +10,16 @@ using protocol::folder_id;
 
 void folder_keeper::advance() {
   const auto now = context_->now();
-  const bool is_controller = catalogs_->duties() != nullptr;
+  // A rehearsing cluster has no permit, so it only removes the empty archive that it had before.
+  const bool is_controller =
+      catalogs_->duties() != nullptr || (catalogs_->rehearses() && context_->is_controller());
   follow_deletions();
   if (!is_controller) {
     surveyed_at_.reset();
     topics_due_.clear();
     former_due_ = groups_due_ = false;
   }
-  if (!is_controller || !catalogs_->watch().has_permit()) {
+  if (catalogs_->duties() == nullptr || !catalogs_->watch().has_permit()) {
     permit_since_.reset();
   } else if (!permit_since_) {
     permit_since_ = now;

@@ -11,7 +11,10 @@ void archive_founder::advance() {
   if (!routes.archive.is_nil() || routes.index < committed_ || !attempts_.may_begin(context_->now())) return;
   const bool may_begin = context_->registered() != nullptr && context_->is_controller()
                          && routes.feature_level >= feature_level_3 && context_->other_buckets().empty();
-  if (may_begin) {
+  if (may_begin && !probe_->has_passed()) {
+    draw();
+    probe_->advance(drawn_);
+  } else if (may_begin) {
     attempts_.begin();
     begin([this](const result<metadata_index>& outcome) { attempts_.end(*context_, success_of(outcome)); });
   } else if (!has_listed_ || attempts_.problem()) {
@@ -33,28 +36,16 @@ void archive_founder::begin(std::function<void(result<metadata_index>)> done) {
   PESSOA_ASSERT(!running_);
   running_ = true;
   done_ = std::move(done);
-  replaces_ = context_->routes->archive;
-  if (drawn_.is_nil()) drawn_ = archive_id{draw_uuid(*context_->env->random)};
-  const auto first = context_->make_catalog(drawn_);
-  const auto key = protocol::catalog_key(drawn_, first.position);
-  const auto content = bytes::take(protocol::encode_catalog(first));
-  context_->store().create(key, content,
-                           callbacks_.of<bool>([this, key, content](const result<bool>& created) {
-                             if (!created) return end(created.error());
-                             create_again(key, content);
-                           }));
+  draw();
+  context_->write_catalog(context_->make_catalog(drawn_),
+                          callbacks_.of<void>([this](const result<void>& written) {
+                            written ? commit() : end(written.error());
+                          }));
 }
 
-void archive_founder::create_again(const std::string& key, const bytes& content) {
-  context_->store().create(key, content, callbacks_.of<bool>([this, key](const result<bool>& created) {
-    if (!created) return end(created.error());
-    if (!*created) return commit();
-    context_->store().remove(key, callbacks_.of<void>([this](const result<void>& /*removed*/) {
-      end(error{ec::invalid_config,
-                "the server overwrites objects in spite of 'If-None-Match: *', so two leaders could "
-                "destroy each other's records; use a server that has conditional writes"});
-    }));
-  }));
+void archive_founder::draw() {
+  replaces_ = context_->routes->archive;
+  if (drawn_.is_nil()) drawn_ = archive_id{draw_uuid(*context_->env->random)};
 }
 
 void archive_founder::commit() {
@@ -80,7 +71,7 @@ void archive_founder::remove_unchosen() {
   const auto drawn = std::exchange(drawn_, {});
   const auto& chosen = context_->routes->bucket;
   if (drawn != chosen.archive && drawn != chosen.former)
-    protocol::remove_folder(context_->store(), protocol::catalog_folder(drawn),
+    protocol::remove_folder(context_->store(), protocol::archive_folder(drawn),
                             [](const result<uint64_t>& /*removed*/) {});
 }
 

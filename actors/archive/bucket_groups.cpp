@@ -6,20 +6,35 @@
 
 namespace pessoa::actors {
 
+namespace {
+
+// Of an object without a time of writing.
+uint32_t checksum_of_offsets(byte_view encoded) {
+  return crc32c(encoded.subspan(protocol::catalog_header_bytes));
+}
+
+} // namespace
+
 group_saver::group_saver(const bucket_context& context, const catalog_keeper& catalogs,
                          partition_id partition, const partition_route& route)
-    : context_(&context), catalogs_(&catalogs), callbacks_(context),
+    : context_(&context), catalogs_(&catalogs), callbacks_(context), partition_(partition),
       key_(protocol::groups_key(catalogs.archive(), partition)), epoch_(route.epoch),
       coordinator_(route.coordinator) {}
 
 void group_saver::advance() {
   const auto now = context_->now();
-  if (!catalogs_->watch().has_permit()) {
-    saved_checksum_.reset(); // another cluster may overwrite it meanwhile
-    return;
-  }
-  if (now < due_ || !attempts_.may_begin(now)) return;
+  const bool has_permit = catalogs_->watch().has_permit();
+  if (!has_permit) saved_checksum_.reset(); // another cluster may overwrite it meanwhile
+  if (!attempts_.may_begin(now)) return;
+  const auto known = context_->env->bucket->groups().of(partition_);
+  // Consumers commit the same offsets again and again, so a change alone does not say that the bucket lacks any.
+  const bool compares =
+      !known.is_saved(epoch_) && !differs_ && now >= compare_due_ && catalogs_->watch().may_upload();
+  only_compares_ = !has_permit || now < due_;
+  if (only_compares_ && !compares) return;
   attempts_.begin();
+  read_at_ = now;
+  read_changes_ = known.changes;
   read_page("");
 }
 
@@ -40,8 +55,9 @@ void group_saver::on_page(result<protocol::group_answer> answer) {
   if (page == nullptr) { // the coordinator loads or is deposed, which is no problem of the bucket
     pages_ = {};
     attempts_.end(*context_, {});
-    due_ = context_->now()
-           + std::min<duration>(context_->env->bucket->settings().interval, std::chrono::seconds{1});
+    compare_due_ = context_->now()
+                   + std::min<duration>(context_->env->bucket->settings().interval, std::chrono::seconds{1});
+    due_ = std::max(due_, compare_due_);
     return;
   }
   for (auto& entry : page->offsets)
@@ -53,17 +69,52 @@ void group_saver::on_page(result<protocol::group_answer> answer) {
 
 void group_saver::on_read(protocol::saved_groups content) {
   const auto encoded = protocol::encode_saved_groups(content);
-  const auto checksum = crc32c(byte_view{encoded}.subspan(protocol::catalog_header_bytes));
+  const auto checksum = checksum_of_offsets(encoded);
+  if (only_compares_) return stored_checksum_ ? compare(checksum) : read_stored(checksum, encoded.size());
   if (checksum != saved_checksum_) return write(std::move(content), checksum);
+  note_stored(checksum);
   if (context_->now() < check_due_) return end({});
   // A late request of an earlier coordinator, or of this one, may have brought older offsets back.
-  auto compare = [this, content = std::move(content), checksum](const result<bytes>& header) mutable {
+  auto on_header = [this, content = std::move(content), checksum](const result<bytes>& header) mutable {
     if (!header && header.error().code != ec::not_found) return end(header.error());
-    if (!header || !same_bytes(*header, saved_header_)) return write(std::move(content), checksum);
+    if (!header || !same_bytes(*header, saved_header_)) {
+      context_->env->bucket->groups().note_change(partition_, context_->now());
+      return write(std::move(content), checksum);
+    }
     check_due_ = context_->now() + context_->check_interval();
     end({});
   };
-  context_->store().read(key_, 0, protocol::catalog_header_bytes, callbacks_.of<bytes>(std::move(compare)));
+  context_->store().read(key_, 0, protocol::catalog_header_bytes, callbacks_.of<bytes>(std::move(on_header)));
+}
+
+// A longer object has other offsets, so the rest of it is not needed.
+void group_saver::read_stored(uint32_t checksum, size_t size) {
+  constexpr size_t time_bytes_max = 10;
+  auto done = [this, checksum](const result<bytes>& data) {
+    if (!data && data.error().code != ec::not_found) return attempts_.end(*context_, data.error());
+    if (auto stored = data ? protocol::decode_saved_groups(*data) : protocol::saved_groups{}) {
+      stored->written = no_timestamp;
+      stored_checksum_ = checksum_of_offsets(protocol::encode_saved_groups(*stored));
+    }
+    compare(checksum);
+  };
+  context_->store().read(key_, 0, size + time_bytes_max, callbacks_.of<bytes>(std::move(done)));
+}
+
+void group_saver::compare(uint32_t checksum) {
+  constexpr int pause_per_reading = 10; // so that this takes a small share of the coordinator's time
+  differs_ = checksum != stored_checksum_;
+  if (!differs_) note_stored(checksum);
+  compare_due_ =
+      context_->now()
+      + std::min<duration>(pause_per_reading * (context_->now() - read_at_), std::chrono::seconds{10});
+  attempts_.end(*context_, {});
+}
+
+void group_saver::note_stored(uint32_t checksum) {
+  stored_checksum_ = checksum;
+  differs_ = false;
+  context_->env->bucket->groups().note_saved(partition_, epoch_, read_changes_, read_at_);
 }
 
 void group_saver::write(protocol::saved_groups content, uint32_t checksum) {
@@ -76,7 +127,9 @@ void group_saver::write(protocol::saved_groups content, uint32_t checksum) {
   check_due_ = context_->now() + (was_saved ? context_->check_interval() : duration{0});
   context_->store().overwrite(key_, bytes::take(std::move(encoded)),
                               callbacks_.of<void>([this, checksum](const result<void>& written) {
+                                stored_checksum_.reset();
                                 if (written) saved_checksum_ = checksum;
+                                if (written) note_stored(checksum);
                                 end(written);
                               }));
 }
@@ -88,7 +141,7 @@ void group_saver::end(const result<void>& outcome) {
 
 void group_savers::advance() {
   const auto* topic = context_->routes->find(offsets_topic);
-  if (topic == nullptr) return savers_.clear();
+  if (topic == nullptr || catalogs_->rehearses()) return savers_.clear();
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     const partition_id partition{static_cast<int32_t>(i)};
     const auto& route = topic->partitions[i];

@@ -1,4 +1,5 @@
 // Saves the committed offsets of the groups that this node coordinates, one object for each partition of the offsets topic.
+// Between two writes, and without the permit, it finds out whether the bucket still has them.
 #pragma once
 
 #include "actors/archive/bucket_catalogs.hpp"
@@ -21,12 +22,16 @@ private:
   void read_page(std::string from);
   void on_page(result<protocol::group_answer> answer);
   void on_read(protocol::saved_groups content);
+  void read_stored(uint32_t checksum, size_t size);
+  void compare(uint32_t checksum);
+  void note_stored(uint32_t checksum);
   void write(protocol::saved_groups content, uint32_t checksum);
   void end(const result<void>& outcome);
 
   const bucket_context* context_;
   const catalog_keeper* catalogs_;
   bucket_callbacks callbacks_;
+  partition_id partition_;
   std::string key_;
   leader_epoch epoch_;
   std::shared_ptr<const coordinator_handle> coordinator_;
@@ -35,6 +40,12 @@ private:
   std::vector<protocol::saved_offset> pages_;
   std::optional<uint32_t> saved_checksum_; // of the offsets alone
   std::vector<uint8_t> saved_header_;
+
+  bool only_compares_ = false; // this round
+  instant read_at_{}, compare_due_{};
+  uint64_t read_changes_ = 0;               // of the coordinator, before this round
+  std::optional<uint32_t> stored_checksum_; // of the offsets in the bucket, whoever has written them
+  bool differs_ = false;                    // known, so only a write can end it
 };
 
 class group_savers {

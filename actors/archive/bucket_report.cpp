@@ -60,11 +60,16 @@ bucket_verdict verdict_with_archive(const bucket_parts& parts, const bucket_stat
     const bool same_name = chosen.bucket == parts.context.store().name();
     return {bucket_state_kind::no_catalog,
             joined("has no catalog of this cluster's archive ", chosen.archive,
-                   ", so nothing is written to it: ",
+                   ", so nothing is written to it, and this node evicts nothing: ",
                    same_name ? "check its server or mount, or put its objects back"
                              : "start this node with --bucket " + quoted_bucket(chosen.bucket),
                    "; if the objects are lost, run 'pessoa bucket claim --yes'")};
   }
+  if (catalogs.rehearses())
+    return {status.only_reads ? bucket_state_kind::rehearsing : bucket_state_kind::starting};
+  if (const auto failure = parts.probe.problem())
+    return {bucket_state_kind::failing,
+            "has not passed its probe, so this node uploads and evicts nothing: " + failure->message};
   if (catalogs.is_restoring())
     return {bucket_state_kind::restoring, "is being restored from, and nothing is deleted in it meanwhile: "
                                           "if the command has ended, run 'pessoa restore' again"};
@@ -76,21 +81,26 @@ bucket_verdict verdict_with_archive(const bucket_parts& parts, const bucket_stat
             chosen.archive,
             ", so nothing is deleted there and no group offsets are saved: stop the copy for good, then run "
             "'pessoa bucket claim --yes' on the cluster that goes on")};
+  if (status.only_reads) return {}; // the probe runs
   if (!status.may_upload) return verdict_of_waiting(parts.context, since, !catalogs.is_agreed());
   if (status.failure) return verdict_of_failure(*status.failure);
   return {bucket_state_kind::ready};
 }
 
 void add_archive_findings(const bucket_parts& parts, bucket_status& status) {
-  const auto& [catalogs, folders, groups] = *parts.archive;
+  const auto& [catalogs, folders, groups, signs] = *parts.archive;
   const auto& watch = catalogs.watch();
   status.archive = catalogs.archive();
-  status.may_upload = watch.may_upload();
-  status.has_permit = watch.has_permit();
+  status.rehearses = catalogs.rehearses();
+  status.may_upload = !status.rehearses && watch.may_upload() && parts.probe.has_passed();
+  status.has_permit = !status.rehearses && watch.has_permit();
+  status.only_reads = status.rehearses ? !watch.catalogs().empty() : watch.may_upload() && !status.may_upload;
+  status.catalog_index = catalogs.saved_index();
   status.listings_to_permit = watch.listings_to_permit();
   status.strays = folders.strays();
-  for (const auto& failure : {groups.problem(), folders.problem(), catalogs.problem()})
+  for (const auto& failure : {signs.problem(), groups.problem(), folders.problem(), catalogs.problem()})
     if (failure) status.failure = failure;
+  if (status.rehearses) return; // all catalogs are the other cluster's
   // A node without a controller may be behind for any time.
   const bool follows = parts.context.routes->controller != node_id{-1};
   for (const auto& position : follows ? watch.suspected(parts.context.now()) : watch.catalogs().foreign)
@@ -111,6 +121,12 @@ bucket_status status_of(const bucket_parts& parts, instant uploads_wait_since) {
   status.what = verdict.what;
   if (!verdict.problem.empty())
     status.problem = joined("bucket ", quoted_bucket(parts.context.store().name()), " ", verdict.problem);
+  if (const auto expiry = parts.context.store().announced_expiry(); expiry && !status.rehearses)
+    status.expiry = joined(
+        "bucket ", quoted_bucket(parts.context.store().name()),
+        " is going to delete objects, so this node evicts nothing: remove that lifecycle rule, or leave this "
+        "prefix out of it, before it deletes evicted records; the store announces ",
+        *expiry);
   return status;
 }
 

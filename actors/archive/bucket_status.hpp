@@ -23,18 +23,22 @@ struct bucket_status {
     ready,      // uploads may run
     upgrading,  // the cluster's feature level is too low
     waiting,    // for a --bucket on other nodes, or for the controller's catalog
-    failing,    // requests fail, or the store accepts a second creation
+    failing,    // requests fail, or the store does not pass its probe
     no_catalog, // the bucket is another one than the cluster's, or was emptied
     shared,     // it has catalogs of a copy of the cluster, or of a history that the cluster has lost
-    restoring   // a restore has taken over the archive, and has not claimed it
+    restoring,  // a restore has taken over the archive, and has not claimed it
+    rehearsing  // the archive is another cluster's, and is only read
   };
 
   state what = state::starting;
-  std::string problem = {}; // a sentence with bucket, cause and remedy; empty while starting or ready
-  archive_id archive = {};  // nil: the cluster has none yet
-  bool may_upload = false, has_permit = false;
-  int32_t listings_to_permit = 0;                 // that are still needed, one for each upkeep interval
-  std::optional<error> failure = {};              // of the last attempt at any of the actor's duties
+  std::string problem =
+      {}; // a sentence with bucket, cause and remedy; empty while starting, ready or rehearsing
+  archive_id archive = {}; // nil: the cluster has none yet
+  bool may_upload = false, has_permit = false, only_reads = false, rehearses = false; // as in bucket_access
+  std::string expiry = {};           // a sentence like `problem`, if the store has announced one
+  metadata_index catalog_index{-1};  // on the controller's node: the bucket has the topics as of this record
+  int32_t listings_to_permit = 0;    // that are still needed, one for each upkeep interval
+  std::optional<error> failure = {}; // of the last attempt at any of the actor's duties
   std::vector<std::string> foreign_catalogs = {}; // their keys
   stray_folders strays = {};                      // as of the last survey: the controller's, or a command's
   friend bool operator==(const bucket_status&, const bucket_status&) = default;

@@ -2,9 +2,10 @@
 
 namespace pessoa::actors {
 
-node_bucket::node_bucket(std::unique_ptr<object_store> store, const clock& time, bucket_settings settings)
+node_bucket::node_bucket(std::unique_ptr<object_store> store, const clock& time, bucket_settings settings,
+                         read_only_archive read_only)
     : settings_(settings), blocks_(settings.memory_bytes / 2, time), uploads_(settings.memory_bytes / 2),
-      store_(std::move(store), counters_) {}
+      store_(std::move(store), counters_), guard_(store_, std::move(read_only)) {}
 
 void node_bucket::close() {
   blocks_.close();
@@ -44,6 +45,19 @@ void node_bucket::withdraw(const partition_key& key, leader_epoch epoch) {
   const std::lock_guard lock{mutex_};
   if (const auto found = reports_.find(key); found != reports_.end() && found->second.epoch == epoch)
     reports_.erase(found);
+}
+
+std::map<partition_key, kept_records> node_bucket::kept() const {
+  const std::lock_guard lock{mutex_};
+  return kept_;
+}
+
+void node_bucket::report_kept(const partition_key& key, std::optional<kept_records> records) {
+  const std::lock_guard lock{mutex_};
+  if (records)
+    kept_.insert_or_assign(key, std::move(*records));
+  else
+    kept_.erase(key);
 }
 
 } // namespace pessoa::actors

@@ -65,13 +65,12 @@ void object_chain::found(header_ptr newest, header_ptr head) {
   failure_.reset();
   pause_.reset();
   if (head_ != nullptr) readable_ = nullptr;
-  listed_at_ = context_.now();
   is_announced_ = false;
 }
 
 // That another bucket than the cluster's is empty proves nothing.
 void object_chain::announce() {
-  if (is_announced_ || (newest_ == nullptr && !context_.access().may_upload)) return;
+  if (is_announced_ || (newest_ == nullptr && !context_.access().is_confirmed())) return;
   is_announced_ = true;
   context_.ask_leader({archive_request::head_found{tip().uploaded_end()}});
 }

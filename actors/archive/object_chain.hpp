@@ -26,7 +26,6 @@ public:
   [[nodiscard]] const header_ptr& head() const { return head_; }
   // The head. Without one, the newest intact object of this log's history, whose path can still be read.
   [[nodiscard]] const header_ptr& readable() const { return head_ != nullptr ? head_ : readable_; }
-  [[nodiscard]] instant listed_at() const { return listed_at_; }
   [[nodiscard]] protocol::chain_tip tip() const { return {newest_.get(), head_.get()}; }
   // Where the next upload would begin.
   [[nodiscard]] offset waiting_from() const {
@@ -55,7 +54,6 @@ private:
   const archive_context& context_;
   object_reader& objects_;
   header_ptr newest_, head_, readable_;
-  instant listed_at_{};
   offset compared_start_{0};
   bool is_announced_ = true;
   bool is_known_ = false, is_current_ = false, listing_ = false;

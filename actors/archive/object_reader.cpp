@@ -67,6 +67,9 @@ std::optional<error> object_reader::damage() const {
     if (on_path && (end == offset{0} || end > context_.log.bounds.log_start))
       return error{ec::corrupt_data, why.message};
   }
+  if (break_ && break_->end > context_.log.bounds.log_start
+      && (newest_ == nullptr || protocol::object_path{*newest_}.contains(break_->after)))
+    return break_->why;
   return std::nullopt;
 }
 
@@ -100,6 +103,7 @@ void object_reader::list_newest(bool again, answer<header_ptr> done) {
       cache_.forget(std::exchange(owner_, cache_.new_owner()));
       newest_ = nullptr;
       damaged_.clear();
+      break_.reset();
     }
     if (!number) return done(header_ptr{});
     get_header(*number, [this, again, number = *number, done](result<header_ptr> header) {
@@ -173,19 +177,32 @@ void object_reader::try_twice(object_number number, offset begin, offset end, co
   });
 }
 
+result<header_ptr> object_reader::take_header(object_number number, block_cache::owner owner,
+                                              const result<bytes>& data) {
+  if (!data) return data.error();
+  PESSOA_TRY(auto header, protocol::decode_object_header(*data));
+  if (header.archive != context_.archive || header.key != context_.key || header.number != number)
+    return error{ec::corrupt_data, "it was written under another key"};
+  if (break_
+      && ((number == break_->before && header.end >= break_->end)
+          || (number == break_->after && header.begin() < break_->end)))
+    break_.reset();
+  auto shared = std::make_shared<const protocol::object_header>(std::move(header));
+  if (owner == owner_) cache_.add_header(owner_, shared);
+  return shared;
+}
+
 void object_reader::get_header(object_number number, answer<header_ptr> done) {
-  auto got = [this, number, owner = owner_, done = std::move(done)](result<bytes> data) {
-    if (!data) return done(data.error());
-    auto header = protocol::decode_object_header(*data);
-    if (!header) return done(header.error());
-    if (header->archive != context_.archive || header->key != context_.key || header->number != number)
-      return done(error{ec::corrupt_data, "it was written under another key"});
-    const auto shared = std::make_shared<const protocol::object_header>(std::move(*header));
-    if (owner == owner_) cache_.add_header(owner_, shared);
-    done(shared);
+  auto got = [this, number, owner = owner_, done = std::move(done)](const result<bytes>& data) {
+    done(take_header(number, owner, data));
   };
   context_.bucket().store().read(key_of(number), 0, protocol::object_header_bytes_max,
                                  context_.then<bytes>(std::move(got)));
+}
+
+void object_reader::forget_replaced(object_number number) {
+  cache_.forget(std::exchange(owner_, cache_.new_owner()));
+  if (newest_ != nullptr && newest_->number == number) newest_ = nullptr;
 }
 
 void object_reader::read_header(object_number number, answer<header_ptr> done) {
@@ -209,13 +226,33 @@ void object_reader::read_header(object_number number, answer<header_ptr> done) {
   });
 }
 
-void object_reader::check(const protocol::object_header& object, answer<void> done) {
-  const auto read = [this, number = object.number](answer<void> tried) {
-    get_header(number, [tried = std::move(tried)](const result<header_ptr>& got) {
-      tried(got ? result<void>{} : got.error());
-    });
+void object_reader::check(const header_ptr& object, answer<void> done) {
+  try_twice(
+      object->number, object->begin(), object->end,
+      [this, object](answer<void> tried) { check_once(object, std::move(tried)); }, std::move(done));
+}
+
+void object_reader::check_once(const header_ptr& object, answer<void> done) {
+  const auto size = object->encoded_size() + object->blocks_bytes();
+  const error cut_short{ec::corrupt_data, joined("it is cut short, and should have ", size, " bytes")};
+  auto got = [this, object, size, cut_short, owner = owner_,
+              done = std::move(done)](const result<bytes>& data) {
+    const auto header = take_header(object->number, owner, data);
+    if (!header) return done(header.error());
+    if (**header != *object) {
+      forget_replaced(object->number);
+      return done(error{ec::corrupt_data,
+                        joined("another one has replaced it, which ends at offset ", (*header)->end)});
+    }
+    if (data->size() >= size) return done({});
+    context_.bucket().store().read(key_of(object->number), size - 1, 1,
+                                   context_.then<bytes>([cut_short, done](const result<bytes>& last) {
+                                     if (!last) return done(last.error());
+                                     done(last->empty() ? cut_short : result<void>{});
+                                   }));
   };
-  try_twice(object.number, object.begin(), object.end, read, std::move(done));
+  context_.bucket().store().read(key_of(object->number), 0, protocol::object_header_bytes_max,
+                                 context_.then<bytes>(std::move(got)));
 }
 
 // Checksums are computed on the store's thread.
@@ -278,6 +315,63 @@ void object_reader::search(protocol::object_path path, bound reaches, answer<pat
       running_search{protocol::path_search{std::move(path)}, std::move(reaches), std::move(done)}));
 }
 
+void object_reader::find(const header_ptr& head, offset at, const header_ptr& before,
+                         answer<header_ptr> done) {
+  if (head->begin() <= at) return done(head);
+  const protocol::object_path path{*head};
+  if (const auto next = before != nullptr && before->end == at ? path.after(before->number) : std::nullopt)
+    return read_header(*next, [this, head, at, done = std::move(done)](const result<header_ptr>& object) {
+      const bool settled =
+          object ? (*object)->begin() <= at && at < (*object)->end : !is_damage(object.error());
+      settled ? done(object) : find(head, at, nullptr, done);
+    });
+  search(
+      path, [at](const auto& object) { return object.end > at; },
+      [at, done = std::move(done)](const result<path_boundary>& found) {
+        if (!found) return done(found.error());
+        if (found->reached != nullptr && found->reached->begin() <= at) return done(found->reached);
+        done(found->unreadable.value_or(error{ec::offset_out_of_range, "the records have been deleted"}));
+      });
+}
+
+// Objects that were deleted meanwhile look like a break, and so does a cached header whose object was put back.
+void object_reader::confirm_break(const std::shared_ptr<running_search>& search) {
+  read_newest([this, search](const result<header_ptr>& newest) {
+    if (!newest) return search->done(newest.error());
+    const auto below = search->found.below;
+    const auto& reached = *search->found.reached;
+    if (*newest == nullptr) return search->done(std::move(search->found));
+    const protocol::object_path path{**newest};
+    const auto from = std::max(below != nullptr ? below->end : offset{0}, (*newest)->start);
+    const bool follows = below != nullptr
+                             ? path.contains(below->number) && path.after(below->number) == reached.number
+                             : (*newest)->first == reached.number;
+    if (!follows || reached.begin() <= from) return search->done(std::move(search->found));
+    const auto known = below != nullptr ? below : search->found.reached;
+    get_header(known->number, [this, search, known, from](const result<header_ptr>& header) {
+      if (!header && !is_damage(header.error())) return search->done(header.error());
+      if (header && **header != *known) {
+        forget_replaced(known->number);
+        return search->done(error{ec::leader_not_available, "an object has been replaced: try again"});
+      }
+      name_break(*search, from);
+      search->done(std::move(search->found));
+    });
+  });
+}
+
+void object_reader::name_break(running_search& search, offset from) {
+  auto& [below, reached, unreadable] = search.found;
+  const auto short_one = below != nullptr ? below->number : reached->number;
+  unreadable =
+      error{ec::corrupt_data, joined("the chain in ", context_.bucket().store().name(),
+                                     " has a gap: no object has offsets ", from, " to ", reached->begin() - 1,
+                                     ", so another object has replaced ", key_of(short_one))};
+  if (!break_ || break_->after != reached->number) context_.env->log->fail("bucket", unreadable->message);
+  break_ = chain_break{short_one == reached->number ? -1 : short_one, reached->number, reached->begin(),
+                       *unreadable};
+}
+
 // The headers that are lost had the offsets, so their neighbours have to tell them.
 void object_reader::name_gap(running_search& search) {
   auto& found = search.found;
@@ -294,7 +388,12 @@ void object_reader::name_gap(running_search& search) {
 void object_reader::go_on(const std::shared_ptr<running_search>& search) {
   const auto number = search->rules.next();
   if (!number) {
-    if (!search->rules.is_exact()) name_gap(*search);
+    const auto& [below, reached, unreadable] = search->found;
+    const auto expected = std::max(below != nullptr ? below->end : offset{0}, context_.log.bounds.log_start);
+    if (!search->rules.is_exact())
+      name_gap(*search);
+    else if (reached != nullptr && reached->begin() > expected)
+      return confirm_break(search);
     return search->done(std::move(search->found));
   }
   read_header(*number, [this, search, number = *number](const result<header_ptr>& header) {

@@ -15,7 +15,8 @@ namespace pessoa::actors {
 struct path_boundary {
   header_ptr below,
       reached; // the last object below the bound, and the first that reaches it; each may be null
-  std::optional<error> unreadable = {}; // objects between the two are missing or damaged
+  std::optional<error> unreadable =
+      {}; // objects between the two are missing or damaged, or the two do not meet
 };
 
 [[nodiscard]] inline bool is_damage(const error& why) {
@@ -38,8 +39,11 @@ public:
   // Of the few newest. Null: none of them has a sound header.
   void read_newest_intact(answer<header_ptr> done);
   void read_header(protocol::object_number number, answer<header_ptr> done);
-  // Reads a known header again.
-  void check(const protocol::object_header& object, answer<void> done);
+  // Whether the bucket has the object now, with this header and all the bytes that it implies. It never uses the cache.
+  void check(const header_ptr& object, answer<void> done);
+  // The object on the head's path that has this offset. `before`, which may be null, saves the search if it ends there.
+  // Requires: at < head->end.
+  void find(const header_ptr& head, offset at, const header_ptr& before, answer<header_ptr> done);
   // `reaches` is false for the first objects of the path, and true for the rest.
   void search(protocol::object_path path, bound reaches, answer<path_boundary> done);
 
@@ -58,6 +62,8 @@ public:
   [[nodiscard]] std::optional<instant> next_deadline() const;
   void tick();
 
+  // Of all listings so far; may be null.
+  [[nodiscard]] const header_ptr& newest() const { return newest_; }
   // Of an object that is still wanted.
   [[nodiscard]] std::optional<error> damage() const;
   // In this object or one of the next few.
@@ -69,7 +75,12 @@ private:
 
   void list_newest(bool again, answer<header_ptr> done);
   void first_intact(std::vector<listed_object> objects, answer<header_ptr> done);
+  [[nodiscard]] result<header_ptr> take_header(protocol::object_number number, block_cache::owner owner,
+                                               const result<bytes>& data);
   void get_header(protocol::object_number number, answer<header_ptr> done);
+  void check_once(const header_ptr& object, answer<void> done);
+  // The cache may have a header that the bucket no longer has.
+  void forget_replaced(protocol::object_number number);
   void get_blocks(const header_ptr& object, size_t first, size_t count,
                   const block_cache::reservation& reserved, answer<void> done);
   // [begin, end): the offsets of the blocks that are read; empty for the header.
@@ -78,6 +89,8 @@ private:
   void note_outcome(protocol::object_number number, offset begin, offset end, const result<void>& outcome);
   void name_gap(running_search& search);
   void go_on(const std::shared_ptr<running_search>& search);
+  void confirm_break(const std::shared_ptr<running_search>& search);
+  void name_break(running_search& search, offset from);
   [[nodiscard]] std::string key_of(protocol::object_number number) const;
   [[nodiscard]] error described(protocol::object_number number, offset begin, offset end,
                                 const error& why) const;
@@ -90,6 +103,13 @@ private:
   std::map<std::pair<protocol::object_number, offset>, error> damaged_; // with the end of the blocks, or 0
   std::optional<std::pair<protocol::object_number, error>>
       gap_; // the last of them whose offsets a search has found
+  // Sound objects that do not meet.
+  struct chain_break {
+    protocol::object_number before = -1, after = -1;
+    offset end{0};
+    error why;
+  };
+  std::optional<chain_break> break_;
   size_t awaiting_memory_ = 0;
   instant next_expiry_{};
 };

@@ -23,7 +23,7 @@ void partition_archive::trim() {
   if (chain.head() == nullptr || !log.serves) return;
   retention.advance();
   if (log.config.evicts() && !chain.tip().is_forked() && chain.head()->start <= log.bounds.log_start
-      && context.access().may_upload)
+      && context.may_evict())
     eviction.advance();
 }
 
@@ -39,8 +39,14 @@ void partition_archive::fill(archive_report& report) const {
   report.waiting_since = uploads.waiting_since();
   if (report.waiting_since) report.waiting_bytes = chain.backlog().bytes;
   const auto& head = chain.readable();
+  using state = archive_report::state;
+  const bool start_waits = (head != nullptr ? head->start : offset{0}) < context.log.bounds.log_start;
+  if ((report.what == state::current && (start_waits || report.waiting_since))
+      || (report.what == state::local_only && start_waits && head != nullptr && head->start < head->end))
+    report.what = state::waiting;
   if (head == nullptr) return;
   report.uploaded_end = head->end;
+  report.saved_start = head->start;
   report.objects = static_cast<uint64_t>(protocol::object_path{*head}.size());
   report.bucket_bytes = head->total_bytes - head->removed_bytes;
   for (const auto& range : head->abandoned)

@@ -38,7 +38,8 @@ uploader::uploader(const archive_context& context, object_reader& objects, objec
 // -- whether an object is due ---
 
 bool uploader::has_records() const {
-  return context_.log.config.uploads() && context_.log.last_stable > chain_.waiting_from();
+  return context_.log.config.uploads() && context_.log.last_stable > chain_.waiting_from()
+         && !context_.access().rehearses;
 }
 
 void uploader::note_waiting_records() {
@@ -84,7 +85,8 @@ std::optional<instant> uploader::next_deadline() const {
 // For a change that no message announces.
 void uploader::wait(upload_state why) {
   state_ = why;
-  if (is_due() || why == upload_state::stuck) pause_.begin(context_.now());
+  if (is_due() || why == upload_state::stuck || why == upload_state::unconfirmed)
+    pause_.begin(context_.now());
 }
 
 void uploader::advance() {
@@ -100,15 +102,10 @@ void uploader::advance() {
     news_since_.reset();
     return failure_.reset();
   }
+  if (context_.access().rehearses) return rehearse();
   if (!context_.access().may_upload) return wait(upload_state::unconfirmed);
-  if (!has_settled_fork()) return;
+  if (!has_settled_fork() || !has_inherited_start()) return;
 
-  // The leader's answer is a change of its log.
-  if (const auto start = protocol::inherited_start(tip, log.bounds); start > log.bounds.log_start) {
-    if (std::exchange(requested_start_, start) != start)
-      context_.ask_leader({archive_request::raise_log_start{start}});
-    return;
-  }
   const auto next = plan();
   const bool news = !next || protocol::has_news(*next, tip);
   if (!news)
@@ -125,6 +122,24 @@ void uploader::advance() {
   running_ = true;
   context_.bucket().uploads().take(
       context_.then<upload_slots::ticket>([this](auto slot) { begin(std::move(*slot)); }));
+}
+
+// The leader's answer is a change of its log.
+bool uploader::has_inherited_start() {
+  const auto start = protocol::inherited_start(chain_.tip(), context_.log.bounds);
+  if (start <= context_.log.bounds.log_start) return true;
+  if (std::exchange(requested_start_, start) != start)
+    context_.ask_leader({archive_request::raise_log_start{start}});
+  return false;
+}
+
+// The archive's own cluster goes on deleting. A reader that misses an object lists anew, and the log start then follows.
+void uploader::rehearse() {
+  state_ = upload_state::rehearsing;
+  const auto& listed = objects_.newest();
+  if (listed != nullptr && chain_.newest() != nullptr && listed->start > chain_.newest()->start)
+    return chain_.invalidate();
+  has_inherited_start();
 }
 
 // -- a chain that does not continue this log ---

@@ -24,6 +24,9 @@ private:
   void note_waiting_records();
   // False while a chain that does not continue this log stands in the way.
   bool has_settled_fork();
+  // False while the leader is still to take over the newest object's log start.
+  bool has_inherited_start();
+  void rehearse();
   void report_loss();
   [[nodiscard]] std::optional<protocol::object_header> plan() const;
   [[nodiscard]] bool has_records() const;

@@ -1,5 +1,6 @@
 #include "actors/group/group_coordinator_state.hpp"
 
+#include "actors/archive/node_bucket.hpp"
 #include "actors/transaction/delivery.hpp"
 #include "actors/type_ids.hpp"
 
@@ -75,6 +76,10 @@ table_read group_coordinator_state::load_state() {
       groups_.emplace(*ids_, env_->groups, topics_, protocol::participant{key_, epoch_, env_->round_trip},
                       env_->kafka_connections.load() + 1);
       groups_->begin(records, env_->time->now());
+      if (env_->bucket == nullptr) return;
+      env_->bucket->groups().note_change(key_.index,
+                                         env_->time->now()); // a batch may have been committed unseen
+      env_->bucket->groups().note_queues(key_.index, groups_->has_queues());
     }};
   };
 }
@@ -86,7 +91,19 @@ void group_coordinator_state::drop_state() {
 }
 
 std::vector<keyed_record> group_coordinator_state::next_batch(size_t bytes_max) {
-  return groups_->decisions().next_batch(bytes_max);
+  auto records = groups_->decisions().next_batch(bytes_max);
+  batch_has_offsets_ = std::ranges::any_of(records, [](const keyed_record& record) {
+    return !record.key.empty()
+           && static_cast<group_record_kind>(record.key.front()) == group_record_kind::offset;
+  });
+  return records;
+}
+
+void group_coordinator_state::on_batch_committed() {
+  groups_->decisions().committed();
+  if (env_->bucket == nullptr) return;
+  if (batch_has_offsets_) env_->bucket->groups().note_change(key_.index, env_->time->now());
+  env_->bucket->groups().note_queues(key_.index, groups_->has_queues());
 }
 
 void group_coordinator_state::read_groups(protocol::groups_query query) {

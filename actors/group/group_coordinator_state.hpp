@@ -62,7 +62,7 @@ private:
   table_read load_state() override;
   void drop_state() override;
   std::vector<keyed_record> next_batch(size_t bytes_max) override;
-  void on_batch_committed() override { groups_->decisions().committed(); }
+  void on_batch_committed() override;
 
   void read_groups(protocol::groups_query query);
   void carry_out();
@@ -77,7 +77,8 @@ private:
   std::optional<protocol::member_ids> ids_;
   routed_topics topics_;
   std::optional<protocol::group_coordinator> groups_; // while the log serves
-  std::set<topic_id> missing_; // topics of committed offsets that the last upkeep did not find
+  std::set<topic_id> missing_;     // topics of committed offsets that the last upkeep did not find
+  bool batch_has_offsets_ = false; // the one that is being written
 
   protocol::request_id next_id_ = 1;
   std::map<protocol::request_id, ptr<group_command>> open_;

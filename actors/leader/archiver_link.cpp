@@ -76,12 +76,18 @@ bool archiver_link::serve(archive_request& request, const std::vector<protocol::
     tell();
   } else if (const auto* start = std::get_if<archive_request::raise_log_start>(&request.what)) {
     wanted_log_start_ = std::max(wanted_log_start_, start->to);
-  } else if (const auto& local = std::get<archive_request::raise_local_start>(request.what);
-             local.to > eviction_.before) {
+  } else {
+    const auto& local = std::get<archive_request::raise_local_start>(request.what);
     eviction_ = {local.to, local.max_time};
+    eviction_checked_at_ = local.checked_at;
     retry_eviction();
   }
   return false;
+}
+
+bool archiver_link::has_eviction() const {
+  return eviction_due_ && env_.time->now() - eviction_checked_at_ < check_trusted_for
+         && env_.bucket->may_evict();
 }
 
 archiver_link::eviction archiver_link::take_eviction() {

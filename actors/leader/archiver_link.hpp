@@ -37,7 +37,8 @@ public:
   }
   // The starts that the archiver has found.
   [[nodiscard]] offset wanted_log_start() const { return std::min(wanted_log_start_, rules_.last_stable()); }
-  [[nodiscard]] bool has_eviction() const { return eviction_due_; }
+  // An eviction lapses with its check; the archiver then checks again.
+  [[nodiscard]] bool has_eviction() const;
   // Requires: has_eviction(). If it fails, retry_eviction() makes it due again.
   eviction take_eviction();
   void retry_eviction();
@@ -61,6 +62,7 @@ private:
   offset offered_end_{0}; // of all reads for uploads
   offset wanted_log_start_{0};
   eviction eviction_{offset{0}, no_timestamp};
+  instant eviction_checked_at_{};
   bool eviction_due_ = false;
 };
 

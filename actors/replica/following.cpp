@@ -1,5 +1,6 @@
 #include "actors/replica/following.hpp"
 
+#include "actors/archive/follower_check.hpp"
 #include "actors/events.hpp"
 #include "actors/replica/setting_aside.hpp"
 #include "actors/type_ids.hpp"
@@ -90,6 +91,11 @@ void following::fetch(const ptr<fetch_command>& command) {
   carry_out(rules_.note_consumers(reader_.rules().has_consumers(options_.env->time->now())));
 }
 
+void following::bucket_answered() {
+  const auto passed = check_ != nullptr ? check_->take_passed() : std::nullopt;
+  carry_out(passed ? rules_.bucket_has(*passed) : protocol::follower_effects{});
+}
+
 void following::tick() {
   auto now = options_.env->time->now();
   if (auto due = late_sync_.due(); due && *due <= now) late_sync_.look(now);
@@ -101,6 +107,7 @@ std::optional<instant> following::next_deadline() const {
   auto rules = rules_.next_deadline(), sync = late_sync_.due();
   if (const auto reads = reader_.rules().next_deadline()) rules = std::min(rules.value_or(*reads), *reads);
   if (held_fetch_) rules = std::min(rules.value_or(fetch_due_), fetch_due_);
+  if (check_ != nullptr) rules = earlier_of(rules, check_->next_deadline());
   return rules && sync ? std::min(*rules, *sync) : rules ? rules : sync;
 }
 
@@ -151,7 +158,16 @@ void following::carry_out(protocol::follower_effects effects) {
   log().marks().note_high_watermark(rules_.high_watermark());
   reader_.update();
   if (reader_.take_used()) used_since_upkeep_ = files_open_ = true;
+  check_bucket();
   next_job();
+}
+
+// A node without --bucket cannot check, so it keeps its records.
+void following::check_bucket() {
+  const auto wanted = rules_.wanted_check();
+  if (wanted && check_ == nullptr && options_.env->bucket != nullptr)
+    check_ = std::make_shared<follower_check>(*options_.env, log().key(), executor_of(options_.replica));
+  if (check_ != nullptr) check_->advance(wanted);
 }
 
 void following::perform(protocol::send_to_leader& e) {

@@ -20,6 +20,8 @@
 
 namespace pessoa::actors {
 
+class follower_check;
+
 struct following_options {
   environment* env = nullptr;
   replica_actor replica; // hears of finished jobs
@@ -51,6 +53,7 @@ public:
   void abandon(const ptr<fetch_command>& command) { reader_.abandon(command); }
   void links_changed() { carry_out({}); }
   void job_done(const log_job_done& done);
+  void bucket_answered();
   void tick();
   void upkeep();
   void make_room();
@@ -75,6 +78,7 @@ private:
 
   void compact();
   void carry_out(protocol::follower_effects effects);
+  void check_bucket();
   void release_held_fetch();
   void perform(protocol::send_to_leader& e);
   void perform(protocol::write_batches& e);
@@ -102,6 +106,7 @@ private:
   follower_reader reader_;
   compactor compactor_;
   late_sync late_sync_;
+  std::shared_ptr<follower_check> check_; // null until one is wanted
   std::optional<protocol::move_pacer> pacer_;
   std::optional<peer::replica_fetch> held_fetch_; // until the budget allows it
   instant fetch_due_{};

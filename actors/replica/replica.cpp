@@ -33,7 +33,7 @@ replica_actor::behavior_type replica(replica_actor::stateful_pointer<replica_sta
       [self](compact_atom) { self->state.compact(); },
       [self](const ptr<table_query>& m) { self->state.query_table(m); },
       [self](const ptr<table_job_done>& m) { self->state.table_done(*m); },
-      [](const ptr<bucket_answer>& m) { m->handle(); },
+      [self](const ptr<bucket_answer>& m) { self->state.answered(*m); },
       [self](fold_atom) { self->state.fold(); },
       [self](const ptr<replica_closed>& m) { self->state.closed(*m); },
       [self](tick_atom) { self->state.tick(); },

@@ -1,5 +1,6 @@
 #include "actors/replica/replica_state.hpp"
 
+#include "actors/archive/bucket_answer.hpp"
 #include "actors/leader/failed_read.hpp"
 #include "actors/leader/leader.hpp"
 #include "actors/log_status.hpp"
@@ -240,6 +241,14 @@ void replica_state::compact() {
   auto* follows = std::get_if<following>(&life_);
   if (follows == nullptr) return;
   follows->compact_again();
+  look_after_follower();
+}
+
+void replica_state::answered(const bucket_answer& answer) {
+  auto* follows = std::get_if<following>(&life_);
+  if (follows == nullptr) return;
+  answer.handle();
+  follows->bucket_answered();
   look_after_follower();
 }
 

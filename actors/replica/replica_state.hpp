@@ -42,6 +42,7 @@ struct replica_state {
   void failed(const error& why, bool damaged = false);
   void verify(const ptr<verify_command>& command);
   void job_done(const log_job_done& done);
+  void answered(const bucket_answer& answer);
   void compacted(const compaction_done& done);
   void compact();
   void query_table(const ptr<table_query>& query);

@@ -1,6 +1,8 @@
 #include "node/metrics/bucket_metrics.hpp"
 
-#include "api/bucket_report.hpp"
+#include "api/bucket_lacks.hpp"
+
+#include <algorithm>
 
 namespace pessoa::node {
 
@@ -14,6 +16,19 @@ double longest_wait_for_upload(const actors::environment& env) {
   for (const auto& [key, report] : env.bucket->reports())
     since = std::min(since, report.waiting_since.value_or(now));
   return std::chrono::duration<double>(now - since).count();
+}
+
+double longest_wait_of_offsets(const actors::environment& env) {
+  int64_t ms = 0;
+  for (const auto& lack : api::unsaved_at_node(*env.bucket, *env.routes->load(), env.self, env.time->now()))
+    ms = std::max(ms, lack.waiting_ms);
+  return static_cast<double>(ms) / 1000;
+}
+
+double damaged_partitions(const actors::node_bucket& bucket) {
+  return static_cast<double>(
+      std::ranges::count_if(bucket.reports(), [](const auto& each) { return each.second.damage.has_value(); })
+      + std::ranges::count_if(bucket.kept(), [](const auto& each) { return each.second.is_damage; }));
 }
 
 } // namespace
@@ -35,14 +50,19 @@ metric_handles bucket_metrics(metrics_registry& registry, const actors::environm
       return static_cast<double>(total);
     }));
   };
-  for (const auto what : {state::listing, state::current, state::uploading, state::local_only,
-                          state::unconfirmed, state::no_permit, state::failing, state::stuck})
+  for (const auto what :
+       {state::listing, state::current, state::waiting, state::uploading, state::local_only,
+        state::rehearsing, state::unconfirmed, state::no_permit, state::failing, state::stuck})
     sum("pessoa_bucket_partitions", "Partitions that this node leads, by their state in `pessoa bucket`.",
         [what](const archive_report& report) { return report.what == what ? 1 : 0; },
         {{"state", api::name_of(what)}});
-  sum("pessoa_bucket_damaged_partitions",
-      "Partitions in which this node has met a missing or damaged object.",
-      [](const archive_report& report) { return report.damage ? 1 : 0; });
+  gauge("pessoa_bucket_damaged_partitions",
+        "Partitions in which this node has met a missing or damaged object.",
+        [&bucket] { return damaged_partitions(bucket); });
+  gauge("pessoa_bucket_kept_partitions",
+        "Partitions whose evicted records this node keeps as a follower, because its check of their objects "
+        "fails.",
+        [&bucket] { return static_cast<double>(bucket.kept().size()); });
   sum("pessoa_bucket_stored_bytes", "Bytes in the bucket, of the partitions that this node leads.",
       &archive_report::bucket_bytes);
   sum("pessoa_bucket_objects", "Objects in the bucket, of the partitions that this node leads.",
@@ -63,11 +83,23 @@ metric_handles bucket_metrics(metrics_registry& registry, const actors::environm
         [&bucket] { return static_cast<double>(bucket.memory_in_use()); });
   gauge("pessoa_bucket_memory_limit_bytes", "The setting `--bucket-memory`.",
         [&bucket] { return static_cast<double>(bucket.settings().memory_bytes); });
+  gauge("pessoa_bucket_offsets_waiting_seconds",
+        "Longest time for which offsets of groups have waited to be saved.",
+        [&env] { return longest_wait_of_offsets(env); });
   gauge("pessoa_bucket_ready",
-        "1 if this node reaches the bucket, and finds only its own cluster's catalogs.", [&bucket] {
+        "1 if this node can use the bucket, finds no copy of its cluster there, and no expiry is announced.",
+        [&bucket] {
+          using node_state = actors::bucket_status::state;
           const auto status = bucket.status();
-          return status && status->what == actors::bucket_status::state::ready ? 1.0 : 0.0;
+          return status && status->expiry.empty()
+                         && (status->what == node_state::ready || status->what == node_state::rehearsing)
+                     ? 1.0
+                     : 0.0;
         });
+  gauge("pessoa_bucket_may_evict", "1 if this node may evict records.",
+        [&bucket] { return bucket.may_evict() ? 1.0 : 0.0; });
+  gauge("pessoa_bucket_rehearsal", "1 if the cluster rehearses a restore, and only reads the archive.",
+        [&bucket] { return bucket.access().rehearses ? 1.0 : 0.0; });
   gauge("pessoa_bucket_permit", "1 if this node may delete objects.",
         [&bucket] { return bucket.access().has_permit ? 1.0 : 0.0; });
   return out;

@@ -27,6 +27,28 @@ void write_bucket_node(const api::bucket_node_report& node, wire::BucketNode::Bu
   out.setProblem(text(node.problem));
   out.setMemoryBytes(node.memory_bytes);
   if (node.silence) wire::write_error(*node.silence, out.initError());
+  out.setMayEvict(node.may_evict);
+  write_lines(node.eviction_problems,
+              out.initEvictionProblems(static_cast<unsigned>(node.eviction_problems.size())));
+}
+
+void write_bucket_lacks(const std::vector<api::bucket_lack>& lacks,
+                        capnp::List<wire::BucketLack>::Builder out) {
+  for (unsigned i = 0; i < out.size(); ++i) {
+    out[i].setKind(text(lacks[i].kind));
+    out[i].setName(text(lacks[i].name));
+    out[i].setReason(text(lacks[i].reason));
+    out[i].setNode(lacks[i].node.value());
+    out[i].setWaitingMs(lacks[i].waiting_ms);
+  }
+}
+
+std::vector<api::bucket_lack> read_bucket_lacks(capnp::List<wire::BucketLack>::Reader in) {
+  std::vector<api::bucket_lack> out;
+  for (const auto lack : in)
+    out.push_back({text_of(lack.getKind()), text_of(lack.getName()), text_of(lack.getReason()),
+                   node_id{lack.getNode()}, lack.getWaitingMs()});
+  return out;
 }
 
 void write_bucket_partition(const api::bucket_partition_report& partition,
@@ -46,6 +68,7 @@ void write_bucket_partition(const api::bucket_partition_report& partition,
   out.setWaitingBytes(partition.waiting_bytes);
   out.setWaitingMs(partition.waiting_ms);
   out.setDamage(text(partition.damage));
+  out.setSavedStart(partition.saved_start.value());
 }
 
 void write_bucket_report(const api::bucket_report& report, wire::BucketStatus::Builder out) {
@@ -61,6 +84,9 @@ void write_bucket_report(const api::bucket_report& report, wire::BucketStatus::B
   write_lines(report.other_archives,
               out.initOtherArchives(static_cast<unsigned>(report.other_archives.size())));
   if (report.survey_error) wire::write_error(*report.survey_error, out.initSurveyError());
+  out.setRehearsal(report.rehearsal);
+  write_bucket_lacks(report.waiting, out.initWaiting(static_cast<unsigned>(report.waiting.size())));
+  write_bucket_lacks(report.left_out, out.initLeftOut(static_cast<unsigned>(report.left_out.size())));
 }
 
 template <class Context>
@@ -122,7 +148,8 @@ std::shared_ptr<api::bucket_report> read_bucket_report(wire::BucketStatus::Reade
     out->nodes.push_back({node_id{node.getId()}, text_of(node.getState()), text_of(node.getBucket()),
                           node.getMayUpload(), node.getHasPermit(),
                           read_bucket_keys(node.getForeignCatalogs()), text_of(node.getProblem()),
-                          node.getMemoryBytes()});
+                          node.getMemoryBytes(), std::nullopt, node.getMayEvict(),
+                          read_bucket_keys(node.getEvictionProblems())});
   for (const auto each : in.getPartitions())
     out->partitions.push_back(
         {{wire::read<topic_id>(each.getTopicId()), partition_id{each.getAt().getPartition()}},
@@ -138,7 +165,10 @@ std::shared_ptr<api::bucket_report> read_bucket_report(wire::BucketStatus::Reade
          each.getAbandonedObjects(),
          each.getWaitingBytes(),
          each.getWaitingMs(),
-         text_of(each.getDamage())});
+         text_of(each.getDamage()),
+         offset{each.getSavedStart()}});
+  out->waiting = read_bucket_lacks(in.getWaiting());
+  out->left_out = read_bucket_lacks(in.getLeftOut());
   out->folders = read_bucket_keys(in.getFolders());
   out->other_archives = read_bucket_keys(in.getOtherArchives());
   return out;

@@ -34,6 +34,7 @@ public:
   void written(catalog content);
 
   [[nodiscard]] bool has_written() const { return written_.has_value(); }
+  [[nodiscard]] bool has_current_topics() const { return !topics_changed_; }
   [[nodiscard]] bool has_written_without(const topic_id& topic) const;
 
 private:

@@ -20,6 +20,9 @@ constexpr int catalog_index_digits = 19, catalog_nonce_digits = 16;
 std::string archive_folder(const archive_id& archive) { return to_string(archive) + "/"; }
 std::string catalog_folder(const archive_id& archive) { return archive_folder(archive) + "catalog/"; }
 std::string groups_folder(const archive_id& archive) { return archive_folder(archive) + "groups/"; }
+std::string probe_folder(const archive_id& archive, node_id node) {
+  return joined(archive_folder(archive), "probe/", node, '/');
+}
 
 std::string catalog_key(const archive_id& archive, const log_position& position) {
   return joined(catalog_folder(archive), std::setfill('0'), std::setw(catalog_index_digits),

@@ -16,9 +16,10 @@ namespace pessoa::protocol {
 
 // -- keys ---
 
-std::string archive_folder(const archive_id& archive); // "ARCHIVE/"
-std::string catalog_folder(const archive_id& archive); // "ARCHIVE/catalog/"
-std::string groups_folder(const archive_id& archive);  // "ARCHIVE/groups/"
+std::string archive_folder(const archive_id& archive);             // "ARCHIVE/"
+std::string catalog_folder(const archive_id& archive);             // "ARCHIVE/catalog/"
+std::string groups_folder(const archive_id& archive);              // "ARCHIVE/groups/"
+std::string probe_folder(const archive_id& archive, node_id node); // "ARCHIVE/probe/NODE/"
 // Higher indexes sort last.
 std::string catalog_key(const archive_id& archive, const log_position& position);
 // nullopt if the key names no catalog of the archive.

@@ -34,8 +34,10 @@ public:
   static constexpr int32_t listings_for_permit = 10;
 
   // `registered`: the index of this node's registration. Only one listing in each `interval` counts for the permit.
-  catalog_watch(metadata_index registered, duration interval)
-      : registered_(registered), interval_(interval) {}
+  // `founded`: this process has drawn the archive's id, so it is no copy, and its first clean listing is enough.
+  catalog_watch(metadata_index registered, duration interval, bool founded = false)
+      : registered_(registered), interval_(interval), clean_listings_(founded ? listings_for_permit - 1 : 0) {
+  }
 
   // False for an empty listing that must be repeated before it is believed: a directory's may miss a key that is being replaced.
   // judge() must follow.
@@ -58,7 +60,7 @@ private:
   std::optional<instant> listed_at_, counted_at_, ahead_since_;
   sorted_catalogs catalogs_;
   uint64_t current_nonce_ = 0;
-  int32_t clean_listings_ = 0;
+  int32_t clean_listings_;
   bool may_upload_ = false, was_empty_ = false;
 };
 

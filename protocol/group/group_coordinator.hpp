@@ -68,6 +68,7 @@ public:
   decision_queue& decisions() { return decisions_; }
   // Those in memory.
   [[nodiscard]] const std::map<std::string, consumer_group>& groups() const { return groups_; }
+  [[nodiscard]] bool has_queues() const { return !queues_.empty(); }
 
 private:
   using entry = std::map<std::string, consumer_group>::iterator;

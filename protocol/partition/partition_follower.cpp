@@ -145,14 +145,6 @@ void partition_follower::follow_start(follower_effects& out) {
     log_start_ = start;
     out.push_back(move_log_start{start});
   }
-  follow_local_start(out);
-}
-
-// Never a part of the way: only where an object ends can this replica, once it leads, join the bucket to its disk.
-void partition_follower::follow_local_start(follower_effects& out) {
-  if (leader_local_start_ <= local_start() || leader_local_start_ > high_watermark_) return;
-  local_start_ = leader_local_start_;
-  out.push_back(move_local_start{local_start_, evicted_time_});
 }
 
 follower_effects partition_follower::stop(const std::string& why, offset lost_from, offset committed_end) {
@@ -183,7 +175,11 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
     return out;
   }
   if (start_.removed) {
-    matched_ = stopped_ = true;
+    removal_check_ = records_below(data.log_start, data.local_start, bucket_check::cause::removal);
+    if (removal_check_)
+      retry_later(now); // the leader's log start may pass them
+    else
+      matched_ = stopped_ = true;
     return out;
   }
   // The deletion of a key that this log still has may be gone from the leader's.
@@ -206,6 +202,7 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
   const bool first = !matched_;
   patience_ = start_.settings.silence_max;
   matched_ = true;
+  outrun_.reset();
   told_ = std::max(told_, data.high_watermark);
   learn_high_watermark();
   if (first) report(out);
@@ -245,6 +242,14 @@ bool partition_follower::is_covered(const peer::replica_diverged& diverged) cons
   return diverged.last_epoch == last_epoch() && log_end_ <= diverged.end;
 }
 
+follower_effects partition_follower::note_outrun(const peer::replica_diverged& diverged, instant now) {
+  if (!records_below(diverged.log_start, diverged.local_start, bucket_check::cause::outrun))
+    return begin_anew(diverged);
+  outrun_ = diverged;
+  retry_later(now); // the leader's log start may pass them
+  return {};
+}
+
 follower_effects partition_follower::begin_anew(const peer::replica_diverged& diverged) {
   const auto at = std::max(diverged.log_start, diverged.local_start);
   auto markers =
@@ -262,10 +267,11 @@ follower_effects partition_follower::begin_anew(const peer::replica_diverged& di
   abandon_fetch();
   cutting_ = true;
   begun_at_ = at;
+  outrun_.reset();
   return {std::move(begin)};
 }
 
-follower_effects partition_follower::hear(const peer::replica_diverged& diverged, instant) {
+follower_effects partition_follower::hear(const peer::replica_diverged& diverged, instant now) {
   if (!means_this(diverged.epoch, diverged.life) || cutting_) return {};
   const auto begin = std::max(diverged.log_start, diverged.local_start);
   if (begin < begun_at_) return {}; // it speaks of the log that was here before
@@ -274,9 +280,9 @@ follower_effects partition_follower::hear(const peer::replica_diverged& diverged
         complain{{ec::corrupt_message, joined("no log begins at offset ",
                                               diverged.log_start < offset{0} ? diverged.log_start : begin)}}};
   // It has begun at the local start, with the leader's epochs. An answer that finds a difference is about the log before.
-  if (begun_at_ > log_start_) return begin > log_end_ ? begin_anew(diverged) : follower_effects{};
+  if (begun_at_ > log_start_) return begin > log_end_ ? note_outrun(diverged, now) : follower_effects{};
   // The next record has left the leader's disk. Records here that differ from the bucket's are set aside first.
-  if (begin > log_end_ && is_covered(diverged)) return begin_anew(diverged);
+  if (begin > log_end_ && is_covered(diverged)) return note_outrun(diverged, now);
   if (matched_) return {}; // the answer to a fetch that was sent twice
   // Likewise: an answer names no newer epoch than its fetch did, and this log has been cut since.
   if (diverged.last_epoch > last_epoch()) return {};
@@ -370,6 +376,7 @@ follower_effects partition_follower::start_moved(offset log_start) {
 follower_effects partition_follower::local_start_moved(offset local_start) {
   follower_effects out;
   local_start_ = local_start;
+  eviction_refused_ = local_start <= std::max(durable_local_start_, durable_start_);
   if (local_start > durable_local_start_) {
     durable_local_start_ = local_start;
     report(out);
@@ -379,6 +386,7 @@ follower_effects partition_follower::local_start_moved(offset local_start) {
 
 follower_effects partition_follower::look_after() {
   follower_effects out;
+  eviction_refused_ = false;
   if (matched_ && !cutting_ && !stopped_) follow_start(out);
   return out;
 }
@@ -416,6 +424,40 @@ follower_effects partition_follower::log_cut(offset log_start, offset log_end,
   follower_effects out;
   ask(out, now);
   return out;
+}
+
+// -- the bucket ---
+
+std::optional<bucket_check> partition_follower::records_below(offset log_start, offset local_start,
+                                                              bucket_check::cause why) const {
+  const bucket_check check{std::max(this->local_start(), log_start), std::min(log_end_, local_start), why};
+  return check.from < check.to ? std::optional{check} : std::nullopt;
+}
+
+std::optional<bucket_check> partition_follower::wanted_check() const {
+  if (stopped_ || cutting_) return std::nullopt;
+  if (start_.removed) return removal_check_;
+  if (outrun_) return records_below(outrun_->log_start, outrun_->local_start, bucket_check::cause::outrun);
+  // Never a part of the way: only where an object ends can this replica, once it leads, join the bucket to its disk.
+  if (eviction_refused_ || leader_local_start_ <= local_start() || leader_local_start_ > high_watermark_)
+    return std::nullopt;
+  return bucket_check{local_start(), leader_local_start_, bucket_check::cause::eviction, evicted_time_};
+}
+
+follower_effects partition_follower::bucket_has(const bucket_check& checked) {
+  if (stopped_ || cutting_) return {};
+  if (checked.why == bucket_check::cause::eviction) {
+    if (checked.from > local_start() || checked.to <= local_start() || checked.to > high_watermark_)
+      return {};
+    local_start_ = checked.to;
+    return {move_local_start{checked.to, checked.max_time}};
+  }
+  const auto wanted = wanted_check();
+  if (!wanted || wanted->why != checked.why || wanted->from < checked.from || wanted->to > checked.to)
+    return {};
+  if (outrun_) return begin_anew(*std::exchange(outrun_, std::nullopt));
+  matched_ = stopped_ = true;
+  return {};
 }
 
 // -- time ---

@@ -12,6 +12,8 @@
 // truncates, because the leader may come from an older disk. A member of the set that would have to lose committed records
 // stops; unless the topic acknowledges before it syncs, which is to say that this may happen.
 //
+// It gives up no record for the bucket's sake until its own node has found the objects there: see wanted_check().
+//
 // Invariants: log_start <= local_start <= high_watermark; high_watermark <= durable_end <= log_end; unsynced bytes are bounded.
 // docs/internals/protocols/replication.md
 #pragma once
@@ -109,6 +111,14 @@ using follower_effect = std::variant<send_to_leader, write_batches, truncate_log
                                      move_log_start, move_local_start, complain, stop_following>;
 using follower_effects = std::vector<follower_effect>;
 
+// Records that a follower is to give up, because the leader has evicted them.
+struct bucket_check {
+  enum class cause : uint8_t { eviction, outrun, removal };
+  offset from{0}, to{0};
+  cause why = cause::eviction;
+  timestamp max_time = no_timestamp; // of the records below `to`, for an eviction
+};
+
 class partition_follower {
 public:
   explicit partition_follower(follower_start start);
@@ -145,6 +155,12 @@ public:
   follower_effects look_after();
   // The log is compacted up to there.
   follower_effects compacted(offset end);
+
+  // -- the bucket ---
+  // Look after each other call. The follower keeps these records until it hears bucket_has().
+  [[nodiscard]] std::optional<bucket_check> wanted_check() const;
+  // This node has just found the objects of a check that was wanted, now or earlier.
+  follower_effects bucket_has(const bucket_check& checked);
 
   // -- time ---
   follower_effects tick(instant now);
@@ -192,9 +208,12 @@ private:
   void retry_later(instant now);
   void learn_high_watermark();
   void follow_start(follower_effects& out);
-  void follow_local_start(follower_effects& out);
   // Whether the leader's log has all records that are here, or has removed them.
   [[nodiscard]] bool is_covered(const peer::replica_diverged& diverged) const;
+  // Its records that only the bucket has besides, if the leader has these two starts.
+  [[nodiscard]] std::optional<bucket_check> records_below(offset log_start, offset local_start,
+                                                          bucket_check::cause why) const;
+  follower_effects note_outrun(const peer::replica_diverged& diverged, instant now);
   follower_effects begin_anew(const peer::replica_diverged& diverged);
   follower_effects stop(const std::string& why, offset lost_from = offset{0},
                         offset committed_end = offset{0});
@@ -209,7 +228,10 @@ private:
   offset told_ = no_offset; // the leader's high watermark as it said last
   offset leader_start_{0};  // where all logs are to begin, likewise
   offset leader_local_start_{0};
-  timestamp evicted_time_ = no_timestamp; // of the records below that
+  timestamp evicted_time_ = no_timestamp;        // of the records below that
+  bool eviction_refused_ = false;                // by a full disk; it waits for look_after()
+  std::optional<peer::replica_diverged> outrun_; // the log begins anew like this after the check
+  std::optional<bucket_check> removal_check_;    // a removed replica may go after it
   offset cleaned_by_all_{0};
   offset leader_stable_{0};
   offset consumer_stable_ = no_offset;

@@ -42,8 +42,10 @@ std::optional<peer::replica_diverged> partition_leader::divergence(const peer::r
 void partition_leader::answer_removed(effects& out, node_id to, const peer::replica_fetch& fetch) const {
   if (auto diverged = divergence(fetch, log_start_)) return out.push_back(tell_follower{to, *diverged});
   if (fetch.from > durable_end_) return refuse_follower(out, to, fetch, ec::leader_not_available);
-  out.push_back(
-      tell_follower{to, peer::replica_data{key_, epoch_, fetch.life, fetch.from, {}, no_timestamp}});
+  peer::replica_data answer{key_, epoch_, fetch.life, fetch.from, {}, no_timestamp};
+  answer.log_start = log_start_;
+  answer.local_start = local_start_;
+  out.push_back(tell_follower{to, std::move(answer)});
 }
 
 effects partition_leader::follower_asks(node_id follower, const peer::replica_fetch& fetch, instant now) {

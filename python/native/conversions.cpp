@@ -223,7 +223,14 @@ nb::object to_python(const client::move_report& report) {
 
 nb::object to_python(const client::bucket_node& node) {
   return construct("BucketNode", node.id, node.state, node.bucket, node.may_upload, node.has_permit,
-                   node.foreign_catalogs, node.problem, node.memory_bytes, node.error);
+                   node.foreign_catalogs, node.problem, node.memory_bytes, node.error, node.may_evict,
+                   node.eviction_problems);
+}
+
+nb::object to_python(const client::bucket_lack& lack) {
+  std::optional<double> waiting_for;
+  if (lack.waiting_for) waiting_for = std::chrono::duration<double>{*lack.waiting_for}.count();
+  return construct("BucketLack", lack.kind, lack.name, lack.reason, lack.node, waiting_for);
 }
 
 nb::object to_python(const client::bucket_partition& partition) {
@@ -232,12 +239,13 @@ nb::object to_python(const client::bucket_partition& partition) {
   return construct("BucketPartition", partition.at, partition.leader, partition.state, partition.reason,
                    partition.log_start, partition.local_start, partition.uploaded_end, partition.objects,
                    partition.bucket_bytes, partition.abandoned_objects, partition.waiting_bytes, waiting_for,
-                   partition.damage);
+                   partition.damage, partition.saved_start);
 }
 
 nb::object to_python(const client::bucket_status& status) {
   return construct("BucketStatus", status.bucket, status.archive, status.nodes, status.partitions,
-                   status.folders, status.other_archives, status.survey_error, status.complete());
+                   status.folders, status.other_archives, status.survey_error, status.complete(),
+                   status.rehearsal, status.waiting, status.left_out);
 }
 
 nb::object to_python(const client::partition_verification& verified) {

@@ -80,6 +80,7 @@ nb::object to_python(const client::decision& decision);
 nb::object to_python(const client::move_info& move);
 nb::object to_python(const client::removal_info& removal);
 nb::object to_python(const client::move_report& report);
+nb::object to_python(const client::bucket_lack& lack);
 nb::object to_python(const client::bucket_node& node);
 nb::object to_python(const client::bucket_partition& partition);
 nb::object to_python(const client::bucket_status& status);

@@ -304,7 +304,7 @@ class MoveReport:
 @dataclass(frozen=True)
 class BucketNode:
     id: int
-    state: str  # "ready", "starting", "upgrading", "waiting", "failing", "no_catalog", "shared", "restoring", "no_bucket", "unknown"
+    state: str  # such as "ready" or "failing"; docs/reference/bucket.md lists them
     bucket: str  # empty if it runs without --bucket
     may_upload: bool
     has_permit: bool  # it may delete objects
@@ -312,6 +312,8 @@ class BucketNode:
     problem: str  # with its remedy
     memory_bytes: int
     error: Error | None  # it did not answer
+    may_evict: bool = False
+    eviction_problems: list[str] = field(default_factory=list)  # why it keeps records that are due to leave its disk
 
 
 @dataclass(frozen=True)
@@ -331,6 +333,18 @@ class BucketPartition:
     waiting_bytes: int
     waiting_for: float | None  # seconds
     damage: str  # names a missing or damaged object
+    saved_start: int = -1  # the log start that a restore would have; -1: as for uploaded_end
+
+
+@dataclass(frozen=True)
+class BucketLack:
+    """Something that a restore from the bucket would lack now."""
+
+    kind: str  # waiting: "group_offsets", "catalog". Left out: "topic", "queues", "access"
+    name: str  # of a topic; else empty
+    reason: str
+    node: int  # that has to save it, or -1
+    waiting_for: float | None  # seconds
 
 
 @dataclass(frozen=True)
@@ -343,6 +357,9 @@ class BucketStatus:
     other_archives: list[str]
     survey_error: Error | None  # those two could not be listed now
     complete: bool  # every node and leader has answered
+    rehearsal: bool = False  # the cluster only reads the archive
+    waiting: list[BucketLack] = field(default_factory=list)  # is still to be saved, besides the partitions
+    left_out: list[BucketLack] = field(default_factory=list)  # is never saved
 
 
 @dataclass(frozen=True)

@@ -7,6 +7,7 @@
 #include "actors/broker/route_book.hpp"
 #include "actors/type_ids.hpp"
 #include "protocol/archive/catalog_format.hpp"
+#include "protocol/archive/sign_of_life.hpp"
 #include "schema/feature_level.hpp"
 #include "tests/protocol/metadata_fixture.hpp"
 #include "tests/support/deterministic_system.hpp"
@@ -42,8 +43,11 @@ struct bucket_actor_fixture : protocol::metadata_fixture {
     env.process = 77;
     env.upkeep_interval = 1s;
     env.fatal = [](const std::string& what) { FAIL(what); };
-    env.bucket = std::make_shared<node_bucket>(std::make_unique<test::stepped_store>(objects), system.time,
-                                               bucket_settings{10s});
+    env.bucket = std::make_shared<node_bucket>(
+        std::make_unique<test::stepped_store>(objects), system.time, bucket_settings{10s}, [this] {
+          const auto newest = routes.load();
+          return newest->bucket.rehearsal ? newest->archive : archive_id{};
+        });
     env.ask_controller = [this](const ptr<controller_command>& command) {
       if (!has_quorum) return command->reply->answer(error{ec::leader_not_available, "no quorum"});
       auto decided = protocol::decide(command->what, image, random);
@@ -80,10 +84,24 @@ struct bucket_actor_fixture : protocol::metadata_fixture {
     commit({node});
   }
   void raise_level() { commit({feature_level_raised{feature_level_3}, term_began{env.self, 0xa}}); }
-  void start() {
+  void found() {
     join(1);
     raise_level();
     pass(200ms);
+    REQUIRE(status().may_upload);
+  }
+  void restart() {
+    caf::anon_send(actor, retire_atom::value);
+    system.run();
+    ++env.process;
+    actor = system.sys.spawn(bucket, &env);
+    join(1);
+    pass(500ms);
+  }
+  // As a process that has not founded the archive.
+  void start() {
+    found();
+    restart();
     REQUIRE(status().may_upload);
   }
   void start_with_permit() {
@@ -143,7 +161,8 @@ struct bucket_actor_fixture : protocol::metadata_fixture {
 
 #define BUCKET_ACTOR_TEST(name) TEST_CASE_METHOD(bucket_actor_fixture, "bucket actor: " name, "[bucket]")
 
-BUCKET_ACTOR_TEST("one catalog follows the topics within a second, and an idle cluster changes nothing") {
+BUCKET_ACTOR_TEST(
+    "one catalog follows the topics within a second, and an idle cluster only renews its sign of life") {
   start();
   const auto topic = create_topic(1);
   pass(1s);
@@ -151,11 +170,66 @@ BUCKET_ACTOR_TEST("one catalog follows the topics within a second, and an idle c
   const auto written = protocol::decode_catalog(objects.objects.at(catalogs().front())).value();
   CHECK(written.topics == std::vector<protocol::catalog_topic>{{topic, "t1", 1, 1}});
   CHECK(written.position.index == image.last());
-  const auto before = std::pair{objects.changes, image.last()};
+  const auto sign = protocol::sign_key(archive(), env.self);
+  const auto nonce = protocol::decode_sign(objects.objects.at(sign)).value().nonce;
+  const auto before = std::pair{objects.keys(), image.last()};
+  CHECK(before.first == std::vector{sign, catalogs().front()});
   const auto requests = objects.requests;
   pass(100s);
-  CHECK(before == std::pair{objects.changes, image.last()});
-  CHECK(objects.requests - requests < 110);
+  CHECK(before == std::pair{objects.keys(), image.last()});
+  CHECK(protocol::decode_sign(objects.objects.at(sign)).value().nonce != nonce);
+  CHECK(objects.requests - requests < 210);
+}
+
+BUCKET_ACTOR_TEST("the founder of an archive has the permit at once, until it sees a copy") {
+  found();
+  CHECK(status().has_permit);
+  const auto foreign = add_foreign_catalog(archive());
+  pass(3s);
+  CHECK_FALSE(status().has_permit);
+  objects.objects.erase(foreign);
+  pass(3s);
+  CHECK_FALSE(status().has_permit);
+}
+
+BUCKET_ACTOR_TEST("each start probes the store again") {
+  start();
+  CHECK_FALSE(status().has_permit);
+  objects.overwrites = true;
+  restart();
+  pass(5s);
+  CHECK_FALSE(env.bucket->may_evict());
+  CHECK_FALSE(status().may_upload);
+  CHECK(logged("If-None-Match") == 1);
+  objects.overwrites = false;
+  pass(3s);
+  CHECK(env.bucket->may_evict());
+  CHECK(objects.keys(protocol::probe_folder(archive(), env.self)).empty());
+}
+
+BUCKET_ACTOR_TEST(
+    "a rehearsal changes nothing in its archive, whoever asks, and removes its own former one") {
+  start();
+  const auto former = archive();
+  const archive_id taken{protocol::raw_id(5)};
+  const auto catalog = add_foreign_catalog(taken);
+  commit({feature_level_raised{feature_level_4}, bucket_chosen{taken, "/bucket", former, false, true}});
+  pass(15s);
+  restart();
+  CHECK(status().what == state::rehearsing);
+  CHECK_FALSE(env.bucket->may_evict());
+  CHECK(command(action::claim).error().code == ec::invalid_argument);
+  std::vector<ec> refusals;
+  const auto note = [&refusals](const auto& outcome) {
+    refusals.push_back(outcome ? ec::none : outcome.error().code);
+  };
+  env.bucket->store().create(catalog + "0", {}, note);
+  env.bucket->store().overwrite(catalog, {}, note);
+  env.bucket->store().remove(catalog, note);
+  CHECK(refusals.empty());
+  pass(1s);
+  CHECK(refusals == std::vector(3, ec::denied));
+  CHECK(objects.keys() == std::vector{catalog});
 }
 
 BUCKET_ACTOR_TEST("it waits for an upgrade and for the other nodes' buckets, and says so") {
@@ -189,7 +263,7 @@ BUCKET_ACTOR_TEST("a drawn archive that loses is removed") {
   join(1);
   raise_level();
   pass(5s);
-  REQUIRE(objects.objects.size() == 1);
+  REQUIRE_FALSE(objects.objects.empty());
   commit({bucket_chosen{archive_id{protocol::raw_id(5)}, "/bucket"}});
   pass(1s);
   CHECK(objects.objects.empty());
@@ -202,7 +276,7 @@ BUCKET_ACTOR_TEST("an outage is logged when it begins and ends, and costs few re
   const auto requests = objects.requests;
   pass(30s);
   CHECK(status().what == state::failing);
-  CHECK(objects.requests - requests < 40);
+  CHECK(objects.requests - requests < 70);
   objects.failure.reset();
   pass(2s);
   CHECK(logged("'/bucket' fails: the server is down") == 1);
@@ -275,13 +349,15 @@ BUCKET_ACTOR_TEST("a bucket without catalogs gets nothing until it is claimed") 
   const auto topic = create_topic(1);
   objects.objects.clear();
   pass(5s);
+  objects.objects.erase(protocol::sign_key(first, env.self)); // it may be older than the listing
+  pass(5s);
   CHECK(objects.objects.empty());
   CHECK(status().what == state::no_catalog);
   CHECK(env.bucket->access() == bucket_access{first, false, false});
 
   SECTION("an empty one gets a new archive") {
     CHECK(command(action::claim)->archive != first);
-    CHECK(env.bucket->access() == bucket_access{archive(), true, false});
+    CHECK(env.bucket->access() == bucket_access{archive(), true, true});
   }
   SECTION("whole paths go on") {
     add_objects(topic, 5);

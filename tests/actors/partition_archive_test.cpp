@@ -19,6 +19,7 @@ struct bucket_in_memory {
   protocol::upload_receipt receipt;
   std::deque<std::function<void()>> pending;
   bool is_down = false;
+  std::optional<std::string> expiry;
 };
 
 class store_in_memory final : public object_store {
@@ -26,6 +27,7 @@ public:
   explicit store_in_memory(bucket_in_memory& bucket) : bucket_(bucket) {}
 
   [[nodiscard]] std::string name() const override { return "memory"; }
+  [[nodiscard]] std::optional<std::string> announced_expiry() const override { return bucket_.expiry; }
   void create(std::string key, bytes content, answer<bool> done) override {
     later<bool>(done,
                 [this, key, content] { return bucket_.objects.emplace(key, bytes::copy(content)).second; });
@@ -41,7 +43,8 @@ public:
     later<bytes>(done, [this, key, position, size]() -> result<bytes> {
       const auto found = bucket_.objects.find(key);
       if (found == bucket_.objects.end()) return error{ec::not_found, key};
-      return found->second.slice(position, std::min(size, found->second.size() - position));
+      const auto begin = std::min<uint64_t>(position, found->second.size());
+      return found->second.slice(begin, std::min(size, found->second.size() - begin));
     });
   }
   void list(std::string prefix, std::string after, size_t keys_max, answer<object_listing> done) override {
@@ -150,16 +153,19 @@ struct archived_partition {
     log.bounds.local_start = std::max(log.bounds.local_start, start.to);
     bucket.pending.emplace_back([] {});
   }
-  void serve(const archive_request::raise_local_start& start) { log.bounds.local_start = start.to; }
+  void serve(const archive_request::raise_local_start& start) {
+    if (!disk_refuses) log.bounds.local_start = start.to;
+    bucket.pending.emplace_back([] {});
+  }
 
   // Empty while it is not there.
   result<bytes> read(int64_t at) {
-    if (archive->objects.cached(offset{at}) == nullptr) archive->loader.load(offset{at});
+    if (archive->objects.cached(offset{at}) == nullptr) archive->loader.load(offset{at}, 0);
     settle();
     if (auto damage = archive->loader.damage_at(offset{at})) return *damage;
     const auto block = archive->objects.cached(offset{at});
     if (block == nullptr) return bytes{};
-    archive->loader.read_on(*block);
+    archive->loader.read_on(*block, 0);
     return block->content.batches;
   }
 
@@ -193,25 +199,26 @@ struct archived_partition {
   log_changed log;
   std::vector<bytes> batches;
   timestamp appended{0};
+  bool disk_refuses = false; // to evict
   std::optional<partition_archive> archive;
 };
 
 } // namespace
 
-TEST_CASE_METHOD(archived_partition, "archive: an object costs four requests, and an idle partition none",
+TEST_CASE_METHOD(archived_partition, "archive: an object costs five requests, and an idle partition none",
                  "[bucket]") {
   log.config.retention_ms = 30LL * 24 * 3600 * 1000;
   for (int i = 0; i < 5; ++i)
     upload({1, 2});
   const auto before = requests();
   upload({3});
-  CHECK(requests() == before + 4);
+  CHECK(requests() == before + 5);
   CHECK(log.bounds.local_start == offset{11});
   CHECK(report().objects == 6);
   CHECK(bucket.receipt == protocol::upload_receipt{5, offset{11}});
   for (int i = 0; i < 1000; ++i)
     pass(interval);
-  CHECK(requests() == before + 4);
+  CHECK(requests() == before + 5);
 }
 
 TEST_CASE_METHOD(archived_partition,
@@ -257,12 +264,16 @@ TEST_CASE_METHOD(archived_partition,
   pass(interval);
   pass(interval);
   CHECK(bucket.objects.size() == 10);
+  CHECK(report().what == archive_report::state::waiting);
+  CHECK(report().saved_start == offset{0});
 
   env.bucket->set_access({archive_id{}, true, true});
   settle();
   pass(interval);
   CHECK(bucket.objects.size() == 4);
   CHECK(read(15).value() == batches[15]);
+  CHECK(report().what == archive_report::state::current);
+  CHECK(report().saved_start == offset{15});
 
   bucket.objects.emplace(key_of(2), batches[0]); // a late upload
   pass(interval * object_sweeper::intervals_per_sweep);
@@ -347,11 +358,13 @@ TEST_CASE_METHOD(archived_partition, "archive: uploads stop while the bucket lac
   CHECK(read(2).value() == batches[2]);
 }
 
-TEST_CASE_METHOD(archived_partition, "archive: eviction stops before an object that is missing", "[bucket]") {
+TEST_CASE_METHOD(archived_partition, "archive: eviction stops before an object that is missing or cut short",
+                 "[bucket]") {
   log.config.local_retention_ms = -1;
   for (int i = 0; i < 40; ++i)
     upload({1});
   const auto lost = bucket.objects.extract(key_of(20));
+  if (GENERATE(true, false)) bucket.objects[key_of(20)] = lost.mapped().slice(0, lost.mapped().size() - 1);
   if (GENERATE(true, false)) elect();
   if (GENERATE(true, false))
     log.config.local_retention_ms = 0;
@@ -362,14 +375,14 @@ TEST_CASE_METHOD(archived_partition, "archive: eviction stops before an object t
   CHECK(log.bounds.local_start == offset{20});
   CHECK_THAT(report().damage.value().message, Catch::Contains("offsets 20 to 20"));
 
-  bucket.objects.emplace(lost.key(), lost.mapped());
+  bucket.objects[lost.key()] = lost.mapped();
   pass(30s);
   CHECK(log.bounds.local_start == offset{40});
   CHECK_FALSE(report().damage);
 }
 
-TEST_CASE_METHOD(archived_partition, "archive: in an outage only a disk that is short of space evicts",
-                 "[bucket]") {
+TEST_CASE_METHOD(archived_partition,
+                 "archive: in an outage even a disk that is short of space does not evict", "[bucket]") {
   log.config.local_retention_ms = -1;
   for (int i = 0; i < 3; ++i)
     upload({1});
@@ -378,8 +391,60 @@ TEST_CASE_METHOD(archived_partition, "archive: in an outage only a disk that is 
   pass(30s);
   CHECK(log.bounds.local_start == offset{0});
   log.room_end = offset{3};
-  pass(1s);
+  pass(30s);
+  CHECK(log.bounds.local_start == offset{0});
+  bucket.is_down = false;
+  pass(30s);
   CHECK(log.bounds.local_start == offset{3});
+}
+
+TEST_CASE_METHOD(archived_partition, "archive: an announced expiry stops eviction, and uploads go on",
+                 "[bucket]") {
+  bucket.expiry = "tomorrow";
+  log.room_end = offset{1};
+  upload({1});
+  CHECK(bucket.objects.size() == 1);
+  CHECK(log.bounds.local_start == offset{0});
+  bucket.expiry.reset();
+  pass(1s);
+  CHECK(log.bounds.local_start == offset{1});
+}
+
+TEST_CASE_METHOD(archived_partition, "archive: an eviction that the disk has put off needs a new check",
+                 "[bucket]") {
+  disk_refuses = true;
+  upload({1});
+  const auto lost = bucket.objects.extract(key_of(0));
+  disk_refuses = false;
+  pass(check_trusted_for);
+  CHECK(log.bounds.local_start == offset{0});
+  bucket.objects[lost.key()] = lost.mapped();
+  pass(30s);
+  CHECK(log.bounds.local_start == offset{1});
+}
+
+TEST_CASE_METHOD(archived_partition, "archive: a reader gets an error at a gap between two sound objects",
+                 "[bucket]") {
+  upload({1});
+  upload({1, 2});
+  upload({3});
+  const auto whole = bucket.objects.at(key_of(1));
+  auto shorter = protocol::decode_object_header(whole).value();
+  shorter.end = shorter.base;
+  shorter.total_bytes -= shorter.blocks_bytes();
+  shorter.blocks.clear();
+  bucket.objects[key_of(1)] = bytes::take(protocol::encode_object_header(shorter));
+  elect();
+  CHECK_THAT(read(2).error().message, Catch::Contains("no object has offsets 1 to 2"));
+  CHECK_THAT(report().damage.value().message, Catch::Contains(key_of(1)));
+  CHECK(read(3).value() == batches[3]);
+
+  bucket.objects[key_of(1)] = whole;
+  pass(5s);
+  CHECK(read(2).value().empty()); // the cached header is found to be outdated
+  pass(5s);
+  CHECK(read(2).value() == batches[2]);
+  CHECK_FALSE(report().damage);
 }
 
 TEST_CASE_METHOD(archived_partition, "archive: the rest stays readable when most objects are gone",

@@ -33,6 +33,8 @@ struct evicting_leader : replicated_fixture {
 };
 
 struct evicting_follower : partition_follower_fixture {
+  bool is_removed = false;
+
   // Epoch 1 has written its log.
   void begin_at(int64_t local_start, int64_t log_end) {
     follower.emplace(follower_start{.key = {},
@@ -44,6 +46,7 @@ struct evicting_follower : partition_follower_fixture {
                                     .in_sync = in_sync,
                                     .settings = {},
                                     .compacted_end = offset{2},
+                                    .removed = is_removed,
                                     .local_start = offset{local_start}});
     note(follower->begin(now));
   }
@@ -62,6 +65,11 @@ struct evicting_follower : partition_follower_fixture {
     out.evicted_time = timestamp{77};
     out.epochs = {{leader_epoch{1}, offset{0}}, {leader_epoch{4}, offset{end}}};
     return out;
+  }
+  void find_objects() { note(follower->bucket_has(follower->wanted_check().value())); }
+  [[nodiscard]] std::pair<int64_t, int64_t> wanted() const {
+    const auto check = follower->wanted_check().value_or(bucket_check{});
+    return {check.from.value(), check.to.value()};
   }
   [[nodiscard]] bool evicts() const {
     return std::ranges::any_of(last,
@@ -160,6 +168,7 @@ TEST_CASE_METHOD(evicting_leader, "eviction: a removed replica may go if the buc
   asked.removed = true;
   ask_as_node_2(asked);
   CHECK(last_told<peer::replica_data>().from == offset{5});
+  CHECK(last_told<peer::replica_data>().local_start == offset{6});
   asked.last_epoch = leader_epoch{2};
   ask_as_node_2(asked);
   CHECK(last_told<peer::replica_diverged>().local_start == offset{0});
@@ -211,13 +220,17 @@ TEST_CASE_METHOD(evicting_follower,
   CHECK(follower->high_watermark() == offset{5});
   CHECK_FALSE(evicts());
   CHECK(said<peer::replica_fetch>().told_local_start == offset{6});
+  CHECK_FALSE(follower->wanted_check());
   note(follower->synced(offset{6}, now));
+  find_objects();
   CHECK(did<move_local_start>().to == offset{6});
   CHECK(did<move_local_start>().max_time == timestamp{77});
   SECTION("at once") {}
   SECTION("or later, if the disk was full") {
     note(follower->local_start_moved(offset{0}));
+    CHECK_FALSE(follower->wanted_check());
     note(follower->look_after());
+    find_objects();
     CHECK(did<move_local_start>().to == offset{6});
   }
   note(follower->local_start_moved(offset{6}));
@@ -228,12 +241,64 @@ TEST_CASE_METHOD(evicting_follower,
   CHECK(said<peer::replica_progress>().compacted_end == offset{2});
 }
 
+TEST_CASE_METHOD(evicting_follower, "eviction: a follower evicts only as far as its own node has checked",
+                 "[protocol][eviction]") {
+  begin_at(2, 9);
+  note(follower->hear(news(9, 5), now));
+  CHECK_FALSE(evicts());
+  CHECK(wanted() == std::pair<int64_t, int64_t>{2, 5});
+  const auto earlier = follower->wanted_check().value();
+  note(follower->hear(news(9, 8), now));
+  note(follower->look_after());
+  CHECK_FALSE(evicts());
+  CHECK(follower->local_start() == offset{2});
+  note(follower->bucket_has(earlier));
+  CHECK(did<move_local_start>().to == offset{5});
+  CHECK(wanted() == std::pair<int64_t, int64_t>{5, 8});
+}
+
+TEST_CASE_METHOD(evicting_follower,
+                 "eviction: an outrun follower keeps its records until they are checked or deleted",
+                 "[protocol][eviction]") {
+  begin_at(0, 5);
+  note(follower->hear(outrun(7), now));
+  CHECK(last.empty());
+  CHECK(wanted() == std::pair<int64_t, int64_t>{2, 5});
+  note(follower->bucket_has({offset{2}, offset{4}, bucket_check::cause::outrun}));
+  CHECK(last.empty());
+  note(follower->tick(follower->next_deadline().value()));
+  CHECK(said<peer::replica_fetch>().from == offset{5});
+  auto later = outrun(7);
+  later.log_start = offset{5};
+  note(follower->hear(later, now));
+  CHECK(did<begin_log_at>().at == offset{30});
+}
+
+TEST_CASE_METHOD(evicting_follower, "eviction: a replica without records begins at the local start unchecked",
+                 "[protocol][eviction]") {
+  begin_at(5, 5);
+  note(follower->hear(outrun(7), now));
+  CHECK(did<begin_log_at>().at == offset{30});
+}
+
+TEST_CASE_METHOD(evicting_follower,
+                 "eviction: a removed replica checks the records that the leader has evicted",
+                 "[protocol][eviction]") {
+  is_removed = true;
+  begin_at(2, 9);
+  note(follower->hear(news(0, 6), now));
+  CHECK_FALSE(follower->matched());
+  CHECK(wanted() == std::pair<int64_t, int64_t>{2, 6});
+  find_objects();
+  CHECK(follower->matched());
+}
+
 TEST_CASE_METHOD(evicting_follower, "eviction: a follower that has evicted more than its leader goes on",
                  "[protocol][eviction]") {
   in_sync = true;
   begin_at(6, 9);
   note(follower->hear(news(4, 3), now));
-  CHECK_FALSE(evicts());
+  CHECK_FALSE(follower->wanted_check());
   CHECK(follower->high_watermark() == offset{6});
   data(9, batch(9, 5));
   CHECK(did<write_batches>().batches.size() == 1);
@@ -258,6 +323,7 @@ TEST_CASE_METHOD(evicting_follower,
   CHECK(did<truncate_log>().set_aside);
   note(follower->log_cut(offset{0}, offset{7}, {{leader_epoch{1}, offset{0}}}, now));
   note(follower->hear(outrun(7), now));
+  find_objects();
   const auto begin = did<begin_log_at>();
   CHECK(begin.at == offset{30});
   REQUIRE(begin.evicted);
@@ -293,6 +359,7 @@ TEST_CASE_METHOD(evicting_follower, "eviction: a follower refuses epochs that no
       peer::epoch_start{leader_epoch{4}, offset{9}}, peer::epoch_start{leader_epoch{6}, offset{9}},
       peer::epoch_start{leader_epoch{5}, offset{7}}, peer::epoch_start{leader_epoch{5}, offset{30}}));
   note(follower->hear(wrong, now));
+  find_objects();
   CHECK(did<complain>().why.code == ec::corrupt_message);
 }
 
@@ -306,6 +373,7 @@ TEST_CASE_METHOD(evicting_follower, "eviction: a replica that began at the local
   answer.producers = bytes::take(of_leader.below(offset{30}).encode());
   begin_at(0, 5);
   note(follower->hear(answer, now));
+  find_objects();
   partition_fixture elected;
   elected.leader.emplace(leader_start{.key = {},
                                       .epoch = leader_epoch{6},

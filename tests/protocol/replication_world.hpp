@@ -649,6 +649,8 @@ private:
   void perform(world_node& node, follower_effects out) {
     for (auto& e : out)
       std::visit([&](auto& decided) { perform(node, decided); }, e);
+    if (const auto check = node.follower ? node.follower->wanted_check() : std::nullopt)
+      perform(node, node.follower->bucket_has(*check));
   }
   void perform(world_node& node, send_to_leader& e) { send(node, e.leader, std::move(e.what)); }
   void perform(world_node& node, write_batches& e) {

@@ -38,10 +38,11 @@ std::string state_text(const std::string& state, const std::string& reason) {
 }
 
 std::string bucket_nodes_text(const client::bucket_status& status) {
-  table rows{{">node", "state", "may upload", "may delete", ">memory"}};
+  table rows{{">node", "state", "may upload", "may evict", "may delete", ">memory"}};
   for (const auto& node : status.nodes) {
     const auto known = [&node](const std::string& text) { return node.error ? std::string{"?"} : text; };
     rows.row({std::to_string(node.id), node.state, known(node.may_upload ? "yes" : "no"),
+              known(node.may_evict ? "yes" : "no"),
               known(node.has_permit ? "yes" : (node.state == "ready" ? "not yet" : "no")),
               known(bucket_size(node.memory_bytes))});
   }
@@ -82,6 +83,9 @@ std::string bucket_partitions_text(const client::bucket_status& status) {
 
 std::vector<std::string> bucket_notes(const client::bucket_status& status) {
   std::vector<std::string> out;
+  if (status.rehearsal)
+    out.emplace_back("this cluster rehearses a restore: it only reads the archive, and what is written to it "
+                     "stays on its disks");
   for (const auto& topic : bucket_topics(status))
     if (topic.abandoned_objects > 0)
       out.push_back(joined(topic.name, " has ", topic.abandoned_objects,
@@ -100,11 +104,24 @@ std::vector<std::string> bucket_notes(const client::bucket_status& status) {
   return out;
 }
 
+std::string lack_text(const client::bucket_lack& lack) {
+  auto subject = lack.kind;
+  std::ranges::replace(subject, '_', ' ');
+  if (!lack.name.empty()) subject += " " + lack.name;
+  if (lack.node >= 0) subject += joined(" at node ", lack.node);
+  if (lack.waiting_for) subject += joined(", for ", lack.waiting_for->count() / 1000, " s");
+  return subject + ": " + lack.reason;
+}
+
 void print_bucket(console& term, const client::bucket_status& status, bool by_partition) {
   term.line("bucket   " + status.bucket);
   term.line("archive  " + (status.archive.empty() ? "none yet" : status.archive));
   for (const auto& problem : bucket_problems(status))
     term.line("problem  " + problem);
+  for (const auto& lack : status.waiting)
+    term.line("waiting  " + lack_text(lack));
+  for (const auto& lack : status.left_out)
+    term.line("left out " + lack_text(lack));
   for (const auto& note : bucket_notes(status))
     term.line("note     " + note);
   term.line("");
@@ -118,7 +135,7 @@ int show_bucket(console& term, const bucket_options& o, const client::cluster& c
                 client::bucket_status status) {
   if (!o.topic.empty()) {
     if (const auto found = cluster.topic(o.topic); !found) return fail(term, found.error());
-    std::erase_if(status.partitions, [&o](const auto& partition) { return partition.at.topic != o.topic; });
+    keep_bucket_topic(status, o.topic);
   }
   if (o.as_json)
     term.line(print(bucket_as_json(status)));
@@ -142,6 +159,7 @@ int report_decision(console& term, const client::result<client::decision>& decid
 }
 
 std::string effect_of_claim(const client::bucket_status& status) {
+  if (status.rehearsal) return "this cluster rehearses a restore, so it cannot claim the archive";
   for (const auto& node : status.nodes)
     if (!node.foreign_catalogs.empty())
       return "this would remove the catalogs that a copy of this cluster has written ("

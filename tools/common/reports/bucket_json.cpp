@@ -11,9 +11,9 @@ namespace {
 
 // A state of a later release is the gravest.
 ptrdiff_t bucket_gravity(std::string_view state) {
-  constexpr std::array<std::string_view, 9> mildest_first{"local_only", "current",   "uploading",
-                                                          "listing",    "no_permit", "unconfirmed",
-                                                          "unknown",    "failing",   "stuck"};
+  constexpr std::array<std::string_view, 11> mildest_first{
+      "local_only", "rehearsing",  "current", "waiting", "uploading", "listing",
+      "no_permit",  "unconfirmed", "unknown", "failing", "stuck"};
   return std::ranges::find(mildest_first, state) - mildest_first.begin();
 }
 
@@ -33,7 +33,20 @@ json bucket_node_as_json(const client::bucket_node& node) {
           {"foreignCatalogs", node.foreign_catalogs},
           {"problem", bucket_text(node.problem)},
           {"memoryBytes", node.memory_bytes},
-          {"error", bucket_error(node.error)}};
+          {"error", bucket_error(node.error)},
+          {"mayEvict", node.may_evict},
+          {"evictionProblems", node.eviction_problems}};
+}
+
+json bucket_lacks_as_json(const std::vector<client::bucket_lack>& lacks) {
+  auto out = json::array();
+  for (const auto& lack : lacks)
+    out.push_back(json{{"kind", lack.kind},
+                       {"name", bucket_text(lack.name)},
+                       {"reason", lack.reason},
+                       {"node", lack.node < 0 ? json{} : json(lack.node)},
+                       {"waitingMs", bucket_wait(lack.waiting_for)}});
+  return out;
 }
 
 json bucket_topic_as_json(const bucket_topic& topic) {
@@ -66,7 +79,8 @@ json bucket_partition_as_json(const client::bucket_partition& partition) {
           {"abandonedObjects", known(partition.abandoned_objects)},
           {"waitingBytes", known(partition.waiting_bytes)},
           {"waitingMs", bucket_wait(partition.waiting_for)},
-          {"damage", bucket_text(partition.damage)}};
+          {"damage", bucket_text(partition.damage)},
+          {"savedStart", bucket_offset(partition.saved_start)}};
 }
 
 } // namespace
@@ -93,11 +107,18 @@ std::vector<bucket_topic> bucket_topics(const client::bucket_status& status) {
   return out;
 }
 
+void keep_bucket_topic(client::bucket_status& status, const std::string& topic) {
+  std::erase_if(status.partitions, [&topic](const auto& partition) { return partition.at.topic != topic; });
+  std::erase_if(status.left_out,
+                [&topic](const auto& lack) { return !lack.name.empty() && lack.name != topic; });
+}
+
 std::vector<std::string> bucket_problems(const client::bucket_status& status) {
   constexpr size_t waiting_named_max = 10;
   std::vector<std::string> out;
   for (const auto& node : status.nodes) {
     if (node.error) out.push_back(joined("node ", node.id, " does not answer: ", node.error->message));
+    out.insert(out.end(), node.eviction_problems.begin(), node.eviction_problems.end());
     if (node.problem.empty()) continue;
     const auto name = joined("node ", node.id);
     out.push_back(node.problem.starts_with(name + " has ") ? node.problem : name + ": " + node.problem);
@@ -133,7 +154,10 @@ json bucket_as_json(const client::bucket_status& status) {
           {"partitions", std::move(partitions)},
           {"folders", status.folders},
           {"otherArchives", status.other_archives},
-          {"surveyError", bucket_error(status.survey_error)}};
+          {"surveyError", bucket_error(status.survey_error)},
+          {"rehearsal", status.rehearsal},
+          {"waiting", bucket_lacks_as_json(status.waiting)},
+          {"leftOut", bucket_lacks_as_json(status.left_out)}};
 }
 
 } // namespace pessoa::cli

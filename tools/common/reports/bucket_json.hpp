@@ -17,6 +17,9 @@ struct bucket_topic {
 };
 std::vector<bucket_topic> bucket_topics(const client::bucket_status& status);
 
+// Removes what is about other topics.
+void keep_bucket_topic(client::bucket_status& status, const std::string& topic);
+
 // Sentences about all that a person must mend, or that has not answered.
 std::vector<std::string> bucket_problems(const client::bucket_status& status);
 

@@ -165,7 +165,7 @@ reply show_bucket(const call& c) {
   const auto topic = text_parameter(c.http, "topic");
   if (topic) PESSOA_CHECK(c.caller->cluster.topic(*topic));
   PESSOA_TRY(auto status, client::bucket_admin{c.caller->cluster}.status());
-  if (topic) std::erase_if(status.partitions, [&topic](const auto& each) { return each.at.topic != *topic; });
+  if (topic) keep_bucket_topic(status, *topic);
   auto out = bucket_as_json(status);
   if (!topic) out.erase("partitions");
   return json_response(out);

@@ -13,6 +13,11 @@ const TONES = {
   warn: ['waiting', 'upgrading', 'unconfirmed', 'no_permit'],
 };
 const stateBadge = ({state}) => badge(state, Object.keys(TONES).find(tone => TONES[tone].includes(state)) ?? '');
+// A node that waits is held up, but partitions wait in every interval.
+const uploadBadge = row => row.state === 'waiting' ? badge(row.state, '') : stateBadge(row);
+
+const lackText = ({kind, name, node, waitingMs, reason}) => [kind.replace('_', ' '), name && ` ${name}`, node !== null && ` at node ${node}`,
+  waitingMs !== null && `, for ${duration(waitingMs)}`, `: ${reason}`].filter(Boolean).join('');
 
 // Unknown while a leader has not answered.
 const total = (rows, name) => rows.some(row => row[name] === null) ? null : sum(rows.map(row => row[name]));
@@ -21,23 +26,27 @@ const uploadColumns = {
   '>Objects': row => count(row.objects),
   '>Uploaded': [row => bytes(row.bucketBytes), row => row.bucketBytes],
   '>Waiting': [row => [bytes(row.waitingBytes), row.waitingMs !== null && h('small.block', `for ${duration(row.waitingMs)}`)], row => row.waitingBytes],
-  'State': [row => [stateBadge(row), row.damage && badge('damaged', 'bad'), h('small.block.reason', row.reason)], row => row.state],
+  'State': [row => [uploadBadge(row), row.damage && badge('damaged', 'bad'), h('small.block.reason', row.reason)], row => row.state],
 };
 
 const nodeTable = nodes => table({
   'Node': node => h('b', `Node ${node.id}`),
   'State': stateBadge,
   'May upload': node => node.error ? '–' : node.mayUpload ? 'yes' : 'no',
+  'May evict': node => node.error ? '–' : node.mayEvict ? 'yes' : 'no',
   'May delete': node => node.error ? '–' : node.hasPermit ? 'yes' : node.state === 'ready' ? 'not yet' : 'no',
   '>Memory': [node => bytes(node.error ? null : node.memoryBytes), node => node.memoryBytes],
 }, nodes);
 
-function summary({bucket, archive, problems, topics, folders, otherArchives}) {
+function summary({bucket, archive, problems, topics, folders, otherArchives, rehearsal, waiting, leftOut}) {
   const others = [...folders.map(id => `Folder ${id} belongs to no topic of this cluster.`),
     ...otherArchives.map(id => `Archive ${id} is not this cluster's, and another cluster may use it.`)];
   return [
     h('p', h('code', bucket), archive && [', archive ', h('code', archive)]),
     problems.length > 0 && notice('bad', 'The bucket needs attention', problems),
+    rehearsal && notice('', 'This cluster rehearses a restore', ['It only reads the archive, and what is written to it stays on its disks.']),
+    waiting.length > 0 && notice('', 'Still to be saved', waiting.map(lackText)),
+    leftOut.length > 0 && notice('', 'A restore would lack', leftOut.map(lackText)),
     others.length > 0 && notice('', 'The bucket has other folders', others, "'pessoa bucket purge ID' deletes one."),
     stats(stat('Uploaded', bytes(total(topics, 'bucketBytes')), plural(total(topics, 'objects'), 'object')),
       stat('Evicted records', count(total(topics, 'evictedRecords')), BY_OFFSETS),
