@@ -12,6 +12,8 @@
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
 
+#include <algorithm>
+
 namespace pessoa::api {
 
 namespace {
@@ -119,15 +121,22 @@ public:
           if (!listed) return outcome{listed.error()};
           auto reads = kj::heapArrayBuilder<kj::Promise<result<sign_of_life>>>(listed->size());
           for (const auto& object : *listed)
-            reads.add(self.sign(object.key));
+            reads.add(self.sign(object));
           return all_or_first_error(reads.finish());
         });
   }
 
-  [[nodiscard]] kj::Promise<result<chain_check>> chain(const chain_check& check, size_t objects_max) const {
-    if (check.is_finished()) return result<chain_check>{check};
-    return ask<chain_check>([&](auto done) {
-      protocol::continue_chain_check(store(), archive_, check, objects_max, std::move(done));
+  [[nodiscard]] kj::Promise<result<std::vector<chain_check>>>
+  chains(const std::vector<chain_check>& checks) const {
+    using outcome = result<std::vector<chain_check>>;
+    if (std::ranges::all_of(checks, [](const chain_check& check) { return check.newest >= 0; }))
+      return continued(checks);
+    return signs().then([self = *this, all = checks](
+                            const result<std::vector<sign_of_life>>& found) mutable -> kj::Promise<outcome> {
+      if (!found) return outcome{found.error()};
+      for (auto& check : all)
+        if (check.newest < 0) protocol::check_empty_chain(check, self.archive_, *found);
+      return self.continued(all);
     });
   }
 
@@ -171,9 +180,26 @@ private:
             });
   }
 
-  [[nodiscard]] kj::Promise<result<sign_of_life>> sign(const std::string& key) const {
-    return ask<bytes>([&](auto done) { store().read(key, 0, protocol::sign_bytes_max, std::move(done)); })
-        .then([self = *this, key](const result<bytes>& data) -> result<sign_of_life> {
+  [[nodiscard]] kj::Promise<result<std::vector<chain_check>>>
+  continued(const std::vector<chain_check>& checks) const {
+    static_assert(archived_partitions_max <= checked_objects_max);
+    auto steps = kj::heapArrayBuilder<kj::Promise<result<chain_check>>>(checks.size());
+    for (const auto& check : checks)
+      if (check.is_finished())
+        steps.add(result<chain_check>{check});
+      else
+        steps.add(ask<chain_check>([&](auto done) {
+          protocol::continue_chain_check(store(), archive_, check, checked_objects_max / checks.size(),
+                                         std::move(done));
+        }));
+    return all_or_first_error(steps.finish());
+  }
+
+  [[nodiscard]] kj::Promise<result<sign_of_life>> sign(const listed_object& object) const {
+    // It may have grown since it was listed.
+    return ask<bytes>(
+               [&](auto done) { store().read(object.key, 0, 2 * object.size + 1024, std::move(done)); })
+        .then([self = *this, key = object.key](const result<bytes>& data) -> result<sign_of_life> {
           if (!data && data.error().code == ec::not_found)
             return self.unusable(key, {ec::overloaded, "it has just been removed"});
           PESSOA_CHECK(data);
@@ -308,13 +334,9 @@ kj::Promise<result<std::vector<sign_of_life>>> read_signs_of_life(front& node, c
 
 kj::Promise<result<std::vector<chain_check>>> check_archived_chains(front& node, const archive_id& archive,
                                                                     const std::vector<chain_check>& checks) {
-  static_assert(archived_partitions_max <= checked_objects_max);
   const auto reading = archive_reading::begin(node, archive);
   if (!reading) return result<std::vector<chain_check>>{reading.error()};
-  auto steps = kj::heapArrayBuilder<kj::Promise<result<chain_check>>>(checks.size());
-  for (const auto& check : checks)
-    steps.add(reading->chain(check, checked_objects_max / checks.size()));
-  return all_or_first_error(steps.finish());
+  return reading->chains(checks);
 }
 
 kj::Promise<result<controller_outcome>> elect_from_bucket(front& node, elect_leader_request request) {

@@ -149,4 +149,15 @@ void continue_chain_check(object_store& store, const archive_id& archive, chain_
       .read_header();
 }
 
+void check_empty_chain(chain_check& check, const archive_id& archive,
+                       const std::vector<sign_of_life>& signs) {
+  auto end = no_offset;
+  for (const auto& sign : signs)
+    if (const auto found = sign.uploaded.find(check.partition); found != sign.uploaded.end())
+      end = std::max(end, found->second);
+  if (end <= offset{0}) return;
+  check.gaps = {{0, 0, offset{0}, end,
+                 joined("all objects in ", partition_folder(archive, check.partition), " are missing")}};
+}
+
 } // namespace pessoa::protocol

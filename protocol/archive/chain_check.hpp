@@ -13,4 +13,7 @@ namespace pessoa::protocol {
 void continue_chain_check(object_store& store, const archive_id& archive, chain_check check,
                           size_t objects_max, object_store::answer<chain_check> done);
 
+// For a partition without any object: adds a gap if a sign of life says that it had one, since the newest is never deleted.
+void check_empty_chain(chain_check& check, const archive_id& archive, const std::vector<sign_of_life>& signs);
+
 } // namespace pessoa::protocol

@@ -20,7 +20,7 @@ std::string sign_key(const archive_id& archive, node_id node) {
 std::vector<uint8_t> encode_sign(const sign_of_life& sign) {
   field_writer out{catalog_version};
   const int64_t interval_ms = std::chrono::duration_cast<std::chrono::milliseconds>(sign.interval).count();
-  out.put_all(topic_id{sign.cluster.raw()}, sign.node, sign.nonce, interval_ms);
+  out.put_all(topic_id{sign.cluster.raw()}, sign.node, sign.nonce, interval_ms, sign.uploaded);
   return seal_catalog_object(sign_magic, out);
 }
 
@@ -29,7 +29,7 @@ result<sign_of_life> decode_sign(byte_view data) {
   sign_of_life out;
   topic_id cluster;
   int32_t interval_ms = 0;
-  in.get_all(cluster, out.node, out.nonce, interval_ms);
+  in.get_all(cluster, out.node, out.nonce, interval_ms, out.uploaded);
   if (!in.ended()) return error{ec::corrupt_data, "the sign of life is malformed"};
   out.cluster = cluster_id{cluster.raw()};
   out.interval = std::chrono::milliseconds{interval_ms};

@@ -14,7 +14,6 @@ namespace pessoa::protocol {
 std::string signs_folder(const archive_id& archive);           // "ARCHIVE/alive/"
 std::string sign_key(const archive_id& archive, node_id node); // ... "NODE"
 
-inline constexpr size_t sign_bytes_max = 128;
 std::vector<uint8_t> encode_sign(const sign_of_life& sign);
 // Of a whole object. Errors: corrupt_data, unsupported_version.
 result<sign_of_life> decode_sign(byte_view data);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 
 namespace pessoa {
 
@@ -18,6 +19,9 @@ struct sign_of_life {
   node_id node{-1};
   uint64_t nonce = 0; // another one with each renewal, also after a restart
   duration interval = sign_interval_max;
+  // The ends of the newest objects of the partitions that the node leads. Nothing else tells a partition whose objects and
+  // receipt are all gone from one that never had any. Not sent to clients.
+  std::map<partition_key, offset> uploaded = {};
 
   // If it stays the same for so long, its node has stopped: one renewal may fail, and the next be slow.
   [[nodiscard]] duration silence() const {

@@ -29,7 +29,7 @@ void write_chain_checks(const std::vector<chain_check>& checks, capnp::List<Chai
 
 void write_signs(const std::vector<sign_of_life>& signs, capnp::List<SignOfLife>::Builder out) {
   for (unsigned i = 0; i < out.size(); ++i) {
-    const auto& [cluster, node, nonce, interval] = signs[i];
+    const auto& [cluster, node, nonce, interval, uploaded] = signs[i];
     write(cluster, out[i].initCluster());
     out[i].setNode(node.value());
     out[i].setNonce(nonce);

@@ -59,6 +59,20 @@ class SafeRestore(RestoreWorld):
         self.restore()
         self.ok("cluster", "verify", "--bucket")
 
+    def test_a_topic_whose_whole_folder_is_missing_is_named(self):
+        archive = self.small_archive("orders", *FOR_EVER)
+        sign = self.bucket / archive / "alive" / "1"
+        seen = set()
+        self.until(lambda: sign.exists() and (seen.add(sign.read_bytes()) or len(seen) == 3), "a sign of life has followed the upload")
+        self.new_cluster()
+        shutil.rmtree(self.bucket / archive / "topics")
+        self.fails(1, "(?s)offsets 0 to 2 cannot be read: all objects in .* are missing.*nothing was restored", "restore", self.bucket)
+        self.fails(1, "all other records are restored", "restore", self.bucket, "--allow-gaps")
+        self.produce("orders", ["d"])
+        self.await_uploads("orders")
+        self.assertEqual(self.lines("orders", "%o %v"), ["3 d"])
+        self.ok("cluster", "verify", "--bucket")
+
     def test_verify_finds_evicted_records_without_any_object(self):
         self.fails(4, "has no archive", "cluster", "verify", "--bucket")
         archive = self.small_archive("orders", *EVICTED)

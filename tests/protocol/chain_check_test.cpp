@@ -124,11 +124,27 @@ TEST_CASE_METHOD(stored_chain, "chain check: the last gap covers those beyond th
   CHECK(found.back().second == 990);
 }
 
+TEST_CASE_METHOD(stored_chain, "chain check: signs of life tell that a partition had objects",
+                 "[protocol][restore]") {
+  std::vector<sign_of_life> signs(2);
+  chain_check empty{partition};
+  signs[0].uploaded[{partition.topic, partition_id{1}}] = offset{99};
+  check_empty_chain(empty, archive, signs);
+  CHECK(empty.gaps.empty());
+  signs[0].uploaded[partition] = offset{30};
+  signs[1].uploaded[partition] = offset{20};
+  check_empty_chain(empty, archive, signs);
+  CHECK(empty.gaps.at(0).end == offset{30});
+}
+
 TEST_CASE("sign of life: it is read back, and its silence is bounded", "[protocol][restore]") {
   using namespace std::chrono_literals;
-  const sign_of_life sign{cluster_id{{7}}, node_id{3}, UINT64_MAX, sign_interval(30s, 10min)};
+  const sign_of_life sign{cluster_id{{7}},
+                          node_id{3},
+                          UINT64_MAX,
+                          sign_interval(30s, 10min),
+                          {{{topic_id{{2}}, partition_id{5}}, offset{77}}}};
   auto data = encode_sign(sign);
-  CHECK(data.size() <= sign_bytes_max);
   CHECK(decode_sign(data).value() == sign);
   CHECK(sign.silence() == 32s);
   CHECK(sign_interval(30s, 200ms) == 1s);

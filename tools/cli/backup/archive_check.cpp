@@ -42,6 +42,7 @@ client::result<void> take_finished_check(const client::archive_access& archives,
   if (partition.gaps.empty()) return {};
   // Objects are deleted only after a newer one has published the start.
   PESSOA_TRY(const auto now, archives.partitions(archive, {partition.key}, false));
+  if (origin.object < 0 && now.front().origin.object >= 0) partition.gaps.clear(); // its first upload
   origin.start = std::max(origin.start, std::min(now.front().origin.start, origin.end));
   drop_gaps_below_start(partition);
   return {};
@@ -90,6 +91,12 @@ client::result<archive_findings> check_against_logs(const client::cluster& clust
         std::span{partitions}.subspan(done, std::min(chain_checks_max, partitions.size() - done));
     PESSOA_CHECK(read_origins(archives, archive, part, problems));
   }
+  std::vector<std::string> unreadable;
+  for (const auto& partition : partitions)
+    if (const auto problem = problems.find(partition.key); problem != problems.end())
+      unreadable.push_back(joined(checked_name(partition.at), ": ", problem->second));
+  std::erase_if(partitions,
+                [&](const checked_partition& partition) { return problems.contains(partition.key); });
   for (auto& partition : partitions)
     if (const auto log = logs.find(partition.at); log != logs.end())
       partition.origin.start = std::max(partition.origin.start, offset{log->second->log_start});
@@ -97,15 +104,14 @@ client::result<archive_findings> check_against_logs(const client::cluster& clust
 
   for (auto& partition : partitions) {
     const auto log = logs.find(partition.at);
-    const auto from = std::max(partition.origin.start, partition.origin.end);
-    if (log != logs.end() && !problems.contains(partition.key) && from < offset{log->second->local_start})
+    const auto from = std::max({partition.origin.start, partition.origin.end,
+                                partition.gaps.empty() ? no_offset : partition.gaps.back().end});
+    if (log != logs.end() && from < offset{log->second->local_start})
       partition.gaps.push_back(
           {0, 0, from, offset{log->second->local_start}, "they are evicted, and no object has them"});
   }
   auto out = findings_of(partitions);
-  for (const auto& partition : partitions)
-    if (const auto problem = problems.find(partition.key); problem != problems.end())
-      out.problems.push_back(joined(checked_name(partition.at), ": ", problem->second));
+  out.problems.insert(out.problems.end(), unreadable.begin(), unreadable.end());
   return out;
 }
 
@@ -118,12 +124,10 @@ client::result<void> check_archived_partitions(const client::archive_access& arc
   std::map<partition_key, checked_partition*> begun;
   std::vector<chain_check> running;
   for (auto next = partitions.begin(); next != partitions.end() || !running.empty();) {
-    for (; next != partitions.end() && running.size() < chain_checks_max; ++next)
-      if (next->origin.object >= 0) {
-        running.push_back({next->key, next->origin.object});
-        begun.emplace(next->key, &*next);
-      }
-    if (running.empty()) break;
+    for (; next != partitions.end() && running.size() < chain_checks_max; ++next) {
+      running.push_back({next->key, next->origin.object});
+      begun.emplace(next->key, &*next);
+    }
     if (progress) progress(static_cast<uint64_t>(next - partitions.begin()) - running.size());
     PESSOA_TRY(running, archives.check_chains(archive, running));
     for (const auto& check : running)
@@ -141,7 +145,7 @@ archive_findings findings_of(const std::vector<checked_partition>& partitions) {
     out.bytes += partition.bytes;
     for (const auto& gap : partition.gaps)
       out.problems.push_back(joined(checked_name(partition.at), ": ", describe_gap(gap)));
-    if (!partition.gaps.empty())
+    if (!partition.gaps.empty() && partition.gaps.back().end > partition.origin.start)
       out.give_ups.push_back(joined("'pessoa bucket give-up ", partition.at.topic, " -p ",
                                     partition.at.partition, " --before ", partition.gaps.back().end, "'"));
   }
@@ -165,7 +169,9 @@ std::string archive_problem_of(const client::cluster& cluster, const client::top
 
 std::string remedy_for(const archive_findings& found) {
   constexpr size_t commands_max = 5;
-  if (found.give_ups.empty()) return "put the objects back; 'pessoa bucket' says what else can be done";
+  if (found.give_ups.empty())
+    return "put the objects back. If they are gone for good, remove a damaged newest object, and the receipt "
+           "that names it";
   auto commands = found.give_ups;
   if (commands.size() > commands_max) {
     commands.resize(commands_max);

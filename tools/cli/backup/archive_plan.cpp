@@ -38,7 +38,8 @@ bool admit_archived_topic(const found_topic& found, std::vector<std::string>& no
   if (topic.restoring && topic.mirror) note(" was a mirror, and is an ordinary topic now");
   if (topic.restoring && !topic.mirror)
     note(" was still being restored, so it may lack records of its source");
-  const auto empty = std::ranges::count(partitions, -1, [](const auto& one) { return one.origin.object; });
+  const auto empty = std::ranges::count_if(
+      partitions, [](const auto& one) { return one.origin.object < 0 && one.origin.end == offset{0}; });
   if (empty > 0)
     note(" has no object in the bucket for ", empty, " of its ", counted(partitions.size(), "partition"),
          empty == 1 ? ": it begins" : ": they begin", " empty, at offset 0");

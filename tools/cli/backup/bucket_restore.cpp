@@ -107,27 +107,27 @@ private:
       PESSOA_CHECK(add_later_partitions(archive.id, topic));
     PESSOA_TRY(auto topics, read_topics(archive, false));
     PESSOA_TRY(const auto groups, read_groups(archive.id));
-    auto plan = plan_archive_restore(std::move(topics), groups, options_.no_retention);
-    if (plan.topics.empty()) {
-      report_.note(plan.notes);
-      return with_hint({ec::not_found, joined("archive ", archive.id, " has no topic that can be restored")},
-                       "restore the directory that 'pessoa backup' wrote");
-    }
-    PESSOA_TRY(const auto found, check_objects(archive.id, plan));
+    PESSOA_TRY(const auto found, check_objects(archive.id, topics));
     if (!found.problems.empty() && !options_.allow_gaps)
       return with_hint(incomplete(found, "nothing was restored"),
                        "put the objects back, or finish the copy of the bucket. If they are gone for good, "
                        "--allow-gaps restores all other records");
+    const auto plan = plan_archive_restore(std::move(topics), groups, options_.no_retention);
     report_.note(plan.notes);
+    if (plan.topics.empty())
+      return with_hint({ec::not_found, joined("archive ", archive.id, " has no topic that can be restored")},
+                       "restore the directory that 'pessoa backup' wrote");
     if (watch_) PESSOA_CHECK(watch_->wait(report_));
     PESSOA_CHECK(carry_out(archive.id, plan));
     return conclude(found, archive.catalog.topics);
   }
 
-  // A running cluster may delete objects meanwhile, so the plan takes over the starts.
-  client::result<archive_findings> check_objects(const archive_id& archive, archive_plan& plan) {
+  // A running cluster may delete objects meanwhile, so `topics` take over the starts. A partition that has lost all its
+  // objects begins behind them, so that its offsets are not used again.
+  client::result<archive_findings> check_objects(const archive_id& archive,
+                                                 std::vector<found_topic>& topics) {
     std::vector<checked_partition> partitions;
-    for (const auto& [topic, found] : plan.topics)
+    for (const auto& [topic, found] : topics)
       for (int32_t i = 0; i < topic.partitions; ++i)
         partitions.push_back(
             {{topic.name, i}, {topic.id, partition_id{i}}, found[static_cast<size_t>(i)].origin});
@@ -135,8 +135,11 @@ private:
       report_.show_progress("checking objects", done, partitions.size(), 0);
     });
     if (!checked) return unreadable_partition(checked.error());
+    for (auto& partition : partitions)
+      if (partition.origin.object < 0 && !partition.gaps.empty())
+        partition.origin.start = partition.origin.end = partition.gaps.back().end;
     auto next = partitions.begin();
-    for (auto& found : plan.topics)
+    for (auto& found : topics)
       for (auto& partition : found.partitions)
         partition.origin = (next++)->origin;
     return findings_of(partitions);
@@ -156,10 +159,12 @@ private:
     auto complete = check_no_folder_is_left(catalogued);
     if (found.problems.empty()) return complete;
     if (!complete) report_.note(complete.error().message);
-    return with_hint(incomplete(found, "all other records are restored"),
-                     options_.rehearse ? "put the objects back; 'pessoa cluster verify --bucket' on the "
-                                         "archive's cluster names the other remedy"
-                                       : remedy_for(found));
+    const auto why = incomplete(found, "all other records are restored");
+    if (options_.rehearse)
+      return with_hint(why, "run 'pessoa cluster verify --bucket' on the archive's own cluster");
+    return with_hint(why, found.give_ups.empty()
+                              ? "'pessoa cluster verify --bucket' says whether anything is left to mend"
+                              : remedy_for(found));
   }
 
   // A cluster that has just been started chooses its own archive first.
