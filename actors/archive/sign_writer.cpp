@@ -9,8 +9,10 @@ void sign_writer::advance() {
   const auto now = context_->now();
   if (now < due_ || running_ == running_max || !is_wanted()) return;
   auto& env = *context_->env;
-  const sign_of_life sign{context_->routes->cluster, env.self, env.random->next(),
-                          protocol::sign_interval(env.upkeep_interval, env.bucket->settings().interval)};
+  sign_of_life sign{context_->routes->cluster, env.self, env.random->next(),
+                    protocol::sign_interval(env.upkeep_interval, env.bucket->settings().interval)};
+  for (const auto& [key, report] : env.bucket->reports())
+    if (report.uploaded_end > offset{0}) sign.uploaded.emplace(key, report.uploaded_end);
   due_ = now + sign.interval;
   ++running_;
   context_->store().overwrite(protocol::sign_key(catalogs_->archive(), env.self),
