@@ -47,6 +47,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/backup_check.cpp
     check/bucket_checks.cpp
     check/bucket_checks_at_rest.cpp
+    check/bucket_checks_of_evictions.cpp
     check/client_checks.cpp
     check/cluster_checks.cpp
     check/copies.cpp
@@ -68,6 +69,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/site_checks.cpp
     check/snapshot_check.cpp
     check/survival.cpp
+    run/bucket_run.cpp
     run/clients.cpp
     run/faults.cpp
     run/faults_of_disks.cpp
@@ -79,12 +81,14 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     run/loss_run.cpp
     run/mixed.cpp
     run/operator_actions.cpp
+    run/restore_run.cpp
     run/restores.cpp
     run/restores_of_replicas.cpp
     run/run.cpp
     storage/storage_checkers.cpp
     storage/storage_run.cpp
     workload/administrator.cpp
+    workload/archive_restorer.cpp
     workload/backup_client.cpp
     workload/compacted_topic.cpp
     workload/connect_application.cpp

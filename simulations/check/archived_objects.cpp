@@ -6,10 +6,6 @@
 
 namespace pessoa::sim {
 
-bool is_key_of_partition(std::string_view key) {
-  return key.find("/topics/") != std::string_view::npos && !key.ends_with(".receipt");
-}
-
 result<archived_object> parse_object(const std::string& key, const bytes& content) {
   PESSOA_TRY(auto header, protocol::decode_object_header(content));
   if (protocol::object_key(header.archive, header.key, header.number) != key)

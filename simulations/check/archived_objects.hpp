@@ -12,7 +12,6 @@ struct archived_object {
 };
 using archived_partition = std::map<protocol::object_number, archived_object>;
 
-bool is_key_of_partition(std::string_view key);
 // Errors: it is no object, or not the one that its key names.
 result<archived_object> parse_object(const std::string& key, const bytes& content);
 std::map<partition_key, archived_partition> archived_partitions(const sim_bucket& bucket);

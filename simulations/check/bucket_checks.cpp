@@ -20,6 +20,9 @@ bucket_checks::bucket_checks(world& of, std::function<bool(const topic_id&)> has
   });
   of.bucket().sent = [this](const bucket_change& change) { sent(change); };
   of.bucket().applied = [this](const bucket_change& change, bool existed) { applied(change, existed); };
+  of.bucket().read_intact = [this](const std::string& sender, const std::string& key) {
+    read_at_[{sender, key}] = world_.now();
+  };
   look_at_nodes();
 }
 
@@ -81,6 +84,7 @@ void bucket_checks::look_at_nodes() {
 
 void bucket_checks::look_at_replica(const node_place& node, const partition_key& key) {
   const auto starts = starts_on_disk(node, key);
+  look_at_eviction(node, key, starts);
   if (starts.local_start == starts.log_start) return;
   saw_eviction_ = true;
   const auto& known = partitions_[key];
@@ -132,6 +136,7 @@ void bucket_checks::look_at_successor(const partition& of, const protocol::objec
 // -- changes of the bucket ---
 
 void bucket_checks::applied(const bucket_change& change, bool existed) {
+  if (change.is_late) late_keys_.insert(change.key);
   if (!is_key_of_partition(change.key)) return;
   if (change.is == bucket_change::kind::remove) return removed(change.key);
   if (existed) return world_.fail(immutable, change.sender + " has replaced " + change.key);

@@ -3,9 +3,14 @@
 #pragma once
 
 #include "simulations/check/archived_objects.hpp"
+#include "simulations/check/copies.hpp"
 #include "simulations/world/world.hpp"
 
 #include <array>
+
+namespace pessoa::actors {
+struct routing_snapshot;
+} // namespace pessoa::actors
 
 namespace pessoa::protocol {
 class partition_leader;
@@ -16,6 +21,7 @@ namespace pessoa::sim {
 class bucket_checks {
 public:
   static constexpr const char* evicted = "evicted_is_in_the_bucket";
+  static constexpr const char* last_copies = "last_copies_stay";
   static constexpr const char* deletions = "objects_stay_while_needed";
   static constexpr const char* paths = "paths_are_complete";
   static constexpr const char* committed = "objects_are_committed";
@@ -26,8 +32,9 @@ public:
   static constexpr const char* uploads = "uploads_catch_up";
   static constexpr const char* leaks = "the_bucket_leaks_nothing";
   static constexpr const char* memory = "bucket_memory_is_bounded";
-  static constexpr std::array<std::pair<const char*, const char*>, 11> all{{
+  static constexpr std::array<std::pair<const char*, const char*>, 12> all{{
       {evicted, "the bucket has each replica's records from the log start to the local start"},
+      {last_copies, "no replica gives up records unless its node has just had them intact in a sound store"},
       {deletions,
        "an object is deleted only with its topic, or when a log start has passed it and it is not set aside"},
       {paths, "the newest object of a partition leads to every offset from its start on"},
@@ -38,7 +45,8 @@ public:
       {abandoning, "objects are abandoned only after committed records were lost"},
       {copies, "a copy of a cluster raises no start and abandons nothing before it has claimed the bucket"},
       {uploads, "after the faults stop, the bucket alone has each log, and its start"},
-      {leaks, "then it has only paths, abandoned objects, one catalog and the groups' offsets"},
+      {leaks,
+       "then it has only paths, abandoned objects, one catalog, the groups' offsets and signs of life"},
       {memory, "a node holds no more for the bucket than its setting allows"},
   }};
 
@@ -72,6 +80,14 @@ private:
     std::map<protocol::object_number, epoch_id> writers; // of those
     std::set<protocol::object_number> abandoned;         // ever
   };
+  // At the previous look.
+  struct replica {
+    offset local_start{0};
+    offset end{0}; // of its records; 0 unless an object was harmed then, or the node's server was not sound
+    uint64_t life = 0;
+    world_time life_began = 0; // at the earliest
+    world_time seen_at = 0;
+  };
   struct complaint {
     const char* check;
     std::string why;
@@ -80,6 +96,10 @@ private:
   void look_at(const protocol::partition_leader& leader, const node_place& on);
   void look_at_nodes();
   void look_at_replica(const node_place& node, const partition_key& key);
+  void look_at_eviction(const node_place& node, const partition_key& key, replica_starts starts);
+  // An object with records of [from, end) that the replica's node cannot have just found intact.
+  [[nodiscard]] std::optional<std::string> find_harm(const node_place& node, const partition_key& key,
+                                                     offset from, offset end, const replica& before) const;
   void sent(const bucket_change& change);
   void look_at_successor(const partition& of, const protocol::object_header& next);
   void applied(const bucket_change& change, bool existed);
@@ -93,16 +113,22 @@ private:
 
   [[nodiscard]] std::optional<complaint> unrest() const;
   [[nodiscard]] std::optional<complaint> lagging(const partition_key& key, bool uploads_records) const;
-  [[nodiscard]] std::optional<complaint> leaked(const archive_id& archive) const;
+  [[nodiscard]] std::optional<complaint> leaked(const actors::routing_snapshot& routes) const;
+  // Of a key that is no object of a partition, receipt or catalog.
+  [[nodiscard]] bool may_stay(const actors::routing_snapshot& routes, const std::string& key,
+                              const bytes& content) const;
   void compare_with_leader(const partition_key& key, const partition& known);
 
   world& world_;
   std::function<bool(const topic_id&)> has_topic_;
   std::function<bool(const partition_key&)> is_damaged_;
   std::map<partition_key, partition> partitions_;
+  std::map<std::pair<std::string, partition_key>, replica> replicas_; // with the address of their node
   std::map<std::string, std::pair<partition_key, protocol::object_number>> by_key_;
-  std::map<std::pair<std::string, uint32_t>, epoch_id> senders_; // by the key and checksum of an object
-  int returns_ = 0;                                              // of the disks to older copies
+  std::map<std::pair<std::string, uint32_t>, epoch_id> senders_;      // by the key and checksum of an object
+  std::map<std::pair<std::string, std::string>, world_time> read_at_; // of an intact object, by node and key
+  std::set<std::string> late_keys_;                                   // that a late request has changed
+  int returns_ = 0;                                                   // of the disks to older copies
   bool is_copy_ = false, saw_eviction_ = false;
 };
 

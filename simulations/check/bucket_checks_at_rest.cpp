@@ -3,6 +3,7 @@
 
 #include "actors/routing.hpp"
 #include "protocol/archive/catalog_format.hpp"
+#include "protocol/archive/sign_of_life.hpp"
 #include "schema/base/joined.hpp"
 #include "simulations/check/copies.hpp"
 
@@ -55,7 +56,11 @@ std::optional<bucket_checks::complaint> bucket_checks::unrest() const {
       }
   if (!has_current_catalog(world_.bucket(), *routes))
     return complaint{uploads, "no catalog has the topics as they are"};
-  if (auto leak = leaked(routes->archive)) return leak;
+  if (auto leak = leaked(*routes)) return leak;
+  for (const auto& node : world_.nodes())
+    if (node.ready() && routes->nodes.contains(node.id())
+        && !world_.bucket().objects().contains(protocol::sign_key(routes->archive, node.id())))
+      return complaint{uploads, node.name() + " has written no sign of life"};
   if (world_.bucket().changes_under_way() > 0) return complaint{leaks, "nodes still change the bucket"};
   return std::nullopt;
 }
@@ -81,7 +86,22 @@ std::optional<bucket_checks::complaint> bucket_checks::lagging(const partition_k
   return std::nullopt;
 }
 
-std::optional<bucket_checks::complaint> bucket_checks::leaked(const archive_id& archive) const {
+bool bucket_checks::may_stay(const actors::routing_snapshot& routes, const std::string& key,
+                             const bytes& content) const {
+  if (key.starts_with(protocol::groups_folder(routes.archive))) return true;
+  if (const auto sign = protocol::decode_sign(content))
+    return key == protocol::sign_key(routes.archive, sign->node);
+  // A node removes its probes after each start. That misses a later arrival, and a node that never starts again.
+  if (!key.starts_with(protocol::archive_folder(routes.archive) + "probe/")) return false;
+  const auto is_running_owner = [&](const node_place& node) {
+    return node.ready() && routes.nodes.contains(node.id())
+           && key.starts_with(protocol::probe_folder(routes.archive, node.id()));
+  };
+  return late_keys_.contains(key) || std::ranges::none_of(world_.nodes(), is_running_owner);
+}
+
+std::optional<bucket_checks::complaint> bucket_checks::leaked(const actors::routing_snapshot& routes) const {
+  const auto& archive = routes.archive;
   for (const auto& [key, known] : partitions_)
     for (const auto& [number, object] : known.objects) {
       const auto& newest = known.objects.rbegin()->second.header;
@@ -98,7 +118,7 @@ std::optional<bucket_checks::complaint> bucket_checks::leaked(const archive_id& 
       newest_by_receipt[protocol::receipt_key(archive, key)] = known.objects.rbegin()->first;
   size_t catalogs = 0;
   for (const auto& [key, content] : world_.bucket().objects()) {
-    if (!key.starts_with(folder) || is_key_of_partition(key) || key.starts_with(folder + "groups/")) continue;
+    if (!key.starts_with(folder) || is_key_of_partition(key) || may_stay(routes, key, content)) continue;
     if (const auto newest = newest_by_receipt.find(key); newest != newest_by_receipt.end()) {
       if (const auto receipt = protocol::decode_receipt(content);
           receipt && receipt->object <= newest->second)

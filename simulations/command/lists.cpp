@@ -19,6 +19,7 @@
 #include "simulations/check/table_checks.hpp"
 #include "simulations/run/fault_kinds.hpp"
 #include "simulations/run/faults.hpp"
+#include "simulations/run/restore_run.hpp"
 #include "simulations/run/scenario.hpp"
 #include "simulations/storage/storage_run.hpp"
 #include "simulations/workload/administrator.hpp"
@@ -169,6 +170,7 @@ const named_list& checkers() {
         {"what_stands_is_found", "no producer is told that there is no topic that was there before it asked"},
     };
     out.insert(out.end(), bucket_checks::all.begin(), bucket_checks::all.end());
+    out.insert(out.end(), restore_promises::all.begin(), restore_promises::all.end());
     out.insert(out.end(), storage_checkers().begin(), storage_checkers().end());
     return out;
   }();

@@ -21,9 +21,10 @@ constexpr bool takes_a_copy(std::string_view kind) {
 // It needs a scenario with a bucket.
 constexpr bool strikes_bucket(std::string_view kind) { return kind.starts_with("bucket_"); }
 
-// The ways in which a cluster with a bucket loses committed records (loss_run.hpp).
-enum class loss_kind : uint8_t { older_disks, unclean_election, unsynced_writes };
-inline constexpr std::string_view loss_kinds[] = {"older_disks", "unclean_election", "unsynced_writes"};
+// The ways in which a cluster with a bucket loses committed records (loss_run.hpp), or is lost altogether (restore_run.hpp).
+enum class loss_kind : uint8_t { older_disks, unclean_election, unsynced_writes, all_disks };
+inline constexpr std::string_view loss_kinds[] = {"older_disks", "unclean_election", "unsynced_writes",
+                                                  "all_disks"};
 
 // The events that a fault may wait for. It then strikes the node that had the event.
 enum class moment : uint8_t {

@@ -73,6 +73,11 @@ const std::vector<fault_kind>& fault_kinds() {
       {"bucket_late", "requests to the bucket are slow or fail, and changes take effect long after that"},
       {"bucket_damage", "a read of an object returns a wrong bit, once"},
       {"bucket_slow", "all requests to the bucket take long"},
+      {"bucket_cuts", "new objects are cut short, and put back some seconds later"},
+      {"bucket_drops", "new objects are lost, although their upload has succeeded"},
+      {"bucket_careless", "a node starts again, and for a while its server ignores the conditions of writes",
+       25},
+      {"bucket_unseen", "a node starts again, and for a while has an empty store instead of the bucket", 25},
   };
   return kinds;
 }

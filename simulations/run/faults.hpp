@@ -18,6 +18,9 @@
 
 namespace pessoa::sim {
 
+// From its next start on. Requires: it is down.
+void redirect_to_server(world& in, const node_place& node, bucket_server server, world_time span);
+
 class faults {
 public:
   // Hears of every file whose bytes are not, from now on, what was written.

@@ -5,16 +5,10 @@
 #include "actors/archive/node_bucket.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/base/joined.hpp"
-#include "simulations/check/bucket_checks.hpp"
-#include "simulations/check/progress.hpp"
-#include "simulations/run/injector.hpp"
-#include "simulations/run/knobs.hpp"
+#include "simulations/run/bucket_run.hpp"
 #include "simulations/run/operator_actions.hpp"
 #include "simulations/run/targets.hpp"
-#include "simulations/workload/administrator.hpp"
-#include "simulations/workload/reader.hpp"
 #include "simulations/workload/surviving_reader.hpp"
-#include "simulations/workload/writer.hpp"
 
 #include <caf/send.hpp>
 
@@ -24,12 +18,9 @@ namespace pessoa::sim {
 
 namespace {
 
-class loss_run {
+class loss_run : bucket_run {
 public:
-  loss_run(const scenario& what, uint64_t seed) : what_(what), knobs_(what, seed), world_(seed) {}
-  ~loss_run() { end_clients(); }
-  loss_run(const loss_run&) = delete;
-  loss_run& operator=(const loss_run&) = delete;
+  loss_run(const scenario& what, uint64_t seed) : bucket_run(what, seed) {}
 
   outcome go() {
     set_up();
@@ -41,47 +32,10 @@ public:
   }
 
 private:
-  static constexpr const char* topic = "t1";
-  static constexpr world_time wait_max = 150 * second;
-
-  random_source& random() { return world_.random().faults; }
-  node_place& any_node() {
-    return *std::next(world_.nodes().begin(), static_cast<ptrdiff_t>(random().below(world_.nodes().size())));
-  }
-  [[nodiscard]] partition_key key_of(int32_t partition) const { return {id_, partition_id{partition}}; }
-  // Up to an eighth of the scenario's time.
-  void run_a_while(int64_t eighths = 1) {
-    world_.run_until(world_.now()
-                     + between(random(), 300 * millisecond, eighths * what_.seconds * second / 8));
-  }
-  void await(const std::string& what, const std::function<bool()>& done) {
-    const auto deadline = world_.now() + wait_max;
-    while (!world_.failed() && !done() && world_.now() < deadline)
-      world_.run_until(world_.now() + 50 * millisecond);
-    if (!world_.failed() && !done()) world_.fail("the_cluster_heals", "in vain the run waits until " + what);
-  }
-  void strike(fault_action action, const target& who, world_time span = 0) {
-    ++faults_[std::string{to_string(action)}];
-    injector_.apply({action, who, span}).value();
-  }
-
-  // -- nodes ---
-
   void set_up() {
-    for (int32_t i = 1; i <= what_.nodes; ++i) {
-      auto& machine = world_.add_machine(joined("10.0.0.", i));
-      world_.add_node(machine, knobs_.of_node(machine.address(), i == 1 ? "" : "10.0.0.1"),
-                      sim_disk_options::draw(world_.random().disk));
-    }
-    supervise();
-    await_uploads_allowed();
-    await("all nodes vote",
-          [this] { return world_.nodes().front().environment()->routes->load()->voters.size() == 3; });
-    create_topic();
-    auto& bucket = world_.bucket();
-    bucket.struck = [this](const char* kind) { ++faults_[kind]; };
-    bucket.faults().late_percent = static_cast<uint32_t>(4 * random().below(3));
-    bucket.faults().error_percent = static_cast<uint32_t>(4 * random().below(3));
+    std::map<std::string, std::string> config;
+    if (what_.loss == loss_kind::unsynced_writes) config = {{"flush.messages", "5000"}, {"flush.ms", "5000"}};
+    start_cluster(what_.loss == loss_kind::unclean_election ? 2 : 3, config);
     begin_clients();
     // Older disks use epochs again, so clients must not outlive them.
     if (what_.loss != loss_kind::older_disks)
@@ -89,79 +43,9 @@ private:
           std::make_unique<surviving_reader>(make_client("survivor"), client::topic_partition{topic, 0}, id_);
   }
 
-  void supervise() {
-    for (auto& node : world_.nodes())
-      node.start();
-    world_.time().after(100 * millisecond, [this] { supervise(); });
-  }
-
-  // Then the bucket has a catalog of the nodes' present lives.
-  void await_uploads_allowed() {
-    await("all nodes may upload", [this] {
-      return std::ranges::all_of(world_.nodes(), [](const node_place& node) {
-        return node.ready() && node.environment()->bucket->access().may_upload;
-      });
-    });
-  }
-
   void ask_controller(const controller_request& request) {
     auto& node = any_node();
     if (takes_requests(node) && &node != deposed_) send_to_controller(node, request);
-  }
-
-  // -- clients ---
-
-  std::unique_ptr<client_process> make_client(const std::string& role) {
-    std::string bootstrap;
-    for (const auto& node : world_.nodes())
-      if (&node != deposed_) bootstrap += joined(bootstrap.empty() ? "" : ",", node.on().address(), ":18880");
-    const auto name = joined(role, ++clients_);
-    auto& on = world_.add_machine(joined("10.0.1.", clients_));
-    return std::make_unique<client_process>(world_, on, name, knobs_.of_client(name, bootstrap));
-  }
-  client_process& add_client(const std::string& role) { return *processes_.emplace_back(make_client(role)); }
-
-  void create_topic() {
-    client::new_topic wanted{topic, what_.partitions, what_.loss == loss_kind::unclean_election ? 2 : 3,
-                             knobs_.of_topic(topic, false)};
-    wanted.config["min.insync.replicas"] = "1";
-    if (what_.loss == loss_kind::unsynced_writes)
-      wanted.config["flush.messages"] = wanted.config["flush.ms"] = "5000";
-    auto& in = add_client("admin");
-    in.connect([&in, wanted] { in.run(client::create_topic(*in.core(), wanted).ignoreResult()); });
-    await("the topic is there", [this] {
-      const auto routes = world_.nodes().front().environment()->routes->load();
-      const auto* found = routes->find(std::string_view{topic});
-      if (found != nullptr) id_ = found->id;
-      return found != nullptr;
-    });
-  }
-
-  void begin_clients() {
-    auto& writes = add_client("writer");
-    writer_ = std::make_unique<writer>(writes, history_, writes.name(), writer_options{{topic}, {}});
-    writes.connect([this] { writer_->start(); });
-    if (chance(random(), 25)) return;
-    administrator_options options;
-    options.kept = {topic};
-    options.partitions = what_.partitions;
-    options.adds_partitions = false;
-    options.fixed_settings = {""};
-    options.removes = true;
-    options.remove_mean = (200 * millisecond) << random().below(4);
-    options.empties_until = chance(random(), 60) ? INT64_MAX : 0;
-    auto& removes = add_client("administrator");
-    administrator_ = std::make_unique<administrator>(removes, history_, std::move(options));
-    removes.connect([this] { administrator_->start(); });
-  }
-
-  void end_clients() {
-    for (const auto& process : processes_)
-      process->end();
-    reader_.reset();
-    writer_.reset();
-    administrator_.reset();
-    processes_.clear();
   }
 
   // -- the loss ---
@@ -264,13 +148,7 @@ private:
     deposed_ = nullptr;
     if (what_.loss == loss_kind::older_disks) claim();
     run_a_while(3);
-    world_.say_fault("calm: all faults are over");
-    injector_.calm();
-    world_.bucket().calm();
-    writer_->stop();
-    if (administrator_) administrator_->stop();
-    await("all requests are answered",
-          [this] { return writer_->open() == 0 && (!administrator_ || administrator_->open() == 0); });
+    calm();
     if (!world_.failed()) bucket_.await_rest();
   }
 
@@ -310,14 +188,6 @@ private:
     world_.time().after(second, [this] { claim_until_permitted(); });
   }
 
-  void read_everything() {
-    auto& in = add_client("reader");
-    reader_ = std::make_unique<reader>(in, history_, reader_options{{topic}});
-    in.connect([this] { reader_->read_everything([this] { has_read_ = true; }); });
-    if (!world_.run_while_not([this] { return has_read_; }, world_.now() + wait_max))
-      world_.fail("calm_is_served", "the topic could not be read to its end");
-  }
-
   void check_survivor() {
     survivor_->resume();
     world_.run_until(world_.now() + 3 * second);
@@ -329,33 +199,7 @@ private:
                   joined("a reader from before the loss has skipped the record at offset ", *missed));
   }
 
-  outcome summarize() {
-    auto out = outcome_of(world_, what_.name);
-    out.faults = faults_;
-    out.acknowledged = history_.acknowledged_count();
-    out.read = history_.read_count();
-    out.settings = knobs_.drawn();
-    return out;
-  }
-
-  const scenario& what_;
-  knobs knobs_;
-  world world_;
-  history history_{world_};
-  progress_check progress_{world_};
-  injector injector_{world_, false};
-  bucket_checks bucket_{world_, [](const topic_id&) { return true; },
-                        [](const partition_key&) { return false; }};
-  topic_id id_;
-  const node_place* deposed_ = nullptr; // cut off from the others, with the lost history
-  std::vector<std::unique_ptr<client_process>> processes_;
-  std::unique_ptr<writer> writer_;
-  std::unique_ptr<administrator> administrator_;
-  std::unique_ptr<reader> reader_;
   std::unique_ptr<surviving_reader> survivor_;
-  int clients_ = 0; // so far
-  bool has_read_ = false;
-  std::map<std::string, uint64_t> faults_;
 };
 
 } // namespace

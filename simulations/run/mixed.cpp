@@ -87,6 +87,7 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
 
 // Kills, full disks and lost answers are the most frequent, because most recovery code runs after them.
 int32_t mixed_percent(const std::string& kind) {
+  if (kind == "bucket_careless" || kind == "bucket_unseen") return 25; // each also kills a node
   if (kind == "kill" || strikes_bucket(kind)) return 60;
   constexpr std::string_view frequent[] = {"below_reserve", "last_byte", "replica_damage",
                                            "client_cut",    "pause",     "site_cut"};

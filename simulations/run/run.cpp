@@ -21,6 +21,7 @@
 #include "simulations/run/loss_run.hpp"
 #include "simulations/run/mixed.hpp"
 #include "simulations/run/operator_actions.hpp"
+#include "simulations/run/restore_run.hpp"
 #include "simulations/storage/storage_run.hpp"
 
 #include <algorithm>
@@ -490,6 +491,7 @@ outcome run_seed(const scenario& given, uint64_t seed) {
   passed_probes().clear();
   if (what.directories > 0) return run_directories(what, seed);
   if (what.founders > 0) return run_forming(what, seed);
+  if (what.loss == loss_kind::all_disks) return run_restore(what, seed);
   if (what.loss) return run_loss(what, seed);
   run one{what, seed};
   return one.go();

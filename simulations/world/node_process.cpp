@@ -48,9 +48,9 @@ void node_process::begin() {
     drop_pools_.push_back(made->dropper());
     return made;
   };
-  seams.make_store = [this](const node::node_settings&) -> result<std::unique_ptr<object_store>> {
-    auto made = options_.bucket->connect(on().address(),
-                                         [this](std::function<void()> answer) { add_io(std::move(answer)); });
+  seams.make_store = [this](const node::node_settings& settings) -> result<std::unique_ptr<object_store>> {
+    auto made = options_.bucket->connect(
+        on().address(), [this](std::function<void()> answer) { add_io(std::move(answer)); }, settings.bucket);
     drop_pools_.push_back(std::move(made.drop));
     return std::move(made.store);
   };

@@ -83,6 +83,60 @@ TEST_CASE("sim_bucket: an outage strikes one machine, and damage one read", "[si
   CHECK(read(*cut_off.store).value() == content);
 }
 
+TEST_CASE("sim_bucket: harm and wrong servers show in reads, listings and creations", "[sim]") {
+  bucket_world made{GENERATE(range<uint64_t>(1, 5))};
+  const auto content = bytes::copy(as_bytes("records"));
+  const std::string key = "a/topics/t/0/1";
+  auto node = made.connect("a");
+  const auto create = [&] {
+    bool created = false;
+    node.store->create(key, content, [&](const result<bool>& done) { created = done.value(); });
+    made.run();
+    return created;
+  };
+  // -1: it is not there.
+  const auto size = [&] {
+    int64_t read = -1, listed = -1;
+    node.store->read(key, 0, 100,
+                     [&](const result<bytes>& got) { read = got ? std::ssize(got->view()) : -1; });
+    node.store->list("", "", 1, [&](const result<object_listing>& page) {
+      for (const auto& object : page.value().objects)
+        listed = static_cast<int64_t>(object.size);
+    });
+    made.run();
+    CHECK(read == listed);
+    return read;
+  };
+  made.bucket.faults().drop_percent = 100;
+  CHECK((create() && size() == -1));
+  made.bucket.calm();
+  CHECK((create() && size() == 7));
+  made.bucket.harm(key, 3);
+  CHECK(size() == 3);
+  made.bucket.put_back(key);
+  made.bucket.harm(key, std::nullopt);
+  CHECK(size() == -1);
+  made.bucket.calm();
+
+  made.bucket.redirect("a", bucket_server::careless, 100 * second);
+  CHECK_FALSE(create());
+  node = made.connect("a");
+  CHECK(create());
+  made.bucket.redirect("a", bucket_server::empty, 100 * second);
+  node = made.connect("a");
+  CHECK(size() == -1);
+  made.bucket.calm();
+  CHECK(size() == 7);
+}
+
+TEST_CASE("bucket: after all its faults and the loss of the cluster, a restore is whole", "[sim]") {
+  const auto out = run_seed(find_scenario("bucket_restore").value(), 1);
+  CAPTURE(out.reason, out.why);
+  CHECK(out.verdict == verdict::ok);
+  CHECK(out.features.contains("eviction"));
+  CHECK(out.read > 0);
+}
+
 TEST_CASE("scenario: a share of the seeds has a bucket, and says so when it is printed", "[scenario]") {
   const auto what = parse_scenario("s", "bucket = 25\nnode = { bucket-interval = \"2s\" }").value();
   int with_bucket = 0;
