@@ -2,7 +2,7 @@
 find_program(PESSOA_PYTHON python3 REQUIRED)
 add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
-set(files backup_queues bucket_catalogs bucket_command
+set(files backup_queues bucket_catalogs bucket_command bucket_unsaved
   cluster cold_reads compaction consume dev events expressions files formats group_lag hints http kafka kill listeners machine manual
   monitoring offsets queue queue_command queue_metrics reach records recover settings_doc start streams tables topic tutorial)
 foreach(file ${files})
@@ -13,6 +13,9 @@ endforeach()
 add_test(NAME system.bucket_stores COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bucket_stores_test.py)
 set_tests_properties(system.bucket_stores PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
   "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_STORES_TEST=$<TARGET_FILE:test_stores>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/connect:${CMAKE_SOURCE_DIR}/tests/chaos")
+add_test(NAME system.eviction_checks COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/eviction_checks_test.py)
+set_tests_properties(system.eviction_checks PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
+  "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/connect:${CMAKE_SOURCE_DIR}/tests/chaos")
 # pycapnp is built for Debian's own Python.
 add_test(NAME system.mirror_metrics COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_metrics_test.py)
 set_tests_properties(system.mirror_metrics PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
@@ -26,7 +29,7 @@ set_tests_properties(system.monitoring system.reach PROPERTIES SKIP_RETURN_CODE 
 # These run clusters of `pessoa dev` on the default ports, which a node that is started again must get back.
 set_tests_properties(system.dev system.kafka system.tutorial PROPERTIES RESOURCE_LOCK default-ports)
 # For kafka_wire.py, which reads the definitions of Kafka's messages.
-set_property(TEST system.backup_queues system.bucket_catalogs system.queue system.queue_command system.queue_metrics APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
+set_property(TEST system.backup_queues system.bucket_catalogs system.bucket_unsaved system.queue system.queue_command system.queue_metrics APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 # confluent_kafka is a package of Debian's own Python.
 add_test(NAME system.nearby COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/nearby_test.py)
 add_test(NAME system.evicted COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/evicted_test.py)
