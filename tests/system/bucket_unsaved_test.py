@@ -20,7 +20,8 @@ class Unsaved(BucketCommandWorld):
 
     def delete_records(self, node, topic, before):
         with Connection(node.kafka) as connection:
-            self.assertEqual(connection.ask("delete_records", name=topic, offset=before, timeout_ms=1000 * PATIENCE)["low_watermark"], [before])
+            answer = connection.ask("delete_records", name=topic, offset=before, timeout_ms=1000 * PATIENCE)
+        self.assertEqual(answer["low_watermark"], [before])
 
     def test_a_first_drill_has_the_offsets_and_a_restart_shows_what_waits_for_the_permit(self):
         self.start_without_early_permit()

@@ -48,7 +48,8 @@ class Checks(BucketCommandWorld):
         """The first one leads."""
         self.ok("topic", "create", "t", "-p", "1", "-r", str(len(numbers)), "-c", "segment.bytes=16KiB")
         self.ok("topic", "move", "t", "-p", "0", "--to", ",".join(map(str, numbers)))
-        self.eventually(lambda: self.described()["partitions"][0], lambda found: (found["leader"], len(found["isr"])) == (numbers[0], len(numbers)))
+        self.eventually(lambda: self.described()["partitions"][0],
+                        lambda found: (found["leader"], len(found["isr"])) == (numbers[0], len(numbers)))
 
     def bytes_on_disk(self, number):
         try:
@@ -114,7 +115,7 @@ class InADirectory(Checks):
 
     def test_a_reader_gets_an_error_where_a_shorter_object_has_replaced_a_longer_one(self):
         def write(text, end):
-            self.ok("produce", "t", "-X", "linger.ms=1000", stdin=text)
+            self.ok("produce", "t", stdin=text)
             self.await_first(uploadedEnd=end)
 
         self.start_numbered(1, *self.bucket_flags())
@@ -214,7 +215,8 @@ class OnAServer(Checks):
         def announce(request):
             status, content, headers = (*self.server.follow_rules(request), {})[:3]
             expires = "/topics/" in request.path and request.method != "DELETE" and status < 300
-            return status, content, {**headers, **({"x-amz-expiration": 'expiry-date="Fri, 1 Jan 2100 00:00:00 GMT", rule-id="all"'} if expires else {})}
+            rule = {"x-amz-expiration": 'expiry-date="Fri, 1 Jan 2100 00:00:00 GMT", rule-id="all"'}
+            return status, content, {**headers, **(rule if expires else {})}
 
         self.server.fault = announce
         node = self.start_on(self.server)
@@ -224,7 +226,8 @@ class OnAServer(Checks):
         self.let_node_work(1)
         self.assertEqual(self.first()["localStart"], 0)
         self.await_reason('evicts nothing: remove that lifecycle rule.*rule-id="all"')
-        self.assertEqual((self.run_command("bucket").status, node.metric("pessoa_bucket_may_evict"), node.metric("pessoa_bucket_ready")), (3, 0, 0))
+        self.assertEqual(self.run_command("bucket").status, 3)
+        self.assertEqual([node.metric("pessoa_bucket_" + name) for name in ("may_evict", "ready")], [0, 0])
         self.server.fault = None
         self.await_first(localStart=PART)
         self.ok("cluster", "health", "-e")
