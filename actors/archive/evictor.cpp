@@ -55,7 +55,7 @@ void evictor::advance() {
   const auto& log = context_.log;
   const auto from = checked_end();
   const bool has_enough = unraised_ >= objects_per_eviction_max
-                          || (unraised_ > 0 && context_.now() - checked_at_ >= checks_per_eviction_for);
+                          || (unraised_ > 0 && context_.now() - asked_at_ >= checks_per_eviction_for);
   const bool may_go_on = !has_enough && from < chain_.head()->end && pause_.is_over(context_.now())
                          && (log.bounds.local_start < log.room_end || log.config.local_retention_ms >= 0
                              || log.config.local_retention_bytes >= 0);
@@ -75,6 +75,7 @@ void evictor::find_next() {
 
 void evictor::check_next() {
   running_ = true;
+  if (unraised_ == 0) asked_at_ = context_.now();
   objects_.check(next_, [this](const result<void>& outcome) {
     // After a failure the object is sought again: another one may have its number by now.
     const auto object = std::exchange(next_, nullptr);

@@ -33,6 +33,7 @@ private:
   header_ptr checked_, next_;
   size_t unraised_ = 0;  // objects that were checked since the last rise
   instant checked_at_{}; // of the first of them
+  instant asked_at_{};   // likewise. Where requests are slow, each check is used at once, before it lapses
   offset raised_to_{0};
   bool running_ = false;
   retry_pause pause_;

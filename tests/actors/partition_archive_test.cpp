@@ -110,6 +110,7 @@ struct archived_partition {
       if (!bucket.pending.empty()) {
         const auto next = std::move(bucket.pending.front());
         bucket.pending.pop_front();
+        time.pass(delay);
         next();
       }
       archive->context.log = log;
@@ -199,6 +200,7 @@ struct archived_partition {
   log_changed log;
   std::vector<bytes> batches;
   timestamp appended{0};
+  duration delay{0};         // of each answer
   bool disk_refuses = false; // to evict
   std::optional<partition_archive> archive;
 };
@@ -421,6 +423,18 @@ TEST_CASE_METHOD(archived_partition, "archive: an eviction that the disk has put
   bucket.objects[lost.key()] = lost.mapped();
   pass(30s);
   CHECK(log.bounds.local_start == offset{1});
+}
+
+TEST_CASE_METHOD(archived_partition,
+                 "archive: eviction goes on although two checks take longer than one is trusted",
+                 "[bucket]") {
+  log.config.local_retention_ms = -1;
+  for (int i = 0; i < 3; ++i)
+    upload({1});
+  log.config.local_retention_ms = 0;
+  delay = check_trusted_for * 2 / 3;
+  settle();
+  CHECK(log.bounds.local_start == offset{3});
 }
 
 TEST_CASE_METHOD(archived_partition, "archive: a reader gets an error at a gap between two sound objects",

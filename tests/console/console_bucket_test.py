@@ -33,6 +33,8 @@ class Bucket(ConsoleWorld, BucketCommandWorld):
         browser.visit("bucket")
         browser.see(str(self.bucket))
         self.assertEqual(browser.figure("Evicted records"), str(RECORDS))
+        self.ok("topic", "create", "table", "-c", "cleanup.policy=compact")
+        browser.see("topic table: it is compacted", ".notice")
 
         self.break_bucket()
         page = api.get("topics/orders/records")

@@ -79,6 +79,9 @@ def test_the_bucket_is_inspected_claimed_and_purged(world, cluster, until):
         assert (status.bucket, status.complete, status.folders) == (world.path("bucket"), True, [stray.parents[1].name])
         assert [(each.partition, each.uploaded_end, each.objects, each.waiting_for) for each in status.partitions] == [
             (("orders", 0), 1, 1, None)]
+        assert (status.rehearsal, status.nodes[0].may_evict, status.partitions[0].saved_start) == (False, True, 0)
+        admin.create_topic("table", config={"cleanup.policy": "compact"})
+        assert [(lack.kind, lack.name, lack.node) for lack in admin.bucket_status().left_out] == [("topic", "table", -1)]
         admin.purge_bucket(status.folders[0])
         assert not stray.exists() and admin.claim_bucket().obstacles == []
 
