@@ -79,7 +79,7 @@ private:
   bool claim_partitions(open_request& request, session& worker, const worker_request& asked);
   [[nodiscard]] queue_cluster::leadership look_up(const partition_key& key,
                                                   const worker_request& asked) const;
-  void close_session(session_entry which, open_request& closing);
+  void close_session(session_entry which, open_request& closing, bool is_loss);
   void end_session(session_entry which);
   [[nodiscard]] bool is_wanted(const partition_key& key) const;
 

@@ -19,6 +19,12 @@ int64_t holder_of(const std::string& worker) {
   return static_cast<int64_t>(high << 32U | crc32c(as_bytes(worker)));
 }
 
+// Kafka's clients also close when a record has raised an exception, and do not say which records they have begun: they
+// release all unfinished ones in this request, or leave them held. Pessoa's own have released just those that they began.
+bool closes_with_loss(const worker_request& asked) {
+  return asked.epoch == worker_request::closes && !asked.is_native();
+}
+
 } // namespace
 
 void dispatcher::handle(request_id id, const worker_request& asked, uint64_t connection) {
@@ -35,7 +41,7 @@ void dispatcher::handle(request_id id, const worker_request& asked, uint64_t con
   auto& request = requests_.emplace(id, open_request{asked.worker, connection, asked.lock}).first->second;
   acknowledge(request, worker.holder, asked);
   if (asked.epoch == worker_request::closes) {
-    close_session(which, request);
+    close_session(which, request, closes_with_loss(asked));
     return stop_waiting(id);
   }
   change_partitions(worker, asked);
@@ -124,7 +130,8 @@ void dispatcher::acknowledge(open_request& request, int64_t holder, const worker
     if (result == queue_error::none && partition == nullptr) result = queue_error::not_leader;
     if (result != queue_error::none) continue;
     for (const auto& one : acknowledgements)
-      if (!partition->records().acknowledge(holder, one, context_.now, lock_of(request)))
+      if (!partition->records().acknowledge(holder, one, context_.now, lock_of(request),
+                                            closes_with_loss(asked)))
         part.refused.push_back(one.first);
     if (!part.refused.empty()) result = queue_error::not_the_holder;
     partition->records().sweep();
@@ -166,13 +173,13 @@ bool dispatcher::is_wanted(const partition_key& key) const {
 
 // -- the end of a session ---
 
-void dispatcher::close_session(session_entry which, open_request& closing) {
+void dispatcher::close_session(session_entry which, open_request& closing, bool is_loss) {
   const auto holder = which->second.holder;
   end_session(which);
   for (auto& [key, partition] : partitions_) {
     if (!partition.serves()) continue;
     const auto before = partition.version();
-    partition.records().return_all(holder);
+    is_loss ? partition.records().lose_all(holder, context_.now) : partition.records().return_all(holder);
     if (partition.version() == before) continue;
     closing.awaited[key] = partition.version();
     changed(key);

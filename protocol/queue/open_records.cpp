@@ -85,7 +85,8 @@ void open_records::withdraw(std::span<const acquired_range> ranges) {
       give_back(record);
 }
 
-bool open_records::acknowledge(int64_t holder, const acknowledgement& what, instant now, duration lock) {
+bool open_records::acknowledge(int64_t holder, const acknowledgement& what, instant now, duration lock,
+                               bool release_is_loss) {
   int64_t open = 0, held = 0;
   for (auto& record : between(what.first, what.last)) {
     if (record.is_done) continue;
@@ -99,7 +100,7 @@ bool open_records::acknowledge(int64_t holder, const acknowledgement& what, inst
       finish(record);
       break;
     case acknowledge_type::release:
-      release(record, now);
+      release_is_loss ? lose(record, now) : release(record, now);
       break;
     case acknowledge_type::reject:
       make_dying(record, delivery_state::rejected);

@@ -59,7 +59,8 @@ public:
   // It will not be.
   void withdraw(std::span<const acquired_range> ranges);
   // Returns false if a part of it was refused. The other parts count.
-  bool acknowledge(int64_t holder, const acknowledgement& what, instant now, duration lock);
+  bool acknowledge(int64_t holder, const acknowledgement& what, instant now, duration lock,
+                   bool release_is_loss);
   void return_all(int64_t holder);
   void lose_all(int64_t holder, instant now);
 

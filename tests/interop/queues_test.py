@@ -6,6 +6,7 @@ Run by `scripts/interop queues`. Every worker prints "PARTITION OFFSET DELIVERY_
     reject-N    rejects
     fail-K-N    releases the first K deliveries
     hang-N      never finishes the first delivery
+    throw-N     ends with an exception, and closes its consumer on the way out
     slow-S-N    renews for S seconds, then accepts
 """
 import collections
@@ -160,6 +161,20 @@ class Workers(Queue):
                 self.until(lambda: second.seen, "the second delivery")
                 self.stop(second)
                 self.assertEqual(self.counts(), {stuck: [1, 2]})
+
+    def test_a_record_that_raises_an_exception_dies_alone(self):
+        for kind in "confluent", "franz", "java/4.4.0":
+            with self.subTest(kind=kind):
+                topic = self.fresh_queue(kind)
+                poison = self.submit(topic, *["job"] * 3, "throw", *["job"] * 6)[3]
+                for _ in range(5):
+                    self.worker(kind, topic).wait()
+                self.assertEqual(self.counts()[poison], [1, 2, 3, 4, 5])
+                self.submit(topic, "job")  # a sixth delivery would come before it
+                last = self.worker(kind, topic)
+                self.until_all_is_seen()
+                self.stop(last)
+                self.assertEqual(self.counts()[poison], [1, 2, 3, 4, 5])
 
     def test_a_renewed_record_outlasts_its_lock(self):
         for kind in "java/4.4.0", "franz":

@@ -17,6 +17,8 @@ def work(message):
     action, number, *_ = value.split("-")
     if action == "hang" and count == 1:
         signal.pause()
+    if action == "throw":
+        raise ValueError(value)
     if action == "reject":
         return AcknowledgeType.REJECT
     return AcknowledgeType.RELEASE if action == "fail" and count <= int(number) else AcknowledgeType.ACCEPT

@@ -69,7 +69,7 @@ TEST_CASE("queue: the delay doubles with each release, until the record is dead"
   CHECK(w.stored_progress().open.empty());
 }
 
-TEST_CASE("queue: a lock ends unless it is renewed, and an orderly close costs no delivery", "[queue]") {
+TEST_CASE("queue: a lock ends unless it is renewed, and closing is a lost delivery", "[queue]") {
   queue_world w;
   w.produce("--");
   w.fetch("a");
@@ -80,7 +80,7 @@ TEST_CASE("queue: a lock ends unless it is renewed, and an orderly close costs n
   CHECK(w.last_fetched.acquired.front().deliveries == 2);
   w.close("a");
   CHECK(w.fetch("b") == offsets{1});
-  CHECK(w.last_fetched.acquired.front().deliveries == 1);
+  CHECK(w.last_fetched.acquired.front().deliveries == 2);
 }
 
 TEST_CASE("queue: a record that kills its workers ends as one dead letter, and spares its neighbours",

@@ -182,6 +182,21 @@ TEST_CASE("queue: a record that has died again after a seek is not dead after a 
   CHECK(w.fetch("a") == offsets{0});
 }
 
+TEST_CASE("queue: closing costs our own workers only the deliveries that they release", "[queue]") {
+  using ranges = std::vector<p::acquired_range>;
+  native_world w;
+  w.produce("--");
+  REQUIRE(w.answer_of(w.send_work(2)).acquired == ranges{{offset{0}, offset{1}, 1}});
+  p::worker_request closing;
+  closing.lock = 3s;
+  closing.epoch = p::worker_request::closes;
+  closing.acknowledgements[at(0)] = {{offset{0}, offset{0}, acknowledge_type::release, 1}};
+  w.allow_stores();
+  w.send("native", std::move(closing));
+  w.allow_stores();
+  CHECK(w.answer_of(w.send_work(2)).acquired == ranges{{offset{0}, offset{0}, 2}, {offset{1}, offset{1}, 1}});
+}
+
 TEST_CASE("queue: a worker gets nothing beside a suspect that would die of its crash", "[queue]") {
   native_world w{{{"share.delivery.count.limit", "3"}}};
   w.produce("-");

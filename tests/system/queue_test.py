@@ -1,4 +1,5 @@
 """Queues (Kafka's share groups) on real nodes, request by request. No test has an upper bound on a time, except PATIENCE."""
+import itertools
 import signal
 import time
 import unittest
@@ -95,10 +96,10 @@ class Delivery(QueueWorld):
         mixed = other.ask("share_acknowledge", [{"first_offset": 3, "last_offset": 5, "acknowledge_types": [RELEASE, ACCEPT, ACCEPT]}])
         self.assertEqual(mixed["error_code"], [0, 0])
         other.close()
-        self.assertEqual(deliveries(holder.take(1)), [(1, 2)])
+        self.assertEqual(deliveries(holder.take(1)), [(1, 3)])
         holder.disconnect()
         self.eventually(self.positions, [(1, 1)])
-        self.eventually(self.events, {"delivered": 9, "accepted": 3, "released": 3, "returned": 1, "lost": 1, "dead": 2})
+        self.eventually(self.events, {"delivered": 9, "accepted": 3, "released": 3, "lost": 2, "dead": 2})
 
     def test_a_lock_ends_and_runs_from_the_last_renewal(self):
         self.create(share_record_lock_duration_ms=1000)
@@ -184,7 +185,7 @@ class Delivery(QueueWorld):
         self.assertEqual((first.acknowledge(RELEASE, 0), first.acknowledge(ACCEPT, 1, 3, 4)), (0, 0))
         self.assertEqual(self.deliverable(second), [(0, 2), (5, 1)])
         second.close(accepted=[5])
-        self.assertEqual(self.deliverable(third), [(0, 2)])
+        self.assertEqual(self.deliverable(third), [(0, 3)])
         self.assertEqual(third.acknowledge(REJECT, 0), 0)
         self.assertEqual(deliveries(first.take_some()), [(2, 1)])
         first.disconnect()
@@ -266,6 +267,26 @@ class DeadLetters(QueueWorld):
         self.assertEqual(self.letters(),
                          [(0, b"key", b"poison", {"trace": b"7", **{"__dlq.errors." + name: value for name, value in facts.items()}})])
 
+    def test_a_record_at_which_its_workers_close_dies_alone(self):
+        self.create_with_dead_letters()
+        for releases in False, True:  # librdkafka and Java leave the unfinished records held, and franz-go releases them
+            with self.subTest(releases=releases):
+                first = self.submit(10)
+                poison, counts, finished = first + 3, [], []
+                while len(counts) < 5 or len(finished) < 9:
+                    self.assertLessEqual(len(counts), 5, counts)
+                    worker = self.worker()
+                    jobs = worker.take_some()
+                    done = list(itertools.takewhile(lambda offset: offset != poison, offsets(jobs)))
+                    counts += [job.deliveries for job in jobs if job.offset == poison]
+                    finished += done
+                    last_words = verdicts(ACCEPT, done) + verdicts(RELEASE, offsets(jobs)[len(done):] if releases else [])
+                    self.assertFalse(any(worker.ask("share_acknowledge", last_words, share_session_epoch=CLOSE)["error_code"]))
+                    if len(counts) == 5:
+                        self.eventually(lambda: self.positions()[0][1], 9 - len(finished))
+                self.assertEqual((counts, sorted([poison, *finished])), ([1, 2, 3, 4, 5], list(range(first, first + 10))))
+        self.assertEqual([letter.headers["__dlq.errors.offset"] for letter in self.letters()], [b"3", b"13"])
+
     def test_a_letter_may_exceed_the_targets_limit(self):
         self.create_with_dead_letters("-c", "max.message.bytes=2000")
         self.append([(None, b"large" * 20_000)])
@@ -315,12 +336,13 @@ class Failures(QueueWorld):
         self.assertEqual([worker.acknowledge(verdict, offset) for offset, verdict in enumerate((RELEASE, ACCEPT, REJECT, RELEASE))],
                          [0] * 4)
         settings = self.settings()
-        for ending in signal.SIGKILL, signal.SIGTERM:
+        for count, ending in enumerate((signal.SIGKILL, signal.SIGTERM), 1):
             self.nodes[-1].end(ending)
             self.start(new=False)
             self.assertEqual(self.settings(), settings)
             worker = self.worker()
-            self.assertEqual(self.deliverable(worker), [(0, 2), (3, 2), (4, 1), (5, 1)])
+            self.assertEqual(self.deliverable(worker), [(0, count + 1), (3, count + 1), (4, count), (5, count)])
+            self.assertEqual(worker.acknowledge(RELEASE, 0, 3, 4, 5), 0)
             worker.close()
             worker.disconnect()
         self.eventually(self.positions, [(0, 4)])
@@ -441,7 +463,7 @@ class Administration(QueueWorld):
                 code, message = self.alter({"errors.deadletterqueue.copy.record.enable": "true", name: value})
                 self.assertEqual(code, INVALID_CONFIG)
                 self.assertIn(reason, message)
-        self.assertEqual(self.alter({"share.oder": None}, config_operation=DELETE)[0], INVALID_CONFIG)
+        self.assertEqual(self.alter({"share.oder": None}, config_operation=DELETE), (0, ""))
         self.assertEqual(self.alter({"share.order": "key"}, validate_only=True), (0, ""))
         self.assertEqual(self.alter({"share.order": "key"}, "other", validate_only=True), (0, ""))
         self.assertEqual((self.settings(), self.listed()), (before, [(b"mail", b"share")]))

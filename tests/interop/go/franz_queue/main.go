@@ -27,6 +27,8 @@ func work(client *kgo.Client, record *kgo.Record) kgo.AckStatus {
 			record.Ack(kgo.AckRenew)
 			client.FlushAcks(context.Background())
 		}
+	case words[0] == "throw":
+		panic(string(record.Value))
 	case words[0] == "reject":
 		return kgo.AckReject
 	case words[0] == "fail" && count <= number:
@@ -49,6 +51,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
+	defer client.Close()
 	running, stop := context.WithCancel(context.Background())
 	go func() {
 		os.Stdin.Read(make([]byte, 1))
@@ -58,5 +61,4 @@ func main() {
 		client.PollFetches(running).EachRecord(func(record *kgo.Record) { record.Ack(work(client, record)) })
 		client.FlushAcks(context.Background())
 	}
-	client.Close()
 }

@@ -33,6 +33,7 @@ public final class QueueWorker {
       return AcknowledgeType.valueOf("RENEW"); // by name, because 4.1 lacks it
     }
     return switch (words[0]) {
+      case "throw" -> throw new IllegalArgumentException(record.value());
       case "reject" -> AcknowledgeType.REJECT;
       case "fail" -> count <= Integer.parseInt(words[1]) ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT;
       default -> AcknowledgeType.ACCEPT;
