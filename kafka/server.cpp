@@ -124,6 +124,53 @@ const row* find_row(int16_t key) {
   return nullptr;
 }
 
+// An API that is not named here waits for all earlier writes, and all later requests wait for it.
+request_kind kind_of_api(api_key key) {
+  switch (key) {
+  case api_key::produce:
+    return request_kind::produce;
+  case api_key::join_group:
+  case api_key::sync_group:
+  case api_key::heartbeat:
+  case api_key::leave_group:
+  case api_key::offset_commit:
+  case api_key::consumer_group_heartbeat:
+  case api_key::share_group_heartbeat:
+    return request_kind::group_member;
+  case api_key::share_fetch:
+  case api_key::share_acknowledge:
+    return request_kind::queue_worker;
+  case api_key::metadata: // Kafka too answers before a topic that it creates is there
+  case api_key::find_coordinator:
+  case api_key::api_versions:
+  case api_key::fetch:
+  case api_key::list_offsets:
+  case api_key::offset_for_leader_epoch:
+  case api_key::offset_fetch:
+  case api_key::consumer_group_describe:
+  case api_key::share_group_describe:
+  case api_key::describe_acls:
+  case api_key::describe_client_quotas:
+  case api_key::describe_cluster:
+  case api_key::describe_configs:
+  case api_key::describe_groups:
+  case api_key::describe_log_dirs:
+  case api_key::describe_producers:
+  case api_key::describe_quorum:
+  case api_key::describe_share_group_offsets:
+  case api_key::describe_topic_partitions:
+  case api_key::describe_transactions:
+  case api_key::describe_user_scram_credentials:
+  case api_key::list_config_resources:
+  case api_key::list_groups:
+  case api_key::list_partition_reassignments:
+  case api_key::list_transactions:
+    return request_kind::read;
+  default:
+    return request_kind::other_write;
+  }
+}
+
 error unknown_request(const request_head& head) {
   auto version = std::to_string(head.version);
   if (head.api == nullptr)
@@ -153,6 +200,12 @@ class server final : public service {
 public:
   explicit server(service_options options)
       : options_(std::make_shared<const service_options>(std::move(options))) {}
+
+  [[nodiscard]] request_kind kind_of(const caller& from, const request_frame& frame) const override {
+    if (from.is_login_raw || frame.size < sizeof(int16_t)) return request_kind::other_write;
+    const auto key = static_cast<api_key>(load_be<int16_t>(frame.data.get()));
+    return key == api_key::fetch && from.fetches != nullptr ? request_kind::session_fetch : kind_of_api(key);
+  }
 
   kj::Promise<answer> serve(const std::shared_ptr<caller>& from, request_frame frame) override {
     if (is_produce(frame)) {

@@ -65,7 +65,12 @@ kj::Promise<void> kafka_connection::run() {
 kj::Promise<void> kafka_connection::read_on() {
   for (;;) {
     if (leaving_ || ended_) return kj::READY_NOW;
-    if (muted() || !has_room()) return when_allowed().then([this] { return read_on(); });
+    if (muted() || !may_go_on()) return when_allowed().then([this] { return read_on(); });
+    if (next_) {
+      if (serve_next()) continue;
+      // Its answer may be there as soon as the loop turns, and end the connection.
+      return kj::evalLater([this] { return read_on(); });
+    }
     auto got = frames_.take();
     if (!got) return frames_.more().then([this] { return read_on(); });
     if (!*got) {
@@ -73,9 +78,8 @@ kj::Promise<void> kafka_connection::read_on() {
     } else if (!**got) {
       peer_gone_ = true;
       end();
-    } else if (!serve(std::move(***got))) {
-      // Its answer may be there as soon as the loop turns, and end the connection.
-      return kj::evalLater([this] { return read_on(); });
+    } else {
+      keep(std::move(***got));
     }
   }
 }
@@ -92,11 +96,25 @@ bool kafka_connection::has_room() const {
   return turns_.size() < requests_max && unsent_bytes() < options_.unsent_bytes_max;
 }
 
-bool kafka_connection::serve(kafka_frame frame) {
-  auto& t = *turns_.emplace_back(std::make_shared<turn>(this));
-  traffic_.unanswered.fetch_add(1, std::memory_order_relaxed);
+void kafka_connection::wake_reader() {
+  if (!wake_reader_ || !may_go_on()) return;
+  wake_reader_->fulfill();
+  wake_reader_ = nullptr;
+}
+
+void kafka_connection::keep(kafka_frame frame) {
   kafka::request_frame request{std::move(frame.data), frame.size,
                                std::make_shared<byte_budget::ticket>(std::move(frame.ticket))};
+  const auto kind = service_.kind_of(*caller_, request);
+  next_ = next_request{std::move(request), kind};
+}
+
+bool kafka_connection::serve_next() {
+  auto request = std::move(next_->frame);
+  auto& t = *turns_.emplace_back(std::make_shared<turn>(this, next_->kind));
+  next_.reset();
+  order_.begin(t.kind);
+  traffic_.unanswered.fetch_add(1, std::memory_order_relaxed);
   if (service_.serve_directly(caller_, request, turns_.back())) {
     if (caller_->pause > duration{0})
       muted_until_ = std::max(muted_until_, loop_.timer().now() + to_kj(std::exchange(caller_->pause, {})));
@@ -126,6 +144,8 @@ void kafka_connection::answered(turn& of, kafka::answer answer) {
     unsent_->bytes.fetch_add(answer.message->size, std::memory_order_relaxed);
   }
   of.answer = std::move(answer);
+  order_.end(of.kind);
+  wake_reader();
 }
 
 // -- answers ---
@@ -197,10 +217,7 @@ void kafka_connection::settle() {
       muted_until_ = std::max(muted_until_, loop_.timer().now() + to_kj(done->answer->mute));
     if (done->answer->close) refuse(*done->answer->close);
   }
-  if (wake_reader_ && has_room()) {
-    wake_reader_->fulfill();
-    wake_reader_ = nullptr;
-  }
+  wake_reader();
 }
 
 size_t kafka_connection::fill_chunk() {
@@ -295,6 +312,7 @@ kj::Promise<void> kafka_connection::finish() {
   ended_ = leaving_ = true;
   reading_ = nullptr;
   writing_ = nullptr;
+  next_.reset();
   traffic_.unanswered.fetch_sub(turns_.size(), std::memory_order_relaxed);
   for (auto& open : turns_)
     let_go(*open);

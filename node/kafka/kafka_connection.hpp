@@ -2,7 +2,8 @@
 // requests.
 //
 // Requests are served side by side, a bounded number at a time; while there are too many, or too many bytes
-// of answers wait, or the peer is muted, nothing is read on. A request without an answer (acks=0) has a turn
+// of answers wait, or the peer is muted, or the next one waits for earlier writes (kafka/request_order.hpp),
+// nothing is read on. A request without an answer (acks=0) has a turn
 // as well. The memory and budgets that an answer holds are released as it is written.
 //
 // The connection ends when the peer does, when an answer says so, when the peer breaks the framing, keeps us
@@ -13,6 +14,7 @@
 // Lives on one loop. Format: docs/internals/formats/kafka-framing.md.
 #pragma once
 
+#include "kafka/request_order.hpp"
 #include "kafka/service.hpp"
 #include "node/kafka/kafka_frame_reader.hpp"
 #include "node/stream/stream_listener.hpp"
@@ -75,7 +77,7 @@ public:
 private:
   // A request until its answer is written. The answering side may keep it for longer.
   struct turn final : kafka::answer_listener {
-    explicit turn(kafka_connection* of) : of(of) {}
+    turn(kafka_connection* of, kafka::request_kind kind) : of(of), kind(kind) {}
     void answered(kafka::answer told) override {
       if (of == nullptr || answer) return;
       auto& connection = *of;
@@ -84,16 +86,25 @@ private:
     }
 
     kafka_connection* of; // null: the connection has let go of it
+    const kafka::request_kind kind;
     std::optional<kafka::answer> answer;
     uint64_t end = 0;                    // in bytes queued, once lined up
     kj::Promise<void> serving = nullptr; // when it is served by a promise
+  };
+
+  struct next_request {
+    kafka::request_frame frame;
+    kafka::request_kind kind = kafka::request_kind::read;
   };
 
   kj::Promise<void> read_on();
   [[nodiscard]] bool muted() const { return muted_until_ > loop_.timer().now(); }
   kj::Promise<void> when_allowed();
   [[nodiscard]] bool has_room() const;
-  bool serve(kafka_frame frame); // false: by a promise
+  [[nodiscard]] bool may_go_on() const { return has_room() && (!next_ || order_.admits(next_->kind)); }
+  void wake_reader();
+  void keep(kafka_frame frame);
+  bool serve_next(); // false: by a promise
   void answered(turn& of, kafka::answer answer);
 
   void write();
@@ -129,6 +140,9 @@ private:
   kj::TimePoint muted_until_, write_began_, last_written_, opened_;
   kj::PromiseFulfillerPair<void> end_ = kj::newPromiseAndFulfiller<void>();
   kj::Own<kj::PromiseFulfiller<void>> wake_reader_;
+
+  kafka::request_order order_;
+  std::optional<next_request> next_; // read, and not begun
 
   // Answers come in any order and are lined up, in order, as pieces; counts are of bytes since the beginning.
   std::deque<std::shared_ptr<turn>> turns_; // the first of them lined up

@@ -1,3 +1,4 @@
+#include "kafka/request_order.hpp"
 #include "tests/kafka/kafka_fixture.hpp"
 
 using namespace pessoa;
@@ -120,4 +121,31 @@ TEST_CASE("kafka: a malformed request ends the connection, at whatever byte it i
   auto a = c.get(frame_of(whole));
   CHECK_FALSE(a.close.has_value());
   CHECK(a.message.has_value());
+}
+
+TEST_CASE("kafka: only writes of one kind are served beside an open write", "[kafka]") {
+  one_thread_node n;
+  REQUIRE(n.start().ok());
+  const node_peer c{n};
+  const auto kind = [&](api_key key) {
+    return c.served->kind_of(*c.from, head(static_cast<int16_t>(key), 0));
+  };
+  const auto write = GENERATE(api_key::produce, api_key::offset_commit, api_key::share_acknowledge);
+  constexpr int pipelined = 100;
+  request_order order;
+  order.begin(kind(api_key::fetch));
+  for (int i = 0; i < pipelined; ++i) {
+    REQUIRE(order.admits(kind(write)));
+    order.begin(kind(write));
+  }
+  for (int i = 0; i < pipelined; ++i) {
+    CHECK_FALSE(order.admits(kind(api_key::list_offsets)));
+    CHECK_FALSE(order.admits(kind(api_key::delete_records)));
+    order.end(kind(write));
+  }
+  CHECK(order.admits(kind(api_key::list_offsets)));
+  REQUIRE(order.admits(kind(api_key::delete_records)));
+  order.begin(kind(api_key::delete_records));
+  CHECK_FALSE(order.admits(kind(api_key::delete_records)));
+  CHECK_FALSE(order.admits(kind(write)));
 }
