@@ -7,7 +7,7 @@ namespace pessoa::kafka {
 
 namespace {
 
-constexpr std::string_view user_entity = "user", client_entity = "client-id";
+constexpr std::string_view user_entity = "user", client_entity = "client-id", address_entity = "ip";
 constexpr int8_t match_exact = 0, match_default = 1, match_any = 2;
 
 using quota_filter = describe_client_quotas_request;
@@ -21,7 +21,8 @@ error unknown_entity(const std::string& type) {
 result<void> check_quota_filter(const quota_filter& filter) {
   std::set<std::string_view> types;
   for (const auto& part : filter.components) {
-    if ((part.entity_type != user_entity && part.entity_type != client_entity && part.entity_type != "ip")
+    if ((part.entity_type != user_entity && part.entity_type != client_entity
+         && part.entity_type != address_entity)
         || !types.insert(part.entity_type).second)
       return unknown_entity(part.entity_type);
     if (part.match_type < match_exact || part.match_type > match_any
@@ -50,6 +51,10 @@ void write_quota_entity(const quota_key& key, Parts& out) {
 }
 
 result<std::vector<quota_change>> read_quota_changes(const alter_client_quotas_request::entry& in) {
+  // A quota that cannot exist here can be removed.
+  if (in.entity.size() == 1 && in.entity.front().entity_type == address_entity
+      && std::ranges::all_of(in.operations, [](const auto& operation) { return operation.remove; }))
+    return std::vector<quota_change>{};
   quota_key key;
   for (const auto& part : in.entity) {
     auto& name = part.entity_type == user_entity ? key.user : key.client_id;
@@ -62,6 +67,7 @@ result<std::vector<quota_change>> read_quota_changes(const alter_client_quotas_r
   std::vector<quota_change> out;
   for (const auto& operation : in.operations) {
     const auto kind = quota_named(operation.key);
+    if (!kind && operation.remove) continue;
     if (!kind || std::ranges::any_of(out, [kind](const auto& earlier) { return earlier.key.kind == kind; }))
       return error{ec::invalid_argument, pessoa::quoted(operation.key)
                                              + " is given twice, or is not one of producer_byte_rate, "

@@ -1,5 +1,6 @@
 #include "kafka/handlers/config_changes.hpp"
 
+#include "api/queue_settings.hpp"
 #include "kafka/handlers/topic_settings.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/kafka_topic_config.hpp"
@@ -81,13 +82,22 @@ result<void> add(const config_change& in, const actors::topic_route& topic, int3
 }
 
 // Kafka's reassignment tool sets and clears these around every move. Moves have one budget here.
-bool changes_only_throttles(const resource_change& in) {
-  auto is_throttle = [](auto& change) {
-    return change.name == "leader.replication.throttled.rate"
-           || change.name == "follower.replication.throttled.rate"
-           || change.name == "replica.alter.log.dirs.io.max.bytes.per.second";
-  };
-  return in.type == broker_resource && !in.configs.empty() && std::ranges::all_of(in.configs, is_throttle);
+bool is_throttle(std::string_view name) {
+  return name == "leader.replication.throttled.rate" || name == "follower.replication.throttled.rate"
+         || name == "replica.alter.log.dirs.io.max.bytes.per.second";
+}
+
+// A setting that the resource cannot have may be deleted.
+bool has_effect(const resource_change& of, const config_change& change) {
+  if (of.type == broker_resource && is_throttle(change.name)) return false;
+  if (change.operation != config_operation::remove) return true;
+  return of.type == topic_resource || (of.type == group_resource && api::is_queue_setting(change.name));
+}
+
+bool changes_nothing(const resource_change& in, bool replaces) {
+  const bool has_no_settings = in.type == broker_resource || in.type == client_metrics_resource;
+  return (has_no_settings || (in.type == group_resource && !replaces))
+         && std::ranges::none_of(in.configs, [&in](const auto& change) { return has_effect(in, change); });
 }
 
 result<void> check_once(const open_changes& r, const resource_change& in) {
@@ -104,6 +114,7 @@ result<peer::configure_queue> read_queue_change(const open_changes& r, const res
   PESSOA_CHECK(check_once(r, in));
   peer::configure_queue out{{}, r.asked->replace, r.asked->validate_only};
   for (const auto& change : in.configs) {
+    if (!has_effect(in, change)) continue;
     const bool sets = change.operation == config_operation::set;
     if (!sets && change.operation != config_operation::remove)
       return error{ec::invalid_config,
@@ -138,7 +149,7 @@ kj::Promise<void> change_next(const std::shared_ptr<open_changes>& r) {
   while (r->outcomes.size() < r->asked->resources.size()) {
     const auto& in = r->asked->resources[r->outcomes.size()];
     if (auto allowed = permit_settings(r->x.to(), api::rights::change_settings, in.type, in.name);
-        !allowed || changes_only_throttles(in)) {
+        !allowed || changes_nothing(in, r->asked->replace)) {
       r->outcomes.push_back(std::move(allowed));
       continue;
     }

@@ -162,6 +162,7 @@ result<void> describe_resource(const exchange& x, const describe_configs_request
   case broker_resource:
     return describe_node(x, asked, in, routes, out);
   case logger_resource:
+  case client_metrics_resource:
   case group_resource:
     return {}; // they exist; only queues have settings, which their coordinator knows
   default:

@@ -29,7 +29,7 @@ fetch_session::lookup fetch_session::open(const exchange& x, const fetch_request
     if (!current->apply(asked) || current->partitions_.empty()) current.reset();
     return {current};
   }
-  if (!is_current || current->version_ != x.version || current->isolation_level_ != asked.isolation_level)
+  if (!is_current || current->uses_topic_ids_ != (x.version >= first_fetch_with_topic_ids))
     return {nullptr, +number::fetch_session_id_not_found};
   if (current->busy_ || asked.session_epoch != current->next_epoch_)
     return {nullptr, +number::invalid_fetch_session_epoch};
@@ -43,7 +43,7 @@ fetch_session::fetch_session(api::front& to, std::shared_ptr<fetch_session_pool>
                              const fetch_request& asked, int16_t version)
     : to_(to), pool_(std::move(pool)),
       id_(static_cast<int32_t>(pool_->sessions_made++ % std::numeric_limits<int32_t>::max()) + 1),
-      version_(version), isolation_level_(asked.isolation_level) {}
+      uses_topic_ids_(version >= first_fetch_with_topic_ids), isolation_level_(asked.isolation_level) {}
 
 fetch_session::~fetch_session() noexcept { pool_->partitions -= reserved_; }
 
@@ -67,11 +67,9 @@ bool fetch_session::apply(const fetch_request& asked) {
       }
   }
   // A node that is cut off tells its clients to ask another one.
-  if (to_.routes()->links.isolated)
-    for (auto which = partitions_.begin(); which != partitions_.end(); ++which) {
-      which->second.watch.reset();
-      activate(which);
-    }
+  if (to_.routes()->links.isolated) activate_all();
+  // Idle partitions were watched for the records of the old level.
+  if (std::exchange(isolation_level_, asked.isolation_level) != asked.isolation_level) activate_all();
   busy_ = true;
   const auto before = std::exchange(reserved_, partitions_.size());
   if (reserved_ <= before) {
@@ -86,6 +84,13 @@ void fetch_session::activate(partitions::iterator which) {
   auto& state = which->second;
   state.empty_responses = 0;
   if (state.turn == 0) active_.emplace(state.turn = ++turns_, which);
+}
+
+void fetch_session::activate_all() {
+  for (auto which = partitions_.begin(); which != partitions_.end(); ++which) {
+    which->second.watch.reset();
+    activate(which);
+  }
 }
 
 std::vector<fetch_request::topic> fetch_session::take_active_topics() {

@@ -60,6 +60,7 @@ private:
   // False: there is no room.
   bool apply(const fetch_request& asked);
   void activate(partitions::iterator which);
+  void activate_all();
   void make_idle(partitions::iterator which, const partition_read& read);
   void wake(partitions::iterator which);
   // Whether the client has to be told.
@@ -69,8 +70,8 @@ private:
   api::front& to_;
   std::shared_ptr<fetch_session_pool> pool_;
   const int32_t id_;
-  const int16_t version_;
-  const int8_t isolation_level_;
+  const bool uses_topic_ids_;
+  int8_t isolation_level_;
   int32_t next_epoch_ = 1;
   bool busy_ = false; // with a request
   partitions partitions_;

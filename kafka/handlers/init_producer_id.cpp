@@ -33,7 +33,9 @@ kj::Promise<answer> init_producer_id_handler::handle(exchange x, init_producer_i
   };
   if (asked.transactional_id && asked.transactional_id->empty()) return refuse(+number::invalid_request);
   // Both or none.
-  if ((asked.producer_id < 0) != (asked.producer_epoch < 0)) return refuse(+number::invalid_request);
+  if ((asked.producer_id == -1 && asked.producer_epoch >= 0)
+      || (asked.producer_id >= 0 && asked.producer_epoch == -1))
+    return refuse(+number::invalid_request);
   if (asked.transactional_id) return init_transactions(x, asked);
   if (const auto allowed = x.to().permit_producer_id(); !allowed)
     return refuse(x.number_of(allowed.error().code));

@@ -8,8 +8,6 @@ namespace pessoa::kafka {
 
 namespace {
 
-constexpr int8_t client_metrics_resource = 16;
-
 answer list_resources(const exchange& x, const std::vector<int8_t>& types) {
   list_config_resources_response out;
   for (auto type : types)

@@ -1,6 +1,7 @@
 // ListOffsets: where a partition begins (-2), where it ends for readers (-1), the record with the largest time (-3), and the
 // first record that is not older than a time. For read_committed the end is the last stable
 // offset. With a bucket, the first offset on the disks (-4) and the last one that is uploaded (-5) are of interest too.
+// The replica id is ignored: some consumers leave it at 0.
 #include "kafka/handlers/handlers.hpp"
 
 #include <limits>
@@ -67,9 +68,6 @@ pending ask(const open_request& r, const result<const actors::topic_route*>& top
   if (!topic) return outcome{topic.error()};
   if (!r.twice.empty() && r.twice.contains({(*topic)->name, in.partition_index}))
     return outcome{error{ec::invalid_argument, "the partition is in the request twice"}};
-  if (r.asked.replica_id >= 0)
-    return outcome{error{ec::invalid_argument,
-                         "replicas do not use the Kafka protocol here: leave the replica id at -1"}};
   auto query = read(in, r.x.version);
   if (!query) return outcome{query.error()};
   (*query)->committed = r.asked.isolation_level == 1;

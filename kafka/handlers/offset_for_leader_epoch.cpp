@@ -18,9 +18,6 @@ struct open_request {
 kj::Promise<outcome> ask(const open_request& r, const result<const actors::topic_route*>& topic,
                          const partition_question& in) {
   if (!topic) return outcome{topic.error()};
-  if (r.asked.replica_id >= 0)
-    return outcome{error{ec::invalid_argument,
-                         "replicas do not use the Kafka protocol here: leave the replica id at -1"}};
   auto query = std::make_shared<actors::epoch_query>();
   query->epoch = leader_epoch{in.leader_epoch};
   if (in.current_leader_epoch >= 0) query->known_epoch = leader_epoch{in.current_leader_epoch};

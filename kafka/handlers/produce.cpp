@@ -28,6 +28,17 @@ bool has_one_replica(const actors::topic_route& route, int32_t partition) {
   return partition >= 0 && index < route.partitions.size() && route.partitions[index].replicas.size() == 1;
 }
 
+// Kafka removes the mark of LogAppendTime, and takes every negative producer id for none. A damaged batch stays as it is.
+void normalize_header(std::span<uint8_t> batch, batch_header& header) {
+  constexpr int16_t append_time_mark = 0x08;
+  if (!header.log_append_time() && header.producer >= no_producer) return;
+  if (header.size() != batch.size() || !batch_crc_matches(batch)) return;
+  header.attributes = static_cast<int16_t>(header.attributes & ~append_time_mark);
+  header.producer = std::max(header.producer, no_producer);
+  write_batch_header(batch.data(), header);
+  seal_batch(batch);
+}
+
 partition_entry entry_of(const exchange& x, int32_t index, const outcome& done) {
   partition_entry out;
   out.index = index;
@@ -133,22 +144,21 @@ result<void> open_produce::send(const produce_request::topic& topic,
                                 const produce_request::topic::partition& in,
                                 const actors::routing_snapshot& routes, size_t place) {
   auto& ticket = slot_at(place).ticket;
-  // Before anything can refuse the batch.
-  if (asked_.acks != 0 && in.records) {
-    if (const auto header = parse_batch_header(in.records->view())) {
-      ticket = exchange_.from->batches.sent(topic.name, in.index, *header);
-      slot_at(place).is_transactional = header->transactional();
-    }
-  }
-  PESSOA_TRY(auto* route, exchange_.topic_for(api::rights::produce, routes, topic.name));
   api::produce_request request;
-  request.follows_unacknowledged = ticket.follows_unacknowledged;
-  request.to = {route->id, partition_id{in.index}};
   if (in.records && !in.records->empty()) {
     auto* frame = exchange_.frame.data.get();
     request.batch = {exchange_.frame.data, frame + (in.records->view().data() - frame)};
     request.size = in.records->size();
+    if (auto header = parse_batch_header(in.records->view())) {
+      normalize_header({request.batch.get(), request.size}, *header);
+      // Before anything can refuse the batch.
+      if (asked_.acks != 0) ticket = exchange_.from->batches.sent(topic.name, in.index, *header);
+      slot_at(place).is_transactional = header->transactional();
+    }
   }
+  PESSOA_TRY(auto* route, exchange_.topic_for(api::rights::produce, routes, topic.name));
+  request.follows_unacknowledged = ticket.follows_unacknowledged;
+  request.to = {route->id, partition_id{in.index}};
   request.charge = exchange_.frame.charge;
   request.acks = asked_.acks;
   bool own_disk_only = asked_.acks != -1 || has_one_replica(*route, in.index);

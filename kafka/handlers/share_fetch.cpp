@@ -40,11 +40,10 @@ std::optional<protocol::acknowledge_type> acknowledge_type_of(int8_t number, int
   return number >= 0 && number < known ? std::optional{types[static_cast<size_t>(number)]} : std::nullopt;
 }
 
-// nullopt: they are malformed.
+// Appends them to `out`. nullopt: they are malformed.
 template <class Batches>
-std::optional<std::vector<protocol::acknowledgement>> read_acknowledgements(const Batches& batches,
-                                                                            int16_t version) {
-  std::vector<protocol::acknowledgement> out;
+std::optional<std::vector<protocol::acknowledgement>>
+read_acknowledgements(const Batches& batches, int16_t version, std::vector<protocol::acknowledgement> out) {
   for (const auto& batch : batches) {
     const offset first{batch.first_offset}, last{batch.last_offset};
     const auto count = std::ssize(batch.acknowledge_types);
@@ -79,12 +78,14 @@ worker_call read_worker_call(const Request& asked, int16_t version) {
     for (const auto& partition : topic.partitions) {
       const partition_key key{topic.topic_id, partition_id{partition.partition_index}};
       auto& refusal = out.named[key];
-      auto read = read_acknowledgements(partition.acknowledgement_batches, version);
-      if (!read || (!read->empty() && acknowledgements.contains(key))) refusal = queue_error::invalid_request;
-      if (refusal != queue_error::none)
+      // A partition may be named more than once.
+      auto read =
+          read_acknowledgements(partition.acknowledgement_batches, version, std::move(acknowledgements[key]));
+      if (!read) refusal = queue_error::invalid_request;
+      if (refusal != queue_error::none || read->empty())
         acknowledgements.erase(key);
-      else if (!read->empty())
-        acknowledgements.emplace(key, std::move(*read));
+      else
+        acknowledgements[key] = std::move(*read);
     }
   return out;
 }

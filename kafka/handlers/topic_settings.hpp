@@ -10,7 +10,8 @@ namespace pessoa::kafka {
 
 // Kafka's numbers (ConfigSource, ConfigResource.Type).
 enum class config_source : int8_t { topic = 1, broker = 4, default_value = 5, group = 8 };
-inline constexpr int8_t topic_resource = 2, broker_resource = 4, logger_resource = 8, group_resource = 32;
+inline constexpr int8_t topic_resource = 2, broker_resource = 4, logger_resource = 8,
+                        client_metrics_resource = 16, group_resource = 32;
 
 // The right on a resource of one of these types.
 result<void> permit_settings(const api::front& to, const api::needs& operation, int8_t type,

@@ -111,11 +111,10 @@ kj::Promise<int16_t> abort_open(const exchange& x, const partition_key& key,
     if (!table) return x.number_of(table.error().code);
     const auto* entry = (*table)->transactions().find(producer.producer);
     const bool open = entry != nullptr && entry->is_open();
-    if (first != no_offset && (!open || entry->first != first)) return int16_t{0};
-    if (!open) return x.number_of(ec::invalid_transaction_state);
-    if (entry->epoch != producer.epoch) return x.number_of(ec::invalid_producer_epoch);
+    if (!open || (first != no_offset && entry->first != first)) return int16_t{0};
+    if (entry->epoch > producer.epoch) return x.number_of(ec::invalid_producer_epoch);
     if (x.to().time().now() >= deadline) return x.number_of(ec::timed_out);
-    if (first == no_offset) x.to().request_abort(key, producer);
+    if (first == no_offset) x.to().request_abort(key, {producer.producer, entry->epoch});
     return x.to().after(abort_poll_interval).then([=, first = entry->first] {
       return abort_open(x, key, producer, deadline, first);
     });

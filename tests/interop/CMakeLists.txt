@@ -1,11 +1,12 @@
 # Foreign clients of Debian against the real binary: one ctest per client.
-foreach(file kcat kafka_python confluent groups native_groups changes pycapnp transactions)
+foreach(file kcat kafka_python confluent groups native_groups changes pycapnp transactions requests)
   # The clients are packages of Debian's own Python, which is not always the first python3 on the path.
   add_test(NAME interop.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(interop.${file} PROPERTIES
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" LABELS interop COST ${starts_early} TIMEOUT ${end_to_end_timeout})
 endforeach()
 set_property(TEST interop.pycapnp APPEND PROPERTY ENVIRONMENT "PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp")
+set_property(TEST interop.requests APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 add_executable(native_member native_member.cpp)
 target_link_libraries(native_member PRIVATE pessoa_client)
 add_executable(plain_member plain_member.cpp)

@@ -139,7 +139,7 @@ TEST_CASE("kafka: settings of what does not exist are refused by resource", "[ka
     int16_t code;
   } const cases[] = {
       {topic, "no", 3},   {topic, "a b", 17},          {topic, "", 17}, {broker, "2", 42}, {broker, "1x", 42},
-      {broker, "-1", 42}, {broker, "99999999999", 42}, {0, "t", 42},    {9, "1", 42},      {16, "x", 42},
+      {broker, "-1", 42}, {broker, "99999999999", 42}, {0, "t", 42},    {9, "1", 42},      {17, "x", 42},
       {-1, "", 42}};
   for (auto& k : cases) {
     CAPTURE(int{k.type}, k.name);

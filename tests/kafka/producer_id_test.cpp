@@ -80,5 +80,5 @@ TEST_CASE("kafka: where an epoch ended is told from the lineage of the log", "[k
   replica.replica_id = 3;
   replica.topics.emplace_back().topic = "t";
   replica.topics[0].partitions.emplace_back();
-  CHECK(c.ask(replica, 3).topics.at(0).partitions.at(0).error_code == 42);
+  CHECK(c.ask(replica, 3).topics.at(0).partitions.at(0).error_code == 0);
 }

@@ -85,6 +85,20 @@ class Decoder:
         return self.found
 
 
+class Request:
+    def __init__(self, name, version=None, /, **values):
+        self.api = APIS[name]
+        self.version = VERSIONS[name][1] if version is None else version
+        self.flexible = self.api.flexible is not None and self.version in self.api.flexible
+        body = struct.pack(">hhih", self.api.key, self.version, 1, -1) + (b"\0" if self.flexible else b"")
+        body += encode(self.api.messages[0].root, self.version, self.flexible, values)
+        self.frame = struct.pack(">i", len(body)) + body
+
+    def decode(self, answer):
+        head = 5 if self.flexible and self.api.response_header is None else 4
+        return answer and Decoder(answer[head:], self.version, self.flexible).read(self.api.messages[1].root)
+
+
 class Connection:
     def __init__(self, at, tls=None):
         stream = socket.create_connection(address(at), PATIENCE)
@@ -99,26 +113,22 @@ class Connection:
     def receive(self):
         """None when the node has closed the connection."""
         try:
-            with self.stream.makefile("rb", buffering=0) as reader:
-                data = b""
-                while len(data) < 4 or len(data) < 4 + struct.unpack(">i", data[:4])[0]:
-                    if not (more := reader.read(1 << 16)):
-                        return None
-                    data += more
-                return data[4:]
+            data = b""
+            while missing := 4 - len(data) + (struct.unpack(">i", data[:4])[0] if len(data) >= 4 else 0):
+                if not (more := self.stream.recv(min(missing, 1 << 16))):
+                    return None
+                data += more
+            return data[4:]
         except ConnectionError:
             return None
 
     def ask(self, name, version=None, /, **values):
-        api = APIS[name]
-        version = VERSIONS[name][1] if version is None else version
-        flexible = api.flexible is not None and version in api.flexible
-        request, response = api.messages
-        frame = struct.pack(">hhih", api.key, version, 1, -1) + (b"\0" if flexible else b"") + encode(request.root, version, flexible,
-                                                                                                      values)
-        self.stream.sendall(struct.pack(">i", len(frame)) + frame)
-        data = self.receive()
-        return data and Decoder(data[5 if flexible and api.response_header is None else 4:], version, flexible).read(response.root)
+        return self.ask_at_once(Request(name, version, **values))[0]
+
+    def ask_at_once(self, *requests):
+        """Sends them all before it reads an answer."""
+        self.stream.sendall(b"".join(request.frame for request in requests))
+        return [request.decode(self.receive()) for request in requests]
 
     def log_in(self, user, password=None, acting_as=""):
         self.ask("sasl_handshake", mechanism="PLAIN")
