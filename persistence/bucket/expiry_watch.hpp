@@ -1,4 +1,4 @@
-// What a server's header x-amz-expiration has said about a lifecycle rule. Thread-safe.
+// The lifecycle rule that a server has announced in its header x-amz-expiration. Thread-safe.
 //
 // A rule may hold for some objects only, so an answer without the header proves nothing about others. The announcement stands until
 // the object that it was about, the witness, is answered without one. Some servers announce nothing to readers; there it stands

@@ -3,6 +3,7 @@ import bz2
 import gzip
 import hashlib
 import io
+import itertools
 import lzma
 import os
 import random
@@ -16,6 +17,7 @@ from pathlib import Path
 
 from connect_servers import Minio
 from connect_world import ConnectWorld
+from credential_issuer import Issuer
 from s3_stand_in import S3StandIn, refusal
 from tier import long_test
 from world import BINARY, PATIENCE
@@ -303,6 +305,73 @@ class WithFaults(S3World):
         self.server.fault = lambda request: "x-amz-checksum-sha256" in request.headers and refusal(501, "NotImplemented")
         self.archive("a")
         self.assertEqual(len(self.chain()), 1)
+
+    def test_reads_are_repeated_one_by_one(self):
+        self.archive("a")
+        answers = itertools.cycle([refusal(503, "SlowDown"), None])
+        self.server.fault = lambda _: next(answers)
+        self.ok("connect", "check", self.config(self.restore()))
+        self.catch_up(self.restore())
+        self.assertEqual(self.values("back"), ["a"])
+
+    def test_policy_that_demands_encryption(self):
+        self.archive("a")
+        self.produce("orders", ["b"])
+        self.server.fault = lambda request: (request.method == "PUT" and request.headers["x-amz-server-side-encryption"] != "AES256"
+                                             and refusal(403, "AccessDenied"))
+        self.is_blocked(self.connector("sink.lake", topics="orders"), "set encryption")
+        self.catch_up(self.connector("sink.lake", topics="orders", encryption="AES256"))
+        self.assertEqual(len(self.chain()), 2)
+
+
+@unittest.skipIf(IS_REAL, "it needs a server that knows the issuer")
+class WithTemporaryCredentials(S3World):
+    def setUp(self):
+        super().setUp()
+        self.issuer = Issuer(self.addCleanup, Path(self.root))
+        self.server = self.issuer.store
+        self.env = {name: value for name, value in self.env.items() if not name.startswith("AWS_")}
+        self.env.update(self.issuer.web_identity(), **self.issuer.container(), **self.issuer.profiles())
+
+    def keyless(self, name, **more):
+        return {name: {"type": "s3", "url": self.server.url, "bucket": "bucket", "prefix": self.prefix, **more}}
+
+    def test_no_provider_is_asked_unless_the_file_says_so(self):
+        self.env.update(AWS_PROFILE="process", AWS_DEFAULT_REGION="eu-west-1", AWS_ENDPOINT_URL=self.issuer.url)
+        self.produce("orders", ["a"])
+        self.is_blocked(self.keyless("sink.anonymous", topics="orders"), "HTTP 403")
+        sink = self.connector("sink.lake", topics="orders")
+        for said in (self.catch_up(sink), self.catch_up(self.restore()), self.ok("connect", "check", self.config(sink)).out.decode()):
+            for variable, setting in (("AWS_PROFILE", "profile"), ("AWS_DEFAULT_REGION", "region"), ("AWS_ENDPOINT_URL", "url"),
+                                      ("AWS_WEB_IDENTITY_TOKEN_FILE", "credentials_from to web-identity")):
+                self.assertRegex(said, f"{variable} is ignored.*set {setting}")
+        self.assertEqual(self.issuer.requests, [])
+        self.assertEqual(self.server.signers(), {(self.server.USER, "us-east-1")})
+
+    def test_a_sink_changes_between_all_providers_without_a_reset(self):
+        self.archive("a")
+        for way, setting in (("web-identity", {"credentials_from": "web-identity"}), ("container", {"credentials_from": "container"}),
+                             ("process", {"profile": "process"})):
+            self.produce("orders", [way])
+            self.catch_up(self.keyless("sink.lake", topics="orders", **setting))
+            self.assertEqual(self.issuer.way_of(self.server.requests[-1]), way)
+        self.catch_up(self.keyless("source.back", restore=True, topic="back", profile="role"))
+        self.assertEqual(self.values("back"), ["a", "web-identity", "container", "process"])
+
+    def test_credentials_are_renewed_and_a_refusal_of_the_issuer_blocks(self):
+        self.issuer.lifetime = 2
+        source = self.keyless("source.back", topic="back", credentials_from="container", interval="1s")
+        worker = self.worker(self.config(source))
+        self.until(lambda: len(self.server.signers()) >= 3, "it has signed with three keys")
+        worker.kill()
+        self.issuer.fault = lambda _: (403, "")
+        self.check_finds(self.keyless("source.other", topic="other", credentials_from="container"), "container endpoint.*HTTP 403")
+
+    def test_settings_that_contradict_each_other(self):
+        for sections, problem in ((self.connector("sink.lake", topics="orders", profile="process"), "cannot stand beside"),
+                                  (self.keyless("sink.lake", topics="orders", profile="p", credentials_from="container"), "profile needs"),
+                                  (self.connector("sink.lake", topics="orders", kms_key="k"), "kms_key needs")):
+            self.fails(2, problem, "connect", "run", self.config(sections), "-e")
 
 
 @unittest.skipIf(IS_REAL, "it needs no server")

@@ -108,14 +108,14 @@ class Bucket:
     USER, PASSWORD = "tester", "tester-secret"
     url = ""
 
-    def signature(self, method, path, query, signed_headers, body, scope):
+    def signature(self, method, path, query, signed_headers, body, scope, secret=None):
         """SigV4. The path and the query are not encoded. Some versions of curl sign wrongly, so it is not used."""
         quote, names = urllib.parse.quote, sorted(signed_headers)
         canonical = "\n".join([method, quote(path), "&".join(f"{name}={quote(query[name], safe='')}" for name in sorted(query)),
                                *(f"{name}:{signed_headers[name]}" for name in names), "", ";".join(names),
                                hashlib.sha256(body).hexdigest()])
         text = "\n".join(["AWS4-HMAC-SHA256", signed_headers["x-amz-date"], scope, hashlib.sha256(canonical.encode()).hexdigest()])
-        key = f"AWS4{self.PASSWORD}".encode()
+        key = f"AWS4{secret or self.PASSWORD}".encode()
         for part in (*scope.split("/"), text):
             key = hmac.digest(key, part.encode(), "sha256")
         return key.hex()

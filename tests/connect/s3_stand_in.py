@@ -23,7 +23,7 @@ class S3StandIn(StandIn, Bucket):
         self.buckets, self.locked = {"bucket": {}}, set()
         super().__init__(on_exit)
 
-    def is_signed(self, request, path, query):
+    def is_signed(self, request, path, query, secret=None):
         given = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=[^/]+/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)",
                              request.headers.get("Authorization", ""))
         if not given:
@@ -32,7 +32,7 @@ class S3StandIn(StandIn, Bucket):
         if any(name.lower().startswith("x-amz-") and name.lower() not in names.split(";") for name in request.headers):
             return False
         signed_headers = {name: request.headers[name] for name in names.split(";")}
-        return self.signature(request.method, path, query, signed_headers, request.body, scope) == signature
+        return self.signature(request.method, path, query, signed_headers, request.body, scope, secret) == signature
 
     def follow_rules(self, request):
         path, _, query = request.path.partition("?")
@@ -59,11 +59,16 @@ class S3StandIn(StandIn, Bucket):
         return self.get_object(request, objects[key]) if key in objects else refusal(404, "NoSuchKey")
 
     @staticmethod
-    def list_objects(objects, query):
+    def place(key):
+        """In a listing."""
+        return key
+
+    def list_objects(self, objects, query):
         after = bytes.fromhex(query.get("continuation-token", "").removeprefix(TOKEN_START)).decode() \
             or query.get("start-after", "")
         page = min(int(query.get("max-keys", PAGE_KEYS)), PAGE_KEYS)
-        keys = sorted(key for key in objects if key.startswith(query.get("prefix", "")) and key > after)
+        keys = sorted((key for key in objects if key.startswith(query.get("prefix", "")) and self.place(key) > self.place(after)),
+                      key=self.place)
         encodes = query.get("encoding-type") == "url"
         parts = [f"<Contents><Key>{quote_plus(key, safe='/') if encodes else escape(key)}</Key><ETag>{objects[key].etag}</ETag>"
                  f"<Size>{len(objects[key].body)}</Size></Contents>" for key in keys[:page]]
@@ -99,3 +104,14 @@ class S3StandIn(StandIn, Bucket):
             return 200, stored.body, headers
         first, last = map(int, request.headers["Range"].removeprefix("bytes=").split("-"))
         return (206, stored.body[first:last + 1], headers) if first < len(stored.body) else refusal(416, "InvalidRange")
+
+
+class FolderWalker(S3StandIn):
+    """Lists as SeaweedFS does, 0/KEY before 0.receipt, and in small pages."""
+
+    @staticmethod
+    def place(key):
+        return key.split("/")
+
+    def list_objects(self, objects, query):
+        return super().list_objects(objects, {**query, "max-keys": min(int(query.get("max-keys", PAGE_KEYS)), 7)})

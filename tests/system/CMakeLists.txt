@@ -10,8 +10,10 @@ foreach(file ${files})
   set_tests_properties(system.${file} PROPERTIES
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_PLAIN_CLIENT=$<TARGET_FILE:plain_client>;PYTHONDONTWRITEBYTECODE=1" TIMEOUT ${end_to_end_timeout})
 endforeach()
-add_test(NAME system.bucket_stores COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bucket_stores_test.py)
-set_tests_properties(system.bucket_stores PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
+foreach(file bucket_credentials bucket_stores bucket_story)
+  add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
+endforeach()
+set_tests_properties(system.bucket_credentials system.bucket_stores system.bucket_story PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
   "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_STORES_TEST=$<TARGET_FILE:test_stores>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/connect:${CMAKE_SOURCE_DIR}/tests/chaos")
 add_test(NAME system.eviction_checks COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/eviction_checks_test.py)
 set_tests_properties(system.eviction_checks PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT

@@ -8,56 +8,16 @@ import ssl
 import subprocess
 import time
 import unittest
-import urllib.request
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
 
+from bucket_stores_world import ID, SECRET, SERVER, TOKEN, Stores, on_the_stand_in
 from cluster import until
 from connect_servers import Minio, Seaweed
 from local_server import LocalServer
-from s3_stand_in import S3StandIn, refusal
-from world import PATIENCE, World, reserve_port
-
-SERVER = Minio if "PESSOA_MINIO" in os.environ else Seaweed if "PESSOA_SEAWEED" in os.environ else S3StandIn
-on_the_stand_in = unittest.skipUnless(SERVER is S3StandIn, "needs a server that follows the test")
-ID, SECRET, TOKEN = "made-up-id", "made-up/secret+key", "made-up-token"
-
-
-class Stores(World):
-    def setUp(self):
-        super().setUp()
-        self.env = {name: value for name, value in self.env.items() if not name.startswith("AWS_") and not name.lower().endswith("_proxy")}
-
-    def log_in(self, key, secret):
-        self.env.update(AWS_ACCESS_KEY_ID=key, AWS_SECRET_ACCESS_KEY=secret)
-
-    def serve(self):
-        server = SERVER(self.addCleanup)
-        self.log_in(server.USER, server.PASSWORD)
-        return server
-
-    def start_on(self, address, *flags):
-        return self.start(self.path(f"data-{len(self.nodes)}"), "--peer-listen", "127.0.0.1:0", "--upkeep-interval", "100ms",
-                          "--log-level", "debug", "--bucket", address, *flags)
-
-    def health(self):
-        ended = self.run_command("cluster", "health")
-        return (ended.out + ended.err).decode()
-
-    def assert_named(self, node, *words):
-        """Its log and health name the problem, it serves all the same, and no output has a credential."""
-        node.until(lambda: all(word in text for text in (node.errors(), self.health()) for word in words))
-        self.ok("produce", "orders", "--create", stdin=b"one\n")
-        self.assertEqual(self.ok("consume", "orders", "-e").out, b"one\n")
-        texts = [node.errors(), self.health()]
-        for text in texts:
-            for word in words:
-                self.assertIn(word, text)
-        texts += [repr(self.run_command(verb)) for verb in ("bucket", "events")]
-        texts.append(urllib.request.urlopen(f"http://{node.at['http']}/metrics", timeout=PATIENCE).read().decode())
-        for secret in (ID, SECRET, TOKEN, SERVER.PASSWORD):
-            self.assertNotIn(secret, "".join(texts))
-        self.assertEqual(node.end(), 0)
+from s3_stand_in import refusal
+from tier import long_test
+from world import PATIENCE, reserve_port
 
 
 class Contract(Stores):
@@ -197,6 +157,93 @@ class BadInput(Stores):
         server.fault = lambda request: request.method == "PUT" and failures and failures.pop()
         self.start_on(f"s3://bucket/prod?endpoint={server.url}")
         until(lambda: not failures and self.run_command("cluster", "health").status == 0 and server.keys("prod/"), "it has a catalog")
+
+    def await_upload(self, server):
+        self.ok("produce", "orders", "--create", stdin=b"one\n")
+        until(lambda: any("/topics/" in key for key in server.keys("prod/")) and self.run_command("cluster", "health").status == 0,
+              "the record is uploaded")
+
+    @on_the_stand_in
+    def test_a_policy_that_demands_encryption_is_met_by_the_address(self):
+        server = self.serve()
+        demanded = {"x-amz-server-side-encryption": "aws:kms", "x-amz-server-side-encryption-aws-kms-key-id": "arn:aws:kms:r:1:key/k"}
+
+        def policy(request):
+            given = {name: request.headers[name] for name in demanded if name in request.headers}
+            if request.method == "PUT":
+                return given != demanded and refusal(403, "AccessDenied")
+            return given and refusal(400, "InvalidArgument")
+
+        server.fault = policy
+        address = f"s3://bucket/prod?endpoint={server.url}"
+        self.assert_named(self.start_on(address), "AccessDenied", "give encryption=")
+        self.assert_named(self.start_on(f"{address}&encryption=AES256"), "allows the encryption and kms-key")
+        self.start_on(f"{address}&encryption=aws:kms&kms-key=arn:aws:kms:r:1:key/k", "--bucket-interval", "200ms")
+        self.await_upload(server)
+
+    @on_the_stand_in
+    def test_a_server_that_takes_one_write_a_second_to_a_key_and_counts_refused_ones(self):
+        server, written = self.serve(), {}
+
+        def limit(request):
+            if request.method != "PUT":
+                return None
+            if request.time < written.get(request.path, 0) + 1:
+                return refusal(429, "TooManyRequests")
+            written[request.path] = request.time
+            return None
+
+        server.fault = limit
+        self.start_on(f"s3://bucket/prod?endpoint={server.url}", "--bucket-interval", "200ms")
+        self.await_upload(server)
+
+    @on_the_stand_in
+    def test_a_server_that_ignores_or_refuses_conditional_writes_is_named(self):
+        server = self.serve()
+
+        def overwrite(request):
+            if request.method == "PUT":
+                server.buckets["bucket"].pop(request.path.removeprefix("/bucket/"), None)
+
+        server.fault = overwrite
+        self.assert_named(self.start_on(f"s3://bucket/prod?endpoint={server.url}"), "If-None-Match", "conditional writes")
+        server.fault = lambda request: "If-None-Match" in request.headers and refusal(501, "NotImplemented")
+        self.assert_named(self.start_on(f"s3://bucket/prod?endpoint={server.url}"), "HTTP 501", "conditional writes")
+
+    @on_the_stand_in
+    @long_test
+    def test_the_pauses_between_attempts_grow_and_follow_retry_after(self):
+        server = self.serve()
+        failures = [refusal(503, "SlowDown", {"Retry-After": "2"})] + [refusal(500, "InternalError")] * 4
+
+        def is_write(request):
+            return request.method == "PUT" and "/topics/" in request.path and "receipt" not in request.path
+
+        server.fault = lambda request: is_write(request) and failures and failures.pop()
+        node = self.start_on(f"s3://bucket/prod?endpoint={server.url}", "--bucket-interval", "200ms")
+        self.await_upload(server)
+        times = [request.time for request in server.requests if is_write(request)]
+        self.assertEqual(len(times), 6)
+        for before, after, pause in zip(times, times[1:], (0.045, 0.095, 0.195, 0.395, 1.995)):
+            self.assertGreaterEqual(after - before, pause)
+        self.assertEqual((node.metric("pessoa_bucket_retries_total"), node.metric("pessoa_bucket_errors_total")), (5, 0))
+
+    @unittest.skipUnless(SERVER is Minio, "needs a server with lifecycle rules")
+    def test_a_lifecycle_rule_stops_eviction_until_it_is_removed(self):
+        server = self.serve()
+        server.put("", b"<LifecycleConfiguration><Rule><ID>company</ID><Status>Enabled</Status><Filter><Prefix>prod/</Prefix></Filter>"
+                       b"<Expiration><Days>30</Days></Expiration></Rule></LifecycleConfiguration>", query="?lifecycle=")
+        self.start_on(f"s3://bucket/prod?endpoint={server.url}", "--bucket-interval", "200ms")
+        self.ok("topic", "create", "orders", "-p", "1", "-c", "local.retention.ms=1", "-c", "retention.ms=-1")
+        self.ok("produce", "orders", stdin=b"one\n")
+
+        def partition():
+            return self.run_command("bucket", "--topic", "orders", "--json").json()["partitions"][0]
+
+        until(lambda: partition()["uploadedEnd"] == 1 and 'rule-id="company"' in self.health(), "health names the rule")
+        self.assertEqual(partition()["localStart"], 0)
+        self.assertEqual(server.request("DELETE", "", query="?lifecycle=")[0], 204)
+        until(lambda: partition()["localStart"] == 1 and self.run_command("cluster", "health").status == 0, "it evicts again")
 
     @on_the_stand_in
     def test_an_upload_that_fails_with_status_200_is_repeated(self):
