@@ -1,4 +1,4 @@
-// What a restore from the bucket would lack now, besides the newest records: for `pessoa bucket` and the metrics.
+// The things that a restore from the bucket would lack now, besides the newest records: for `pessoa bucket` and the metrics.
 #pragma once
 
 #include "api/bucket_report.hpp"

@@ -1,4 +1,4 @@
-// What this node's group coordinators have that the bucket lacks, by partition of the offsets topic. Coordinators note their
+// The offsets that this node's group coordinators have and the bucket lacks, by partition. Coordinators note their
 // changes before they answer, so a status never calls an acknowledged offset saved too early. Thread-safe.
 #pragma once
 
