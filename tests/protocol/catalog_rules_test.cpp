@@ -259,6 +259,35 @@ TEST_CASE("catalogs: listings and removals go over all pages, and skip large fol
   CHECK(failed->error().code == ec::denied);
 }
 
+TEST_CASE("catalogs: listings are the same wherever a store puts a folder", "[protocol][catalogs]") {
+  test::stepped_bucket bucket;
+  bucket.walks_folders = GENERATE(false, true);
+  bucket.page_keys_max = static_cast<size_t>(GENERATE(1, 2, 3, 1000));
+  test::stepped_store store{bucket};
+  const auto folder = uuid_text(raw_id(1)) + '/';
+  for (const auto* name : {"0/1", "0/2", "0.receipt", "1/1", "1.receipt", "10/1", "10.receipt", "\xc3\xa4"})
+    bucket.objects[folder + name] = {};
+  for (const auto* name : {"/1", "/2", "/3", "/4"}) // the id begins with this folder's name
+    bucket.objects[folder.substr(0, 8) + name] = {};
+
+  std::optional<result<std::vector<listed_object>>> all;
+  list_all(store, folder, kept_in(all));
+  std::optional<result<std::vector<folder_id>>> folders;
+  list_folders(store, "", kept_in(folders));
+  bucket.run();
+  std::vector<std::string> keys;
+  for (const auto& object : all->value())
+    keys.push_back(object.key);
+  CHECK(keys == bucket.keys(folder));
+  CHECK(folders->value() == std::vector{raw_id(1)});
+
+  std::optional<result<uint64_t>> removed;
+  remove_folder(store, folder, kept_in(removed));
+  bucket.run();
+  CHECK(removed->value() == 8);
+  CHECK(bucket.objects.size() == 4);
+}
+
 TEST_CASE("catalogs: of two archives the first is chosen, and each request commits a record",
           "[protocol][catalogs]") {
   moves_fixture cluster{3};

@@ -13,7 +13,8 @@ namespace pessoa::test {
 struct stepped_bucket {
   std::map<std::string, bytes> objects;
   size_t page_keys_max = 2;
-  bool overwrites = false; // a creation, too
+  bool overwrites = false;    // a creation, too
+  bool walks_folders = false; // in listings, "a/b" comes before "a.c"
   std::optional<error> failure;
   size_t requests = 0, changes = 0;
   std::deque<std::function<void()>> waiting;
@@ -70,8 +71,14 @@ public:
   void list(std::string prefix, std::string after, size_t keys_max, answer<object_listing> done) override {
     add(std::move(done), [prefix, after, keys_max](stepped_bucket& bucket) -> result<object_listing> {
       object_listing out;
-      for (const auto& key : bucket.keys(prefix)) {
-        if (key <= after) continue;
+      const auto place = [&](std::string key) {
+        if (bucket.walks_folders) std::ranges::replace(key, '/', '\1');
+        return key;
+      };
+      auto keys = bucket.keys(prefix);
+      std::ranges::sort(keys, {}, place);
+      for (const auto& key : keys) {
+        if (place(key) <= place(after)) continue;
         out.more = out.objects.size() == std::min(keys_max, bucket.page_keys_max);
         if (out.more) break;
         out.objects.push_back({key, bucket.objects.at(key).size()});

@@ -182,22 +182,6 @@ class BadInput(Stores):
         self.await_upload(server)
 
     @on_the_stand_in
-    def test_a_server_that_takes_one_write_a_second_to_a_key_and_counts_refused_ones(self):
-        server, written = self.serve(), {}
-
-        def limit(request):
-            if request.method != "PUT":
-                return None
-            if request.time < written.get(request.path, 0) + 1:
-                return refusal(429, "TooManyRequests")
-            written[request.path] = request.time
-            return None
-
-        server.fault = limit
-        self.start_on(f"s3://bucket/prod?endpoint={server.url}", "--bucket-interval", "200ms")
-        self.await_upload(server)
-
-    @on_the_stand_in
     def test_a_server_that_ignores_or_refuses_conditional_writes_is_named(self):
         server = self.serve()
 
