@@ -284,7 +284,7 @@ def measure_slow(options: argparse.Namespace, targets: Targets) -> None:
                     raise Trouble(f"the reader ended with {code}")
                 if code != 0:
                     print("the reader has not finished")
-                return {"s": seconds}
+            return {"s": seconds}
 
         for delay in 0.0, 0.02:
             proxy.delay = delay
