@@ -5,6 +5,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/probes.hpp"
+#include "schema/topic_config.hpp"
 
 #include <algorithm>
 
