@@ -71,6 +71,6 @@ pessoa_library(pessoa_registry
     store/provenance.cpp
     store/provenance_notes.cpp
   LINK pessoa_registry_formats pessoa_client
-  PRIVATE_LINK PkgConfig::openssl nlohmann_json::nlohmann_json fmt::fmt)
+  PRIVATE_LINK pessoa_client_worker PkgConfig::openssl nlohmann_json::nlohmann_json fmt::fmt)
 # tests/registry links copies of these with planted bugs, and the linker takes whole objects.
 set_source_files_properties(store/store_log.cpp store/store_state.cpp PROPERTIES UNITY_GROUP planted)
