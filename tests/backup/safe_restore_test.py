@@ -2,9 +2,11 @@
 import shutil
 import signal
 import unittest
+from pathlib import Path
 
 from restore_world import RestoreWorld
-from world import find_files
+from tier import long_test
+from world import PATIENCE, find_files
 
 FOR_EVER = ("-c", "retention.ms=-1")
 EVICTED = ("-c", "local.retention.ms=1", *FOR_EVER)
@@ -154,6 +156,56 @@ class SafeRestore(RestoreWorld):
         self.new_cluster()
         self.restore()
         self.assertEqual(self.lines("orders"), ["a", "b", "c", "d"])
+
+    @long_test
+    def test_a_replica_that_returns_after_the_bucket_took_its_place_sets_its_later_records_aside(self):
+        self.new_cluster(3)
+        self.ok("topic", "create", "orders", "-p", "1", "-r", "1", *FOR_EVER)
+        self.ok("topic", "move", "orders", "-p", "0", "--to", "3")
+        self.until(lambda: self.describe("orders")["partitions"][0]["replicas"] == [3], "node 3 has the only replica")
+        self.produce("orders", ["a", "b"])
+        self.await_uploads("orders")
+        self.ok("topic", "alter", "orders", "-c", "remote.storage.enable=false")
+        self.until(lambda: self.status()["partitions"][0]["state"] == "local_only", "uploads have ended")
+        self.produce("orders", ["lost"])
+        self.cluster.pop().end(signal.SIGKILL)
+        self.until(lambda: self.run_command("topic", "elect", "orders", "-p", "0", "--from-bucket", "--yes").status == 0, "it is resumed")
+        self.produce("orders", ["c"])
+        data = Path(self.path(f"data-{len(self.nodes) - 1}"))
+        self.cluster.append(self.start_node(str(data), "--join", self.cluster[0].at["peer"], new=False))
+        self.until(lambda: any(b"lost" in file.read_bytes() for file in find_files(data, "set-aside/*/records")), "the record is set aside")
+        self.ok("topic", "move", "orders", "-p", "0", "--to", "3")
+        self.until(lambda: self.describe("orders")["partitions"][0]["replicas"] == [3], "it has moved back")
+        self.assertEqual(self.lines("orders", "%o %v"), ["0 a", "1 b", "2 c"])
+
+    @long_test
+    def test_a_rehearsal_of_many_partitions_beside_uploads_and_retention_survives_a_restart(self):
+        self.new_cluster()
+        self.ok("topic", "create", "orders", "-p", "40", *FOR_EVER)
+        self.ok("topic", "create", "brief", "-p", "2", "-c", "retention.ms=500")
+        values = []
+        for number in range(10):
+            values += [f"{number}-{index}" for index in range(40)]
+            producer = self.producer()
+            for index, value in enumerate(values[-40:]):
+                producer.produce("orders", value, partition=index)
+            self.assertEqual(producer.flush(PATIENCE), 0)
+            self.await_ends("orders")
+        self.await_uploads("orders", "brief")
+        self.assertGreaterEqual(self.ok("cluster", "verify", "--bucket", "--output", "json").json()["objects"], 400)
+        original, archive = self.node, self.status()["archive"]
+        self.begin("bench", "produce", "--topic", "brief", "--rate", "50/s", "--duration", "10m")
+        self.until(lambda: any(one["topic"] == "brief" and one["logStart"] > 0 for one in self.status()["partitions"]), "retention runs")
+        rehearsal, data = self.second_cluster(), self.path(f"data-{len(self.nodes) - 1}")
+        self.restore("--rehearse")
+        rehearsal.end(signal.SIGKILL)
+        self.use(self.start_node(data, new=False))
+        self.assertEqual(sorted(self.lines("orders")), sorted(values))
+        self.assertIn("rehearses a restore", repr(self.run_command("cluster", "health")))
+        self.use(original)
+        self.ok("cluster", "health", "-e")
+        self.ok("cluster", "verify", "--bucket")
+        self.assertEqual(self.status()["archive"], archive)
 
     def test_a_restored_cluster_with_several_epochs_can_be_mirrored(self):
         self.small_archive("orders", *FOR_EVER)

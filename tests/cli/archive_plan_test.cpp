@@ -70,3 +70,23 @@ TEST_CASE("archive plan: a group gets its newest offsets, up to the restored end
   CHECK_THAT(cli::join(plan.notes, "\n"),
              Catch::Contains("group 'ahead' was beyond") && Catch::Contains("without a name"));
 }
+
+TEST_CASE("archive plan: it says when no group has offsets", "[cli][restore]") {
+  const auto notes = [](const std::vector<archived_groups>& groups) {
+    return cli::join(cli::plan_archive_restore({archived("orders", 1, 10)}, groups, false).notes, "\n");
+  };
+  CHECK_THAT(notes({}), Catch::Contains("no group offsets"));
+  CHECK_THAT(notes({{timestamp{1}, {read_up_to("billing", 1, 2)}}}), !Catch::Contains("no group offsets"));
+}
+
+TEST_CASE("archive plan: the archive of a cluster that only began a restore is recognised",
+          "[cli][restore]") {
+  const archive_catalog original{{}, no_timestamp, {archived("orders", 1, 10).topic}};
+  auto begun = original;
+  begun.topics.front().restoring = true;
+  CHECK(cli::began_to_restore(begun, original));
+  CHECK_FALSE(cli::began_to_restore(original, begun));
+  CHECK_FALSE(cli::began_to_restore(begun, begun));
+  begun.topics.front().id = topic_id{{2}};
+  CHECK_FALSE(cli::began_to_restore(begun, original));
+}

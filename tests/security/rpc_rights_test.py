@@ -60,7 +60,7 @@ def parameters(method, topic):
         "createTopic": {"request": {"name": "orders"}}, "finishRestore": {"name": "orders", "source": 1}, "removeNodes": {"nodes": [99]},
         "alterTopic": {"request": {"name": "orders", "partitions": 1, "replicas": 1, "config": [{"key": "retention.ms", "value": "-1"}]}},
         **dict.fromkeys(("describeTopic", "deleteTopic"), {"name": "orders"}),
-        **dict.fromkeys(("deleteRecords", "verifyPartition", "movePartition", "electLeader"), named),
+        **dict.fromkeys(("deleteRecords", "verifyPartition", "movePartition", "electLeader", "electFromBucket"), named),
         **dict.fromkeys(("verifyReplica", "restoreBatches", "cutPartition"), {"topic": topic}), "changeHold": {"action": "renew"},
         "purgeBucket": {"folder": "B" * 21 + "A"},
     }.get(method, {})
