@@ -94,6 +94,7 @@ result<http_response> s3_client::send(const char* method, const std::string& key
   for (bool has_new_login = false;;) {
     PESSOA_TRY(const auto login, credentials());
     auto answer = client_.send(endpoint_.request_for(call, login, clock_->wall()));
+    if (!answer && !body && retries.pause_after(pessoa::error{answer.error().code, ""})) continue;
     if (!answer) return answer;
     correct_s3_status(call, *answer);
     if (answer->succeeded()) return answer;
