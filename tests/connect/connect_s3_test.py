@@ -348,6 +348,7 @@ class WithTemporaryCredentials(S3World):
         self.assertEqual(self.issuer.requests, [])
         self.assertEqual(self.server.signers(), {(self.server.USER, "us-east-1")})
 
+    @long_test
     def test_a_sink_changes_between_all_providers_without_a_reset(self):
         self.archive("a")
         for way, setting in (("web-identity", {"credentials_from": "web-identity"}), ("container", {"credentials_from": "container"}),
@@ -358,6 +359,7 @@ class WithTemporaryCredentials(S3World):
         self.catch_up(self.keyless("source.back", restore=True, topic="back", profile="role"))
         self.assertEqual(self.values("back"), ["a", "web-identity", "container", "process"])
 
+    @long_test
     def test_credentials_are_renewed_and_a_refusal_of_the_issuer_blocks(self):
         self.issuer.lifetime = 2
         source = self.keyless("source.back", topic="back", credentials_from="container", interval="1s")

@@ -73,6 +73,7 @@ class Providers(Credentials):
     def test_a_credential_process(self):
         self.renews("process", {**self.issuer.profiles(), "AWS_PROFILE": "process"})
 
+    @long_test
     def test_a_role_that_is_assumed_with_the_keys_of_another_profile(self):
         self.renews("role", self.issuer.profiles(), "--bucket-profile", "role")
 
@@ -80,6 +81,7 @@ class Providers(Credentials):
     def test_a_role_that_is_assumed_with_a_web_identity_in_the_file_of_the_node(self):
         self.renews("role", {}, "--bucket-credentials", self.issuer.profiles()["AWS_CONFIG_FILE"], "--bucket-profile", "chain")
 
+    @long_test
     def test_a_named_profile_in_the_home_directory_and_a_file_of_exports(self):
         os.makedirs(self.path("home", ".aws"))
         os.rename(self.issuer.profiles()["AWS_SHARED_CREDENTIALS_FILE"], self.path("home", ".aws", "credentials"))
@@ -90,6 +92,7 @@ class Providers(Credentials):
         self.start_with({}, "--bucket-credentials", self.path("exports"))
         self.await_catalog()
 
+    @long_test
     def test_credentials_that_last_are_asked_for_once_and_again_when_they_are_refused(self):
         node = self.start_with(self.issuer.container())
         self.await_catalog()
@@ -161,6 +164,7 @@ class Failures(Credentials):
         self.assertNotIn("made-up", node.errors())
         self.assertEqual(self.store.requests, [])
 
+    @long_test
     def test_a_process_that_fails_is_named_without_its_output(self):
         for command, words in (("echo made-up-token; exit 3", "ended with status 3"), ("echo made-up-token", "no JSON object"),
                                ("yes", "prints too much")):

@@ -182,6 +182,7 @@ class BadInput(Stores):
         self.await_upload(server)
 
     @on_the_stand_in
+    @long_test
     def test_a_server_that_ignores_or_refuses_conditional_writes_is_named(self):
         server = self.serve()
 

@@ -127,6 +127,7 @@ class Story(Stores):
         self.assertEqual(set(self.records("-g", "billing")), set(self.written) - billed)
         self.ok("cluster", "health", "-e")
 
+    @long_test
     def test_the_story(self):
         self.tell(self.server.url, self.relay())
 
