@@ -98,8 +98,8 @@ class Delivery(QueueWorld):
         other.close()
         self.assertEqual(deliveries(holder.take(1)), [(1, 3)])
         holder.disconnect()
-        self.eventually(self.positions, [(1, 1)])
-        self.eventually(self.events, {"delivered": 9, "accepted": 3, "released": 3, "lost": 2, "dead": 2})
+        self.eventually(self.positions, [(6, 0)])
+        self.eventually(self.events, {"delivered": 9, "accepted": 3, "released": 3, "lost": 2, "dead": 3})
 
     def test_a_lock_ends_and_runs_from_the_last_renewal(self):
         self.create(share_record_lock_duration_ms=1000)
@@ -237,14 +237,13 @@ class Sessions(QueueWorld):
         worker.disconnect()
         self.assertEqual(deliveries(other.take_some()), [(2, 2)])
 
-    def test_an_orderly_close_does_not_count_as_a_delivery(self):
+    def test_closing_applies_its_acknowledgements_and_loses_the_rest(self):
         self.create(share_delivery_count_limit=2, share_retry_backoff_ms=300_000)
-        self.submit(5)
-        for accepted, api in enumerate(["share_acknowledge", "share_fetch"] * 2):
-            worker = self.worker()
-            self.assertEqual(deliveries(worker.take(5 - accepted)), each(range(accepted, 5), 1))
-            self.assertEqual(max(worker.ask(api, verdicts(ACCEPT, [accepted]), share_session_epoch=CLOSE)["error_code"]), 0)
-        self.assertEqual(self.deliverable(self.worker()), [(4, 1)])
+        for api in "share_acknowledge", "share_fetch":
+            first, worker = self.submit(2), self.worker()
+            worker.take(2)
+            self.assertEqual(max(worker.ask(api, verdicts(ACCEPT, [first]), share_session_epoch=CLOSE)["error_code"]), 0)
+            self.assertEqual(self.deliverable(self.worker()), [(first + 1, 2)])
 
 
 class DeadLetters(QueueWorld):
