@@ -14,6 +14,7 @@ void object_chain::advance() {
 void object_chain::list() {
   listing_ = true;
   is_current_ = false;
+  lists_confirmed_ = context_.access().is_confirmed();
   compared_start_ = context_.log.bounds.log_start;
   objects_.read_newest([this](const result<header_ptr>& newest) {
     if (!newest && newest.error().code == ec::corrupt_data && readable() == nullptr)
@@ -61,6 +62,7 @@ void object_chain::found(header_ptr newest, header_ptr head) {
   newest_ = std::move(newest);
   head_ = std::move(head);
   is_known_ = is_current_ = true;
+  was_confirmed_ = lists_confirmed_;
   listing_ = false;
   failure_.reset();
   pause_.reset();
@@ -70,7 +72,7 @@ void object_chain::found(header_ptr newest, header_ptr head) {
 
 // That another bucket than the cluster's is empty proves nothing.
 void object_chain::announce() {
-  if (is_announced_ || (newest_ == nullptr && !context_.access().is_confirmed())) return;
+  if (is_announced_ || (newest_ == nullptr && !was_confirmed_)) return;
   is_announced_ = true;
   context_.ask_leader({archive_request::head_found{tip().uploaded_end()}});
 }

@@ -17,10 +17,11 @@ public:
   // A new listing is needed. The old one stays good for reading.
   void invalidate() { is_current_ = false; }
 
-  [[nodiscard]] bool is_known() const { return is_known_; }
+  [[nodiscard]] bool is_known() const { return is_known_ && !is_from_other_store(); }
   // An object that did not fit may do so once the log start has passed it.
   [[nodiscard]] bool is_current() const {
-    return is_current_ && (head_ == newest_ || compared_start_ == context_.log.bounds.log_start);
+    return is_current_ && !is_from_other_store()
+           && (head_ == newest_ || compared_start_ == context_.log.bounds.log_start);
   }
   [[nodiscard]] const header_ptr& newest() const { return newest_; }
   [[nodiscard]] const header_ptr& head() const { return head_; }
@@ -38,10 +39,14 @@ public:
   // Of the last listing.
   [[nodiscard]] const std::optional<error>& failure() const { return failure_; }
   [[nodiscard]] std::optional<instant> next_deadline() const {
-    return is_current_ ? std::nullopt : pause_.end(context_.now());
+    return is_current_ && !is_from_other_store() ? std::nullopt : pause_.end(context_.now());
   }
 
 private:
+  // The node has found its catalog since an empty listing began, so that may have been of a directory without its mount.
+  [[nodiscard]] bool is_from_other_store() const {
+    return newest_ == nullptr && !was_confirmed_ && context_.access().is_confirmed();
+  }
   void list();
   void try_as_head(const header_ptr& newest, const header_ptr& candidate);
   void try_number(const header_ptr& newest, protocol::object_number number);
@@ -56,6 +61,8 @@ private:
   header_ptr newest_, head_, readable_;
   offset compared_start_{0};
   bool is_announced_ = true;
+  bool lists_confirmed_ = false,
+       was_confirmed_ = false; // the bucket, when the running and the last listing began
   bool is_known_ = false, is_current_ = false, listing_ = false;
   std::optional<error> failure_;
   retry_pause pause_;
