@@ -5,6 +5,7 @@ import unittest
 from pathlib import Path
 
 from restore_world import RestoreWorld
+from s3_stand_in import S3StandIn
 from tier import long_test
 from world import PATIENCE, find_files
 
@@ -122,6 +123,15 @@ class SafeRestore(RestoreWorld):
         self.fails(2, "has taken over", "restore", self.bucket, "--rehearse")
         self.second_cluster()
         self.fails(1, "still runs", "restore", self.bucket)
+
+    def test_an_error_of_the_store_gets_a_hint_about_the_bucket(self):
+        server = S3StandIn(self.addCleanup)
+        self.address = f"s3://bucket/prod?endpoint={server.url}"
+        self.node_env = {"AWS_ACCESS_KEY_ID": server.USER, "AWS_SECRET_ACCESS_KEY": server.PASSWORD}
+        self.new_cluster()
+        del server.buckets["bucket"]
+        ended = self.fails(2, "(?s)NoSuchBucket.*'pessoa bucket' says whether", "restore", "s3://bucket/prod")
+        self.assertNotIn(b"topic create", ended.err)
 
     def test_an_archive_without_signs_of_life_is_restored_at_once(self):
         archive = self.small_archive()
