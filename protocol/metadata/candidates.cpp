@@ -3,6 +3,7 @@
 #include "schema/base/assert.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 namespace pessoa::protocol {
 
@@ -19,9 +20,11 @@ struct candidates::tally {
   bool other_is_starting = false;
   bool all_reported = true;
 
+  // Of equal logs, one that begins earlier would bring deleted records back.
   static entry best_of(const std::vector<entry>& entries) {
-    return *std::max_element(entries.begin(), entries.end(),
-                             [](auto& a, auto& b) { return a.log->tip < b.log->tip; });
+    return *std::max_element(entries.begin(), entries.end(), [](auto& a, auto& b) {
+      return std::tie(a.log->tip, a.log->log_start) < std::tie(b.log->tip, b.log->log_start);
+    });
   }
 };
 

@@ -74,6 +74,15 @@ STALE_TEST("when all have started, the best witness leads in an epoch above all 
   CHECK(image.losses().empty());
 }
 
+STALE_TEST("of witnesses with the same end, one that has deleted the most leads") {
+  restart_all({6, 6, 6});
+  report(1, 2, 600, false, 49); // a copy of its directory from before the deletion
+  report(2, 2, 600, false, 126);
+  report(3, 2, 600, false, 126);
+  REQUIRE(look());
+  CHECK(log().leader == node_id{2});
+}
+
 STALE_TEST("an eligible replica that stays away is awaited for five seconds") {
   restart_all({6, 6, 0});
   report(1, 0, 500);
