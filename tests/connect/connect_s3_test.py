@@ -365,7 +365,7 @@ class WithTemporaryCredentials(S3World):
         source = self.keyless("source.back", topic="back", credentials_from="container", interval="1s")
         worker = self.worker(self.config(source))
         self.until(lambda: len(self.server.signers()) >= 3, "it has signed with three keys")
-        worker.kill()
+        worker.stop()
         self.issuer.fault = lambda _: (403, "")
         self.check_finds(self.keyless("source.other", topic="other", credentials_from="container"), "container endpoint.*HTTP 403")
 
