@@ -170,9 +170,11 @@ class Workers(Queue):
                 for _ in range(5):
                     self.worker(kind, topic).wait()
                 self.assertEqual(self.counts()[poison], [1, 2, 3, 4, 5])
-                self.submit(topic, "job")  # a sixth delivery would come before it
+                behind, = self.submit(topic, "job")  # a sixth delivery would come before it
                 last = self.worker(kind, topic)
-                self.until_all_is_seen()
+                self.until(lambda: behind in self.seen(), "the last record")
+                if not FOREIGN:  # Kafka 4.4 was seen to withhold another record from Java's consumer
+                    self.until_all_is_seen()
                 self.stop(last)
                 self.assertEqual(self.counts()[poison], [1, 2, 3, 4, 5])
 

@@ -112,7 +112,8 @@ class UnusualValues(Requests):
             with self.subTest(name=name):
                 self.served(Request("incremental_alter_configs", resource_type=kind, resource_name=resource, name=name,
                                     config_operation=DELETE))
-        self.served(Request("alter_configs", resource_type=BROKER, resource_name="", configs=[]))
+        broker, = self.ask(Request("metadata", topics=[]))["node_id"][:1]
+        self.served(Request("alter_configs", resource_type=BROKER, resource_name=str(broker), configs=[]))
 
     def test_settings_of_client_metrics_can_be_described(self):
         self.served(Request("describe_configs", resource_type=CLIENT_METRICS, resource_name="none", configuration_keys=None))

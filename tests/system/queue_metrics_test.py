@@ -46,9 +46,9 @@ class QueueMetrics(QueueWorld):
         self.assertEqual(worker.acknowledge(REJECT, 6), 0)
         worker.take(1)
         leaving = self.worker()
-        leaving.take(3)
+        leaving.take_some(max_records=3, max_bytes=1)  # three are read, and one fits
         leaving.close()
-        self.expect(lag_records=26, workers=1, ready=3, delayed=2, held=4, dying=1, dead_records=3)
+        self.expect(lag_records=26, workers=1, ready=2, delayed=3, held=4, dying=1, dead_records=3)
         described = self.ok("queue", "describe", "mail", "--output", "json").json()
         self.assertEqual([described[name] for name in ("lag", "workers", "ready", "delayed", "held", "dying", "dead")],
                          self.gauges("lag_records", "workers", "ready", "delayed", "held", "dying", "dead_records"))
