@@ -31,6 +31,7 @@ struct stored_meaning {
   record_prefix foreign_records;
   record_prefix differing_records; // their store is known to have had another schema under the id
   bool is_topics_own = false, is_store_empty = true;
+  bool is_declared_foreign = false; // the whole topic
   std::optional<std::string> other_subject;
   bool may_be_copied = false; // neither the user nor an import has said that the id holds for copied records
   std::string topic_id;
@@ -67,7 +68,9 @@ client::result<stored_meaning> find_meaning(store& schemas, const schema_name& n
   const auto looked = schemas.recall([&](const store_view& view) {
     const auto& state = view.state;
     const auto id = name.id != 0 ? name.id : state.id_of_guid(name.guid);
-    out = {.is_store_empty = state.schemas().empty(), .topic_id = topic.id};
+    out = {.is_store_empty = state.schemas().empty(),
+           .is_declared_foreign = state.provenance_of(topic.id).is_trusted == false,
+           .topic_id = topic.id};
     if (!state.schemas().contains(id)) return false;
     out.schema = view.cache.parsed(state, id);
     if (topic.name.empty()) return true;
@@ -207,7 +210,8 @@ public:
                                        const warning_handler& warn) override {
     const schema_name name{.id = id, .topic = topic};
     PESSOA_TRY(const auto meaning, find_own(name));
-    if (meaning.is_store_empty || agrees(meaning, schema) || meaning.foreign_records.contains(0, INT64_MAX))
+    if (meaning.is_store_empty || meaning.is_declared_foreign || agrees(meaning, schema)
+        || meaning.foreign_records.contains(0, INT64_MAX))
       return {};
     if (meaning.is_topics_own) return conflict("", name);
     const auto noted =

@@ -116,10 +116,13 @@ class Sources(FileWorld):
     def test_a_part_with_new_bytes_loses_its_id_header(self):
         self.add_schema("orders-value", ORDER)
         headers = [{"key": name, "value": binary(7)} for name in ("__key_schema_id", "__value_schema_id")]
-        line = {"key": "a", "value": '{"id":1,"item":"tea"}', "headers": headers}
-        self.catch_up(self.source([line], format="json"))
-        self.catch_up({"source.keyed": self.source([line], format="json", encode=False, key="'b'")["source.in"]})
-        self.assertEqual([list(each["headers"]) for each in self.records("orders")], [["__key_schema_id"], ["__value_schema_id"]])
+        self.put_records("orders", {"key": "a", "value": '{"id":1,"item":"tea"}', "headers": headers})
+        bucket = S3StandIn(self.addCleanup).settings(self.path("secret"))
+        self.catch_up({"sink.out": {**bucket, "prefix": "p", "topics": "orders"}})
+        for copy, settings, kept in (("encoded", {"encode": "orders-value"}, "__key_schema_id"),
+                                     ("keyed", {"key": "'b'"}, "__value_schema_id")):
+            self.catch_up({f"source.{copy}": {**bucket, "prefix": "p", "restore": True, "topic": copy, **settings}})
+            self.assertEqual(list(self.records(copy)[0]["headers"]), [kept])
 
     def test_a_time_in_another_unit_needs_a_setting(self):
         self.add_schema("orders-value", avro_record("Order", at={"type": "long", "logicalType": "timestamp-millis"}))

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <utility>
 
 namespace pessoa::cli {
 
@@ -55,28 +56,47 @@ void append_cell(std::string& object, const std::string& name, std::string_view 
   (object += ':') += json;
 }
 
+// The readings of a cell, in the order of preference. Those of a row are a string of these.
+constexpr char text_reading = 0, json_reading = 1, absent_reading = 2;
+
+client::result<void> encode_readings(const registry::record_encoder& by,
+                                     const std::vector<json_member>& cells, const std::string& readings,
+                                     std::string& bytes) {
+  std::string object = "{";
+  for (size_t i = 0; i < cells.size(); ++i)
+    if (const auto& [name, text] = cells[i]; readings[i] != absent_reading)
+      append_cell(object, name, readings[i] == json_reading ? cell_as_json(text) : std::string{text});
+  return by.encode(object += '}', bytes);
+}
+
+// Takes back each step that only another branch has asked for.
+client::result<void> encode_with_least_readings(const registry::record_encoder& by,
+                                                const std::vector<json_member>& cells, std::string readings,
+                                                std::string& bytes) {
+  for (auto& each : readings)
+    for (const char found = std::exchange(each, text_reading);
+         each < found && !encode_readings(by, cells, readings, bytes);)
+      ++each;
+  return encode_readings(by, cells, readings, bytes);
+}
+
 // The branches of a JSON Schema may differ in the type of a column, so that no one reading fits all rows. From a row of
 // strings, each refusal leads on to the next reading of each cell that it names.
 bool encode_by_any_reading(const registry::record_encoder& by, const std::vector<json_member>& cells,
                            std::string& bytes) {
   constexpr size_t attempts_max = 2000;
-  constexpr char as_text = 0, as_json = 1, as_absent = 2;
-  std::vector<std::string> open{std::string(cells.size(), as_text)};
+  std::vector<std::string> open{std::string(cells.size(), text_reading)};
   std::set<std::string> seen;
   for (size_t attempts = 0; !open.empty() && attempts < attempts_max; ++attempts) {
     const auto readings = std::move(open.back());
     open.pop_back();
-    std::string object = "{";
-    for (size_t i = 0; i < cells.size(); ++i)
-      if (const auto& [name, text] = cells[i]; readings[i] != as_absent)
-        append_cell(object, name, readings[i] == as_json ? cell_as_json(text) : std::string{text});
-    const auto encoded = by.encode(object += '}', bytes);
-    if (encoded) return true;
+    const auto encoded = encode_readings(by, cells, readings, bytes);
+    if (encoded) return encode_with_least_readings(by, cells, readings, bytes).ok();
     const auto& reason = encoded.error().message;
     for (size_t i = 0; i < cells.size(); ++i) {
       const auto& [name, text] = cells[i];
-      const bool has_next =
-          readings[i] == as_text ? cell_as_json(text) != text : readings[i] == as_json && text == R"("")";
+      const bool has_next = readings[i] == text_reading ? cell_as_json(text) != text
+                                                        : readings[i] == json_reading && text == R"("")";
       if (!has_next
           || (reason.find(path_of_member(name)) == std::string::npos
               && reason.find(path_of_member(name, registry::further_fault_separator)) == std::string::npos))
