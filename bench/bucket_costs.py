@@ -73,8 +73,9 @@ def ask(node: Node, api: str, version: int | None = None, **values: object) -> A
 
 
 @contextmanager
-def beside(cluster: Cluster, *arguments: str) -> Iterator[subprocess.Popen[bytes]]:
-    with subprocess.Popen([*DIES_WITH_US, *cluster.command(*arguments)], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+def beside(cluster: Cluster, *arguments: str, program: Sequence[str] = ()) -> Iterator[subprocess.Popen[bytes]]:
+    """`program` follows the flags that name the cluster."""
+    with subprocess.Popen([*DIES_WITH_US, *cluster.command(*arguments), *program], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                           stderr=subprocess.DEVNULL, env=environment()) as process:
         try:
             yield process
@@ -270,7 +271,8 @@ def measure_slow(options: argparse.Namespace, targets: Targets) -> None:
             until(lambda: all(each["state"] == "current" for each in status(cluster)["partitions"]), "the newest objects are listed")
             with ExitStack() as others:
                 if has_worker:
-                    others.enter_context(beside(cluster, "queue", "work", f"q{next(queues)}", "--from", "jobs", "--", "sleep", "0.1"))
+                    others.enter_context(beside(cluster, "queue", "work", f"q{next(queues)}", "--from", "jobs",
+                                                program=("--", "sleep", "0.1")))
                     until(lambda: counter(node, "pessoa_bucket_downloaded_bytes_total") > 32 * MIB, "the worker's downloads")
                 time.sleep(2)
                 began = time.monotonic()
