@@ -42,7 +42,7 @@ public:
   // For messages: "s3://events/prod", or the directory.
   [[nodiscard]] virtual std::string name() const = 0;
 
-  // What the server's latest answers say about a rule that will delete objects of ours. Thread-safe.
+  // A rule that will delete objects of ours, as the server's latest answers announce it. Thread-safe.
   [[nodiscard]] virtual std::optional<std::string> announced_expiry() const { return std::nullopt; }
   // How many requests the store has repeated by itself so far. Thread-safe.
   [[nodiscard]] virtual uint64_t repeated_requests() const { return 0; }

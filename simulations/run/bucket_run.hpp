@@ -1,4 +1,4 @@
-// What the runs share that tell one story of a cluster with a bucket: three nodes, one topic, its clients, and the checkers.
+// The common part of the runs that tell one story of a cluster with a bucket: three nodes, one topic, its clients, and the checkers.
 #pragma once
 
 #include "simulations/check/bucket_checks.hpp"

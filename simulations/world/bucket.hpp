@@ -28,7 +28,7 @@ struct bucket_faults {
   uint32_t drop_percent = 0; // are not stored
 };
 
-// What a node finds at the bucket's address.
+// A node's view of the bucket's address.
 enum class bucket_server : uint8_t {
   sound,
   careless, // has the objects, and ignores the condition of a creation
