@@ -4,6 +4,13 @@
 
 namespace pessoa::actors {
 
+namespace {
+
+// A long backlog is evicted in steps, so that no check is old by then.
+constexpr duration checks_per_step_for = std::chrono::seconds{1};
+
+} // namespace
+
 follower_check::follower_check(environment& env, const partition_key& key, actor_executor actor)
     : env_(env), key_(key), actor_(std::move(actor)), pause_(env.bucket->settings().interval) {}
 
@@ -61,7 +68,17 @@ void follower_check::check_next(const header_ptr& newest) {
       if (!checked) return fail(checked.error());
       last_ = object;
       checked_at_ = env_.time->now();
-      next_ = std::exchange(restarts_, false) ? running_->from : object->end;
+      if (std::exchange(restarts_, false)) {
+        next_ = running_->from;
+        return check_next(newest);
+      }
+      if (object->begin() <= std::max(running_->from, newest->start)) first_checked_at_ = checked_at_;
+      next_ = object->end;
+      if (running_->why == protocol::bucket_check::cause::eviction && next_ < running_->to
+          && checked_at_ - first_checked_at_ >= checks_per_step_for) {
+        running_->to = next_;
+        running_->max_time = object->max_time;
+      }
       check_next(newest);
     });
   });

@@ -18,6 +18,7 @@ public:
 
   // Begins the wanted check, unless one runs or has just failed.
   void advance(const std::optional<protocol::bucket_check>& wanted);
+  // An eviction may end at an earlier object than was wanted.
   [[nodiscard]] std::optional<protocol::bucket_check> take_passed() {
     return std::exchange(passed_, std::nullopt);
   }
@@ -46,6 +47,7 @@ private:
   header_ptr last_;       // the object that ends there
   instant checked_at_{};  // of that one
   bool restarts_ = false; // those checks are old, so they are repeated once the object at `next_` is found
+  instant first_checked_at_{}; // of the objects up to `next_`
   size_t failures_ = 0;
   retry_pause pause_;
 };

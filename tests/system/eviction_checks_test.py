@@ -2,6 +2,7 @@
 import re
 import shutil
 import signal
+import time
 import unittest
 from pathlib import Path
 
@@ -196,6 +197,31 @@ class OnAServer(Checks):
         self.await_first(localStart=4 * PART)
         self.ok("cluster", "health", "-e")
         self.eventually(lambda: self.server.keys("prod/"), lambda keys: not any("/probe/" in key for key in keys))
+
+    def test_a_follower_evicts_a_backlog_while_its_checks_are_fresh(self):
+        for number in 1, 2, 3:
+            self.start_on(self.server, number=number)
+        self.ok("cluster", "health", "-e")
+        self.create_on(1, 2, 3)
+        self.upload(0, 1, 2, 3, 4)
+        self.eventually(lambda: self.bytes_on_disk(3), lambda size: size > 5 * len(part(0)))
+        self.numbered[3].end()
+        self.ok("topic", "alter", "t", "-c", "local.retention.ms=1")
+        self.await_first(localStart=5 * PART)
+        folder = f"/{self.described()['id']}/0/"
+        second_newest = sorted(key for key in self.server.keys("prod/") if folder in key)[1]
+
+        def is_slow_and_lacks_one(request):
+            if request.method == "GET" and folder in request.path.partition("?")[0]:
+                time.sleep(0.5)
+            return request.path.endswith(second_newest) and refusal(404, "NoSuchKey")
+
+        view = self.second_server()
+        view.fault = is_slow_and_lacks_one
+        self.start_on(view, number=3)
+        self.eventually(lambda: self.bytes_on_disk(3), lambda size: 0 < size < 5 * len(part(0)))
+        view.fault = None
+        self.eventually(lambda: self.bytes_on_disk(3), lambda size: size == 0)
 
     def test_a_server_that_takes_one_write_a_second_to_a_key_passes_the_probe(self):
         written = {}
