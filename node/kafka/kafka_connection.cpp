@@ -65,12 +65,14 @@ kj::Promise<void> kafka_connection::run() {
 kj::Promise<void> kafka_connection::read_on() {
   for (;;) {
     if (leaving_ || ended_) return kj::READY_NOW;
-    if (muted() || !may_go_on()) return when_allowed().then([this] { return read_on(); });
-    if (next_) {
-      if (serve_next()) continue;
-      // Its answer may be there as soon as the loop turns, and end the connection.
-      return kj::evalLater([this] { return read_on(); });
-    }
+    if (muted() || !has_room()) return when_allowed().then([this] { return read_on(); });
+    // Before it takes memory, which others would lack for as long as a rebalance lasts.
+    if (const auto head = frames_.next_head(); !head.empty()) next_kind_ = kind_of(head);
+    if (!may_go_on())
+      return when_allowed().then([this] {
+        frames_.restart_deadlines();
+        return read_on();
+      });
     auto got = frames_.take();
     if (!got) return frames_.more().then([this] { return read_on(); });
     if (!*got) {
@@ -78,8 +80,9 @@ kj::Promise<void> kafka_connection::read_on() {
     } else if (!**got) {
       peer_gone_ = true;
       end();
-    } else {
-      keep(std::move(***got));
+    } else if (!serve(std::move(***got))) {
+      // Its answer may be there as soon as the loop turns, and end the connection.
+      return kj::evalLater([this] { return read_on(); });
     }
   }
 }
@@ -102,17 +105,15 @@ void kafka_connection::wake_reader() {
   wake_reader_ = nullptr;
 }
 
-void kafka_connection::keep(kafka_frame frame) {
-  kafka::request_frame request{std::move(frame.data), frame.size,
-                               std::make_shared<byte_budget::ticket>(std::move(frame.ticket))};
-  const auto kind = service_.kind_of(*caller_, request);
-  next_ = next_request{std::move(request), kind};
+kafka::request_kind kafka_connection::kind_of(std::span<uint8_t> head) const {
+  const std::shared_ptr<uint8_t[]> borrowed{std::shared_ptr<void>{}, head.data()};
+  return service_.kind_of(*caller_, {borrowed, head.size()});
 }
 
-bool kafka_connection::serve_next() {
-  auto request = std::move(next_->frame);
-  auto& t = *turns_.emplace_back(std::make_shared<turn>(this, next_->kind));
-  next_.reset();
+bool kafka_connection::serve(kafka_frame frame) {
+  kafka::request_frame request{std::move(frame.data), frame.size,
+                               std::make_shared<byte_budget::ticket>(std::move(frame.ticket))};
+  auto& t = *turns_.emplace_back(std::make_shared<turn>(this, *std::exchange(next_kind_, std::nullopt)));
   order_.begin(t.kind);
   traffic_.unanswered.fetch_add(1, std::memory_order_relaxed);
   if (service_.serve_directly(caller_, request, turns_.back())) {
@@ -312,7 +313,6 @@ kj::Promise<void> kafka_connection::finish() {
   ended_ = leaving_ = true;
   reading_ = nullptr;
   writing_ = nullptr;
-  next_.reset();
   traffic_.unanswered.fetch_sub(turns_.size(), std::memory_order_relaxed);
   for (auto& open : turns_)
     let_go(*open);

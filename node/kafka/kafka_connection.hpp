@@ -92,19 +92,14 @@ private:
     kj::Promise<void> serving = nullptr; // when it is served by a promise
   };
 
-  struct next_request {
-    kafka::request_frame frame;
-    kafka::request_kind kind = kafka::request_kind::read;
-  };
-
   kj::Promise<void> read_on();
   [[nodiscard]] bool muted() const { return muted_until_ > loop_.timer().now(); }
   kj::Promise<void> when_allowed();
   [[nodiscard]] bool has_room() const;
-  [[nodiscard]] bool may_go_on() const { return has_room() && (!next_ || order_.admits(next_->kind)); }
+  [[nodiscard]] bool may_go_on() const { return has_room() && (!next_kind_ || order_.admits(*next_kind_)); }
   void wake_reader();
-  void keep(kafka_frame frame);
-  bool serve_next(); // false: by a promise
+  [[nodiscard]] kafka::request_kind kind_of(std::span<uint8_t> head) const;
+  bool serve(kafka_frame frame); // false: by a promise
   void answered(turn& of, kafka::answer answer);
 
   void write();
@@ -142,7 +137,7 @@ private:
   kj::Own<kj::PromiseFulfiller<void>> wake_reader_;
 
   kafka::request_order order_;
-  std::optional<next_request> next_; // read, and not begun
+  std::optional<kafka::request_kind> next_kind_; // of the request that is being read
 
   // Answers come in any order and are lined up, in order, as pieces; counts are of bytes since the beginning.
   std::deque<std::shared_ptr<turn>> turns_; // the first of them lined up

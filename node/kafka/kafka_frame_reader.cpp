@@ -61,6 +61,11 @@ kj::Promise<void> kafka_frame_reader::more() {
   return may_be_admitted() ? wait_for_room() : fill_buffer();
 }
 
+std::span<uint8_t> kafka_frame_reader::next_head() {
+  if (frame_.data || buffered() < length_bytes + request_bytes_min) return {};
+  return {buffer_ + buffer_begin_ + length_bytes, request_bytes_min};
+}
+
 // Whether enough of the request at hand is here to take memory for it.
 bool kafka_frame_reader::may_be_admitted() const {
   return size_ && buffered() >= std::min(length_bytes + *size_, buffer_bytes);

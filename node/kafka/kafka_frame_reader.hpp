@@ -21,6 +21,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 
 namespace pessoa::node {
 
@@ -75,6 +76,10 @@ public:
   // Until take() can say more: waits for the peer's bytes, or for a budget. Requires: take() had nothing. Rejects when the
   // stream does, as DISCONNECTED.
   kj::Promise<void> more();
+  // The first bytes of the next request, from when they are here until it takes its memory; else none.
+  [[nodiscard]] std::span<uint8_t> next_head();
+  // The node has kept that request waiting, which does not count against the peer.
+  void restart_deadlines() { began_ = last_byte_ = loop_.timer().now(); }
 
   // The peer has shown that it speaks Kafka: lifts the limits that hold before. Applies to requests that begin after this.
   void set_known() { known_ = true; }

@@ -164,5 +164,23 @@ class BehindUnansweredRequests(Requests):
         self.served(*(self.fetch(session_id=session, session_epoch=epoch, min_bytes=1, max_wait_ms=20) for epoch in (1, 2, 3)))
 
 
+class WithLittleMemory(Requests):
+    flags = ("--memory-budget", "32MiB")
+
+    def test_writes_that_wait_for_a_rebalance_hold_no_memory(self):
+        group = self.name("billing")
+        join = Request("join_group", 1, group_id=group, session_timeout_ms=600_000, rebalance_timeout_ms=600_000,
+                       protocol_type="consumer", name="range", metadata=b"")
+        self.until_served(Request("find_coordinator", 3, key=group))
+        self.until_served(join)  # this member never joins again, so the others wait
+        large = self.produce(batch_of([(None, bytes(900_000))]))
+        for _ in range(50):
+            waiting = self.enterContext(Connection(self.kafka))
+            waiting.ask("api_versions", 0)
+            waiting.stream.sendall(join.frame + large.frame[:10_000])
+        self.ask(Request("api_versions", 0))
+        self.served(large)
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)
