@@ -263,7 +263,9 @@ result<size_t> data_directory::finish_deletions() {
 // -- room ---
 
 result<void> data_directory::check_space(uint64_t bytes) const {
-  PESSOA_TRY(auto now, space());
+  const auto known = space();
+  if (!known) return {}; // on a full disk the write itself fails
+  const auto& now = *known;
   auto usable = now.free_bytes - std::min(now.free_bytes, options_.reserve_bytes);
   if (bytes <= usable) return {};
   return {ec::disk_full, "the disk of " + path_ + " has " + mebibytes(now.free_bytes) + " free of "

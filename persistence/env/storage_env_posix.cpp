@@ -125,8 +125,10 @@ public:
   result<void> sync() override {
     // fdatasync also writes what is needed to read the data back: the length.
     // ENOSPC is no full disk here: earlier writes succeeded, and their data has not reached the disk.
-    if (::fdatasync(*fd_) != 0) return error{ec::storage_failed, failure("sync", path_, errno).message};
-    return {};
+    if (::fdatasync(*fd_) == 0) return {};
+    const auto why = failure("sync", path_, errno);
+    return error{ec::storage_failed,
+                 why.message + (why.code == ec::disk_full ? "; make room, then restart the node" : "")};
   }
 
   // Without the flags that wait, the call leaves a write error for fdatasync to report.
@@ -262,6 +264,9 @@ public:
   result<space_info> space(const std::string& path) override {
     struct statvfs about;
     if (::statvfs(path.c_str(), &about) != 0) return failure("free space of", path, errno);
+    // As ramfs and many FUSE file systems do, which are not full.
+    if (about.f_blocks == 0)
+      return error{ec::storage_failed, "the file system of " + path + " reports no size"};
     uint64_t unit = about.f_frsize;
     return space_info{about.f_bavail * unit, about.f_blocks * unit};
   }

@@ -89,13 +89,13 @@ result<void> log_repair::write_again(scan_result scan, const journal_frames& jou
 
 // Without space the frames stay unsynced: opening fails, and is tried again when there is space.
 result<void> log_repair::check_space_for_copy(uint64_t size) {
-  PESSOA_TRY(auto space, log_.directory.env().space(log_.directory.path()));
+  const auto space = log_.directory.env().space(log_.directory.path());
   auto needed = 2 * size + (64u << 10);
-  if (space.free_bytes >= needed) return {};
+  if (!space || space->free_bytes >= needed) return {};
   return error{
       ec::disk_full,
       log_.directory.log_name() + ": records that may not be on the disk must be written again, which needs "
-          + std::to_string(needed) + " bytes, and " + std::to_string(space.free_bytes) + " are free"};
+          + std::to_string(needed) + " bytes, and " + std::to_string(space->free_bytes) + " are free"};
 }
 
 result<void> log_repair::copy_to_new_segment(offset base, std::deque<unsynced_frame> unsynced) {

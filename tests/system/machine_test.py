@@ -40,6 +40,16 @@ class Machine(World):
         node = self.start_by("ulimit -S -n 200")
         self.assertEqual(resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE), (hard, hard))
 
+    def test_a_file_system_that_reports_no_size_is_not_full(self):
+        os.mkdir(mount := self.path("ramfs"))
+        on_ramfs = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", 'mount -t ramfs none "$0" && exec "$@"', mount]
+        if subprocess.run([*on_ramfs, "true"], capture_output=True, check=False).returncode != 0:
+            self.skipTest("this user may not mount a ramfs")
+        self.start(os.path.join(mount, "data"), prefix=on_ramfs)
+        self.ok("produce", "t", "--create", stdin=b"a\n")
+        self.assertEqual(self.ok("consume", "t", "-e").out, b"a\n")
+        self.ok("cluster", "health")
+
     def service_manager(self):
         """The socket of one; the next nodes know of it."""
         manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
