@@ -228,9 +228,16 @@ result<credential_plan> plan_file(const aws_login& login) {
 
 result<credential_plan> plan_first_that_is_set_up(const aws_login& login) {
   if (is_set("AWS_ACCESS_KEY_ID") && is_set("AWS_SECRET_ACCESS_KEY")) return plan_variables();
-  if (is_set("AWS_PROFILE")) return plan_named_profile(login);
+  const bool has_container = is_set(relative_uri_variable) || is_set(full_uri_variable);
+  if (is_set("AWS_PROFILE")) {
+    auto plan = plan_named_profile(login);
+    if (plan || (!is_set(token_file_variable) && !has_container)) return plan;
+    return bad_login(joined(plan.error().message,
+                            "; to use the role instead, set bucket-credentials-from to ",
+                            is_set(token_file_variable) ? "web-identity" : "container"));
+  }
   if (is_set(token_file_variable)) return plan_web_identity(login);
-  if (is_set(relative_uri_variable) || is_set(full_uri_variable)) return plan_container();
+  if (has_container) return plan_container();
   if (is_set("AWS_CONFIG_FILE") || is_set("AWS_SHARED_CREDENTIALS_FILE")) return plan_named_profile(login);
   return bad_login(
       "the bucket needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, name a file "
@@ -284,6 +291,7 @@ std::vector<std::string> ignored_aws_settings(const aws_login& login, const cred
   compare("region in " + plan.origin, plan.profile.value("region"), login.region, names.region);
   compare("endpoint_url in " + plan.origin, plan.profile.value("endpoint_url"), login.endpoint,
           names.endpoint);
+  compare("services in " + plan.origin, plan.profile.value("services"), "", names.endpoint);
   return out;
 }
 

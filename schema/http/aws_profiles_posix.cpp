@@ -20,6 +20,12 @@ std::string without_blanks(std::string_view text) {
   return first == text.npos ? "" : std::string{text.substr(first, text.find_last_not_of(blanks) + 1 - first)};
 }
 
+std::string without_quotes(const std::string& text) {
+  const bool is_quoted =
+      text.size() >= 2 && (text.front() == '"' || text.front() == '\'') && text.back() == text.front();
+  return is_quoted ? text.substr(1, text.size() - 2) : text;
+}
+
 // `what` names the file in errors.
 result<void> add_named_profiles(const std::string& path, const std::string& what, bool must_exist,
                                 aws_profiles& into) {
@@ -30,7 +36,9 @@ result<void> add_named_profiles(const std::string& path, const std::string& what
   if (!parsed) return bad_credentials(joined(what, ": ", parsed.error().message));
   for (const auto& [section, profile] : *parsed) {
     auto& values =
-        into[section.starts_with(word) ? without_blanks(section.substr(word.size())) : section].values;
+        into[section.starts_with(word) ? without_quotes(without_blanks(section.substr(word.size())))
+                                       : section]
+            .values;
     // A token belongs to the keys beside it.
     if (profile.has_keys()) values.erase("aws_session_token");
     for (const auto& [name, value] : profile.values)
@@ -73,11 +81,7 @@ result<s3_credentials> checked_credentials(s3_credentials given) {
 
 std::string aws_profile::value(const std::string& name) const {
   const auto found = values.find(name);
-  if (found == values.end()) return {};
-  const auto& text = found->second;
-  const bool is_quoted =
-      text.size() >= 2 && (text.front() == '"' || text.front() == '\'') && text.back() == text.front();
-  return is_quoted ? text.substr(1, text.size() - 2) : text;
+  return found == values.end() ? "" : without_quotes(found->second);
 }
 
 bool aws_profile::has_keys() const {

@@ -93,6 +93,14 @@ class Providers(Credentials):
         self.await_catalog()
 
     @long_test
+    def test_a_quoted_profile_with_services_and_one_without_keys(self):
+        profiles = self.issuer.profiles(f'[profile "my dev"]\naws_access_key_id={self.store.USER}\nservices=local\n'
+                                        f"aws_secret_access_key={self.store.PASSWORD}\n[profile bare]\nregion=us-east-1\n")
+        self.stops_the_start("bucket-credentials-from to web-identity", {**profiles, **self.issuer.web_identity(), "AWS_PROFILE": "bare"})
+        node = self.start_with(profiles, "--bucket-profile", "my dev")
+        self.await_catalog()
+        self.assertRegex(node.errors(), "services in the profile .* is ignored.*endpoint=")
+
     def test_credentials_that_last_are_asked_for_once_and_again_when_they_are_refused(self):
         node = self.start_with(self.issuer.container())
         self.await_catalog()
