@@ -1,5 +1,6 @@
 #include "sql/evaluator/aggregate.hpp"
 
+#include "sql/evaluator/member_links.hpp"
 #include "sql/evaluator/operators.hpp"
 #include "sql/values/comparison.hpp"
 
@@ -47,7 +48,7 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bo
   if (is_distinct_ && function_ != function::count)
     throw refusal{node.position, "only count has DISTINCT", "leave it out"};
   argument_ = count == 0 ? make_constant(type::boolean, true) : compiler.compile(node.arguments[0]);
-  if (is_distinct_) argument_.note_matching();
+  if (is_distinct_) link_members(argument_);
   sums_integers_ = has_integer_sums && function_ == function::sum && argument_.of == type::bigint
                    && is_small_integer(node.arguments[0]);
   if ((function_ == function::sum || function_ == function::avg) && argument_.of != type::interval)

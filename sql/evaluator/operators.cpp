@@ -1,6 +1,7 @@
 // Comparisons, logic, patterns, and the expressions that choose among their arguments.
 #include "sql/evaluator/operators.hpp"
 
+#include "sql/evaluator/member_links.hpp"
 #include "sql/evaluator/patterns.hpp"
 #include "sql/evaluator/text_functions.hpp"
 #include "sql/text/time_text.hpp"
@@ -66,8 +67,7 @@ private:
       for (const auto& each : (is_literal_left_ ? right_ : left).members)
         each->constants.insert(constant);
     } else if (left.of == right_.of) {
-      left.note_matching();
-      right_.note_matching();
+      link_members(left, right_);
     }
   }
 
@@ -206,8 +206,15 @@ expression compile_match(const syntax& node, expressions arguments, const expres
 // A constant that stands in for a member, as in coalesce(price, '0.00'), must form one key with that member's equal values.
 expression respelt_constant(const expression& literal, const time_zone& zone) {
   const auto text = to_text(literal.evaluate({}));
-  const auto normal = normal_time(text, zone).value_or(std::string{normal_number(text).value_or(text)});
-  return make_constant(type::member, make_respelt(text, normal));
+  const auto use = std::make_shared<linked_use>();
+  if (normal_number(text)) use->stand_ins.insert(text);
+  auto evaluate = [text, zone, use](const row&) -> value {
+    if (!use->is_matched) return text;
+    if (const auto number = normal_number(text); number && root_of(use)->has_numbers.value_or(false))
+      return make_respelt(text, std::string{*number});
+    return make_respelt(text, normal_time(text, zone).value_or(text));
+  };
+  return {.of = type::member, .evaluate = evaluate, .members = {use}};
 }
 
 // Converts the alternatives to one type, and returns that.

@@ -14,9 +14,11 @@ empty_cells::empty_cells(const source_plan& source, content_finder find_content)
 void empty_cells::replace(values& columns) {
   bool has_replaced = false;
   for (size_t slot = 0; slot < columns.size(); ++slot)
-    if (is_empty_text(columns[slot]) && means_null(slot)) {
-      columns[slot] = {};
-      has_replaced = true;
+    if (is_empty_text(columns[slot])) {
+      if (means_null(slot)) {
+        columns[slot] = {};
+        has_replaced = true;
+      }
       warn_of_text_use(slot);
     }
   for (size_t slot = 0; slot < columns.size(); ++slot)
@@ -30,7 +32,8 @@ void empty_cells::replace(values& columns) {
 bool empty_cells::means_null(size_t slot) {
   if (rules_[slot] == empty_text::by_other_values) {
     const auto& member = source_.fields[slot];
-    const auto content = find_content_(member);
+    // Without its use, so that the members with which it is matched have no say.
+    const auto content = find_content_({member.from, member.path, member.name});
     rules_[slot] = content == member_content::numbers_or_times ? empty_text::null : empty_text::text;
     if (content == member_content::nothing && !member.is_guess)
       warnings_.push_back(member.name
@@ -42,11 +45,20 @@ bool empty_cells::means_null(size_t slot) {
 
 void empty_cells::warn_of_text_use(size_t slot) {
   const auto& member = source_.fields[slot];
-  if (member.use.is_read_as_text && !member.is_tested_for_null && warned_slots_.insert(slot).second)
+  if (rules_[slot] != empty_text::null) {
+    if (member.is_member() && member.use.is_converted && !member.use.constants.contains("")
+        && warned_slots_.insert(slot).second)
+      warnings_.push_back(
+          member.name
+          + " has empty text that a test singles out, so it is not NULL for count, IS NULL, keys and "
+            "sorting; "
+            "write IS NULL in place of that test, or compare the member with '' if text is meant");
+  } else if (member.use.is_read_as_text && !member.is_tested_for_null && warned_slots_.insert(slot).second) {
     warnings_.push_back(
         member.name
         + " has empty text that counts as NULL, also for patterns and functions of text; find it "
           "with IS NULL, or compare the member with '' to keep it as text");
+  }
 }
 
 void empty_cells::replace_in_star(std::string& object, size_t slot) {

@@ -47,15 +47,14 @@ void member_spellings::watch_constants(watched_member& member, const std::string
 bool member_spellings::matches_by_value(watched_member& member, const std::string& text,
                                         std::string_view normal) {
   const auto& watched = source_.fields[member.slot];
-  const auto scale = text.size() - std::min(text.size(), text.find('.'));
+  const auto scale = scale_of(text);
   member.has_other_scale =
       member.has_other_scale || std::exchange(member.scale, scale).value_or(scale) != scale;
   if (text != normal && !member.has_numbers) {
     member.padded = describe(text);
-    member.has_numbers =
-        plan_.ends
-        && (watched.use.is_converted
-            || (find_content_ && find_content_(watched) == member_content::numbers_or_times));
+    // For a matched member, the finder answers for all that are linked with it.
+    member.has_numbers = find_content_ ? find_content_(watched) == member_content::numbers_or_times
+                                       : plan_.ends && watched.use.is_converted;
     if (!*member.has_numbers && !find_content_)
       warnings_.push_back(joined(watched.name, " is matched as text, so ", member.padded, " differs from ",
                                  describe(std::string{normal}),

@@ -1,5 +1,7 @@
 #include "sql/execution/member_survey.hpp"
 
+#include "sql/values/comparison.hpp"
+
 #include <algorithm>
 
 namespace pessoa::sql {
@@ -21,7 +23,8 @@ member_content content_in(const value& cell) {
 
 member_survey::member_survey(const plan& of, size_t source, memory_budget& memory, part_decoder decode)
     : source_(of.sources[source]), reader_(of, source, std::move(decode)),
-      memory_(memory.open("the types in the table " + source_.topic, "select fewer of its columns")) {}
+      memory_(memory.open("the types in the table " + source_.topic, "select fewer of its columns")),
+      scales_(source_.fields.size()) {}
 
 member_survey::contents member_survey::classify(const client::received& record) {
   contents out;
@@ -37,6 +40,10 @@ member_survey::contents member_survey::classify(const client::received& record) 
   }
   for (size_t slot = 0; slot < row_.columns.size(); ++slot) {
     note(slot, row_.columns[slot]);
+    if (const auto* text = std::get_if<std::string>(&row_.columns[slot]);
+        text != nullptr && source_.fields[slot].use.is_matched && scales_[slot].size() < 2
+        && normal_number(*text))
+      scales_[slot].insert(scale_of(*text));
     if (!source_.fields[slot].is_star()) continue;
     for (const auto& [name, cell] : members_of(*text_in(row_.columns[slot]))) {
       auto column = star_columns_.find(name);

@@ -23,9 +23,11 @@ public:
   // After the last record. The rows of a table count only from then on.
   void finish();
 
-  // Both tell of the records so far.
+  // These tell of the records so far.
   [[nodiscard]] member_content content_of(const field& member) const;
   [[nodiscard]] bool has_found(size_t slot) const { return reader_.has_found(slot); }
+  // Of a matched member's numbers in text, also in replaced rows: at most two of the lengths that their fractions have.
+  [[nodiscard]] const std::set<size_t>& scales_of(size_t slot) const { return scales_[slot]; }
 
 private:
   // For each column, its member_content as a byte.
@@ -46,6 +48,7 @@ private:
   std::map<std::string, size_t> star_columns_;  // they follow those of the fields
   std::unordered_map<size_t, latest_row> rows_; // by the hash of the key
   contents totals_;
+  std::vector<std::set<size_t>> scales_; // by slot
 };
 
 } // namespace pessoa::sql

@@ -2,7 +2,10 @@
 
 #include "sql/execution/group.hpp"
 #include "sql/execution/result_row.hpp"
+#include "sql/text/time_text.hpp"
 #include "sql/values/comparison.hpp"
+
+#include <algorithm>
 
 namespace pessoa::sql {
 
@@ -57,6 +60,8 @@ void row_mapper::watch_keys(const values& item) {
   spellings_.resize(keys + columns);
   for (size_t i = 0; i < keys; ++i)
     watch_key(spellings_[i], item[i]);
+  for (size_t i = 0; grouping && !plan_.ends && i < keys; ++i)
+    if (grouping->keys[i].of == type::member) watch_time(spellings_[i], item[i]);
   // The input of count(DISTINCT x) is a key already, and no longer tells numbers from text.
   bool counts_distinct = false;
   for (size_t i = 0; grouping && i < grouping->totals.size(); ++i)
@@ -78,6 +83,22 @@ void row_mapper::watch_key(key_spellings& seen, const value& key) {
     warning_ = "a column has both numbers and text such as " + seen.padded_text
                + ", which GROUP BY and DISTINCT count apart from the equal number; cast it with ::numeric to "
                  "count them together";
+}
+
+// A continuous query groups times by their text. Those of one form and offset are equal only if their text is.
+void row_mapper::watch_time(key_spellings& seen, const value& key) {
+  const auto* text = std::get_if<std::string>(&key);
+  if (text == nullptr || !parse_calendar_time(*text)) return;
+  auto form = *text;
+  const auto offset = std::min(form.size(), form.find_first_of("+-", form.find_first_of("Tt ")));
+  std::replace_if(
+      form.begin(), form.begin() + static_cast<ptrdiff_t>(offset),
+      [](char c) { return c >= '0' && c <= '9'; }, '0');
+  if (seen.time_form.empty()) seen.time_form = form;
+  if (form != seen.time_form && !std::exchange(has_warned_, true))
+    warning_ =
+        "a key has times in several forms, such as " + describe(key)
+        + ", which GROUP BY matches as text; cast it with ::timestamptz, or with ::text if that is meant";
 }
 
 void row_mapper::join_from(size_t source, const item_sink& add) {

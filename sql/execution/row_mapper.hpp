@@ -38,10 +38,12 @@ private:
   struct key_spellings {
     bool has_number = false;
     std::string padded_text; // such as "7.50"
+    std::string time_form;   // of its first time
   };
 
   void watch_keys(const values& item);
   void watch_key(key_spellings& seen, const value& key);
+  void watch_time(key_spellings& seen, const value& key);
   void join_from(size_t source, const item_sink& add);
   void place(size_t source, const source_row* at);
   template <class Work>

@@ -1,5 +1,6 @@
 #include "sql/planner/group_scope.hpp"
 
+#include "sql/evaluator/member_links.hpp"
 #include "sql/parser/parser.hpp"
 #include "sql/planner/joins.hpp"
 #include "sql/planner/names.hpp"
@@ -112,7 +113,7 @@ void group_scope::align_window(const syntax& call) {
 void group_scope::add_key(const syntax& key) {
   key_texts_.push_back(to_text(key));
   key_nodes_.push_back(&key);
-  out_.keys.emplace_back(rows_.compile(key)).note_matching();
+  link_members(out_.keys.emplace_back(rows_.compile(key)));
   auto name = default_name(key);
   const auto selected = std::ranges::find_if(statement_.select, [this](const select_item& item) {
     return item.alias && to_text(item.value) == key_texts_.back();

@@ -62,7 +62,7 @@ std::optional<uint64_t> row_count_of(const syntax& node, const std::string& clau
   throw refusal{node.position, clause + " takes a constant from 0 on", "write " + clause + " 10"};
 }
 
-void compile_statement(statement& of, const plan_options& options, plan& out) {
+std::vector<linked_members> compile_statement(statement& of, const plan_options& options, plan& out) {
   if (!options.now_micros) check_continuous(of);
   resolve_names(of, of.target.has_value());
   resolve_comma_joins(of);
@@ -85,20 +85,27 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   out.is_distinct = of.is_distinct;
   if (of.is_distinct)
     for (const auto& each : out.columns)
-      each.value.note_matching();
+      link_members(each.value);
   add_order(of, compiler, out);
   if (of.limit) out.limit = row_count_of(*of.limit, "LIMIT", rows.compiler());
   if (of.offset) out.offset = row_count_of(*of.offset, "OFFSET", rows.compiler()).value_or(0);
   if (groups) groups->finish();
   if (options.rules == rule_set::current) rows.decide_members(of, out);
+  return rows.links();
 }
 
 } // namespace
 
 client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options) {
+  std::vector<linked_members> links;
+  return make_plan(std::move(parsed), options, links);
+}
+
+client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options,
+                                                      std::vector<linked_members>& links) {
   auto out = std::make_shared<plan>(plan{options.zone});
   try {
-    compile_statement(parsed, options, *out);
+    links = compile_statement(parsed, options, *out);
   } catch (const refusal& why) {
     return explain(why, parsed);
   }

@@ -112,7 +112,7 @@ row_scope::row_scope(const statement& resolved, const plan_options& options, pla
     slots_[text] = known.value_or(fields.size());
     if (known) continue;
     fields.push_back(std::move(wanted));
-    uses_[node->source].push_back(std::make_shared<member_use>());
+    uses_[node->source].push_back(std::make_shared<linked_use>());
   }
   auto field_at = [&](const syntax& node) -> field& {
     return out.sources[node.source].fields[slots_.at(to_text(node))];
@@ -168,7 +168,10 @@ void row_scope::decide_members(const statement& resolved, plan& out) const {
     const auto operands = compared_operands(node);
     if (std::ranges::any_of(operands, [](const syntax* each) { return is_empty_constant(*each); }))
       for (const auto* each : operands)
-        visit_ingredients(*each, keep_text);
+        visit_ingredients(*each, [&](const syntax& member) {
+          keep_text(member);
+          uses_[member.source][slots_.at(to_text(member))]->constants.emplace();
+        });
     for (const auto& test : plain_tests_of(node))
       if (const auto* member = member_searched_for_empty_text(test)) keep_text(*member);
   });
@@ -182,6 +185,19 @@ void row_scope::decide_members(const statement& resolved, plan& out) const {
       use.is_never_empty = each.empty_is == empty_text::null;
       each.use = use;
     }
+}
+
+std::vector<linked_members> row_scope::links() const {
+  std::vector<linked_members> out;
+  for (size_t source = 0; source < uses_.size(); ++source)
+    for (size_t slot = 0; slot < uses_[source].size(); ++slot) {
+      if (!uses_[source][slot]->is_matched) continue;
+      const auto root = root_of(uses_[source][slot]);
+      auto found = std::ranges::find(out, root, &linked_members::root);
+      if (found == out.end()) found = out.insert(found, linked_members{root, {}});
+      found->places.emplace_back(source, slot);
+    }
+  return out;
 }
 
 expression row_scope::column(const syntax& node) const {

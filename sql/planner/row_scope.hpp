@@ -1,7 +1,7 @@
 // Compiles the expressions that read records, before any aggregate. Throws refusal.
 #pragma once
 
-#include "sql/planner/planner.hpp"
+#include "sql/planner/linked_members.hpp"
 
 #include <map>
 
@@ -19,6 +19,8 @@ public:
   [[nodiscard]] expression column(const syntax& node) const;
   // After the last expression: gives each field its use, and the meaning of its empty text.
   void decide_members(const statement& resolved, plan& out) const;
+  // Also after the last expression.
+  [[nodiscard]] std::vector<linked_members> links() const;
 
 private:
   [[nodiscard]] std::optional<expression> resolve(const syntax& node) const;

@@ -40,12 +40,12 @@ std::optional<std::string_view> normal_number(std::string_view text) {
 }
 
 std::optional<std::string> normal_time(std::string_view text, const time_zone& zone) {
-  const auto time = parse_calendar_time(text);
-  if (!time || has_finer_digits(text)) return std::nullopt;
-  const auto utc = time->has_zone ? time->micros : zone.to_utc(time->micros);
-  if (utc < time_micros_min || utc > time_micros_max) return std::nullopt;
-  return format_rfc3339(utc);
+  const auto utc = has_finer_digits(text) ? std::nullopt : zone.parse_calendar(text);
+  if (!utc || *utc < time_micros_min || *utc > time_micros_max) return std::nullopt;
+  return format_rfc3339(*utc);
 }
+
+size_t scale_of(std::string_view number) { return number.size() - std::min(number.size(), number.find('.')); }
 
 int compare(const value& a, const value& b) {
   if (a.index() != b.index()) return rank_of(a) - rank_of(b);

@@ -58,6 +58,12 @@ class EmptyCells(SqlWorld):
             ended = self.ok("sql", "--output", "csv", "SELECT id FROM t WHERE amount !~ '^[0-9]+$'" + rest)
             self.assertEqual((ended.out.decode().split()[1:], b"find it with IS NULL" in ended.err), (expected, warns))
 
+    def test_a_search_that_keeps_them_among_numbers_warns_and_both_remedies_work(self):
+        self.load()
+        for test, count, warns in ("length(amount) = 0", 3, True), ("amount IS NULL", 2, False), ("trim(amount) = ''", 3, False):
+            ended = self.ok("sql", "--output", "csv", f"SELECT sum(amount), count(amount), count(*) FILTER (WHERE {test}) FROM t")
+            self.assertEqual((ended.out.split()[1], b"IS NULL in place of that test" in ended.err), (b"205,%d,1" % count, warns))
+
     def test_a_reset_leaves_no_empty_key_beside_null(self):
         """The record of its stages stands in for a query that began under the first rules."""
         self.load()
@@ -101,7 +107,7 @@ class Spellings(SqlWorld):
         for statement, expected in (
                 ("price, count(*) FROM t GROUP BY price ORDER BY price", ["0.00", 1, "5.00", 2, None, 1]),
                 ("DISTINCT price FROM t", ["5.00", "0.00", None]), ("id FROM t WHERE qty = price", ["1", "2", "3"]),
-                ("id FROM t WHERE price IS DISTINCT FROM qty", ["4"]), ("id FROM t WHERE price = label", ["1"]),
+                ("id FROM t WHERE price IS DISTINCT FROM qty", ["4"]), ("id FROM t WHERE price = label", []),
                 ("count(DISTINCT price), count(DISTINCT at), count(DISTINCT zip), count(DISTINCT label) FROM t", [2, 2, 2, 4]),
                 ("count(DISTINCT coalesce(price, '0.00')), count(DISTINCT coalesce(at, '2026-01-06')) FROM t", [2, 2]),
                 ("t.id, p.price FROM t JOIN prices p USING (price, at)", ["1", "5.0", "2", "5.0"]),
@@ -119,6 +125,44 @@ class Spellings(SqlWorld):
             ended = self.ok("sql", "--output", "csv", "SELECT " + statement)
             self.assertEqual(ended.out.split()[1], b"%d" % expected, statement)
             self.assertRegex(ended.err.decode(), warning or r"\A(?s:(?!warning).)*\Z")
+
+    def check(self, statement, expected, warning=None):
+        with self.subTest(statement):
+            ended = self.ok("sql", "--output", "csv", "SELECT " + statement)
+            self.assertEqual(ended.out.decode().split()[1:], expected)
+            self.assertRegex(ended.err.decode(), warning or r"\A(?s:(?!warning).)*\Z")
+
+    def test_the_alternatives_of_a_choice_are_judged_together(self):
+        self.stream("v", [{"ver": each, "n": n} for each, n in (("1.0", "1"), ("1.0", "1"), (None, None), ("2.0.1", "2"))])
+        for choice in "coalesce(ver, '1.0')", "CASE WHEN ver IS NULL THEN '1.0' ELSE ver END":
+            self.check(f"count(DISTINCT {choice}) FROM v", ["2"])
+            self.check(f"DISTINCT {choice} FROM v", ["1.0", "2.0.1"])
+            self.check(f"count(*) FROM v GROUP BY {choice} ORDER BY 1", ["1", "3"])
+        self.check("count(DISTINCT coalesce(n, '1.0')) FROM v", ["2"], "with ::text")
+        self.check("count(DISTINCT coalesce(n::text, '1.0')) FROM v", ["3"])
+        self.stream("s")
+        self.ok("produce", "s", "-f", "csv", stdin=b"sale,price\n5.00,6.00\n,5.00\n,n/a\n")
+        self.check("count(DISTINCT coalesce(sale, price)) FROM s", ["2"], "sale are matched as text")
+        self.check("count(DISTINCT coalesce(sale::text, price)) FROM s", ["2"])
+
+    def test_members_that_are_compared_are_judged_together(self):
+        for topic, codes in ("rooms", "1.10 1.11 2.10"), ("short", "1.1 2.1"), ("o", "1.1 1.10"), ("c", "1.1 1.10 2.0.1"):
+            self.table(topic, [(each, {"v": each}) for each in codes.split()])
+        for a, b in ("rooms", "short"), ("short", "rooms"):
+            self.check(f"count(*) FROM {a} a JOIN {b} b ON a.v = b.v", ["2"], "with ::text if they do")
+            self.check(f"count(*) FROM {a} a JOIN {b} b ON a.v::text = b.v::text", ["0"])
+            self.check(f"count(*) FROM {a} a JOIN {b} b ON a.v::numeric = b.v::numeric", ["2"])
+        for join in "o JOIN c ON o.v = c.v", "c JOIN o USING (v)":
+            self.check(f"o.v, c.v AS w FROM {join} ORDER BY o.v::text", ["1.1,1.1", "1.10,1.10"], "matched as text")
+
+    def test_times_without_a_zone_draw_the_notice(self):
+        self.check("count(DISTINCT at) FROM t", ["2"], "read as UTC")
+
+    def test_a_continuous_query_warns_of_times_in_several_forms(self):
+        for topic, key, count in ("plain", "at", 4), ("times", "at::timestamptz", 3), ("texts", "at::text", 4):
+            worker = self.insert(f"INSERT INTO {topic} SELECT count(*) FROM t GROUP BY {key}")
+            self.assertEqual(len(dict(self.await_written(topic, 4))), count)
+            self.assertEqual((worker.stop(), "times in several forms" in worker.log()), (0, topic == "plain"))
 
     def test_a_continuous_query_keeps_its_keys_and_says_so(self):
         for topic, key, count in ("plain", "price", 4), ("numbers", "price::numeric", 3), ("texts", "price::text", 4):

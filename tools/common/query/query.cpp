@@ -5,6 +5,7 @@
 #include "sql/evaluator/similar_names.hpp"
 #include "sql/execution/finite_query.hpp"
 #include "sql/planner/planner.hpp"
+#include "sql/values/comparison.hpp"
 #include "tools/common/query/look_ahead.hpp"
 #include "tools/common/query/part_decoder.hpp"
 #include "tools/common/query/topic_reader.hpp"
@@ -40,6 +41,10 @@ public:
       readers_.push_back(std::move(reader));
     }
     PESSOA_CHECK(note_ends());
+    for (const auto& linked : planned_.links)
+      if (std::ranges::any_of(linked.root->stand_ins,
+                              [](const std::string& each) { return sql::normal_number(each) != each; }))
+        decide_spellings(linked, nullptr);
     for (; !readers_.empty(); readers_.pop_back()) {
       PESSOA_CHECK(read_source(readers_.size() - 1));
       offsets_done_ += readers_.back().offsets_wanted();
@@ -55,28 +60,72 @@ private:
     return topic_reader::open(cluster_, topic, fetch_bytes_beside(memory_), hooks_.say);
   }
 
-  // For the source that is being read.
-  look_ahead& ahead() {
-    if (ahead_) return *ahead_;
-    const auto source = readers_.size() - 1;
+  look_ahead& ahead(size_t source) {
+    if (ahead_[source]) return *ahead_[source];
     auto reader = open_reader(planned_.topics[source]);
     if (!reader) throw sql::query_failure{reader.error()};
     if (const auto noted = reader->note_ends(); !noted) throw sql::query_failure{noted.error()};
-    if (!plan_.sources[source].is_table) reader->limit_to(readers_.back());
-    return ahead_.emplace(std::move(*reader), planned_, source, memory_, [this] { check(); });
+    if (!plan_.sources[source].is_table && source < readers_.size()) reader->limit_to(readers_[source]);
+    return ahead_[source].emplace(std::move(*reader), planned_, source, memory_, [this] { check(); });
   }
 
-  sql::member_content find_content(const sql::field& member) {
-    const bool may_end_early = plan_.limit && !plan_.grouping && plan_.order.empty() && readers_.size() == 1
+  sql::member_content content_in(size_t source, const sql::field& member) {
+    const bool may_end_early = plan_.limit && !plan_.grouping && plan_.order.empty() && source == 0
                                && !plan_.sources.front().is_table;
-    return ahead().content_of(member,
-                              may_end_early ? summary_.records + limited_look_ahead_records : UINT64_MAX);
+    return ahead(source).content_of(member, may_end_early ? summary_.records + limited_look_ahead_records
+                                                          : UINT64_MAX);
+  }
+
+  // Of a member of the source that is being read, and of those with which it is matched.
+  sql::member_content find_content(const sql::field& member) {
+    const auto source = readers_.size() - 1;
+    const std::pair place{source, plan_.sources[source].slot_of(member).value_or(0)};
+    for (const auto& linked : planned_.links)
+      if (member.use.is_matched && std::ranges::count(linked.places, place) > 0) {
+        if (!linked.root->has_numbers) decide_spellings(linked, &member);
+        return linked.root->has_numbers == true ? sql::member_content::numbers_or_times
+                                                : sql::member_content::other;
+      }
+    return content_in(source, member);
+  }
+
+  // `padded`: the member that has a number with needless zeros; null if a constant has them.
+  void decide_spellings(const sql::linked_members& linked, const sql::field* padded) {
+    linked.root->has_numbers = true;
+    if (std::ranges::all_of(linked.places, [this](const auto& at) {
+          return plan_.sources[at.first].fields[at.second].use.is_converted;
+        }))
+      return;
+    std::string numbers, texts; // names
+    std::set<size_t> scales;
+    bool warns_itself = false;
+    for (const auto& [source, slot] : linked.places) {
+      const auto& member = plan_.sources[source].fields[slot];
+      const bool is_text =
+          content_in(source, member) == sql::member_content::other && !member.use.is_converted;
+      auto& names = is_text ? texts : numbers;
+      names += (names.empty() ? "" : " and ") + member.name;
+      const auto& own = ahead(source).scales_of(slot);
+      scales.insert(own.begin(), own.end());
+      warns_itself = warns_itself || (&member == padded && own.size() > 1 && !member.use.is_converted);
+    }
+    for (const auto& each : linked.root->stand_ins)
+      scales.insert(sql::scale_of(each));
+    linked.root->has_numbers = texts.empty();
+    if (!texts.empty() && !numbers.empty())
+      hooks_.warn(
+          joined("the numbers in ", numbers, " are matched as text, like the values of ", texts,
+                 ", so their last zeros count; cast them with ::numeric, or with ::text if that is meant"));
+    else if (texts.empty() && scales.size() > 1 && !warns_itself)
+      hooks_.warn(
+          joined("there are only numbers in ", numbers,
+                 ", so their last zeros do not count; cast them with ::text if they do, or with ::numeric"));
   }
 
   void check_names(bool has_read_all) {
     const auto source = readers_.size() - 1;
     for (const auto& [slot, written, found] : query_.misspellings(source))
-      if (has_read_all || !ahead().has_member(slot))
+      if (has_read_all || !ahead(source).has_member(slot))
         throw sql::query_failure{
             ec::invalid_argument,
             joined("no record of ", plan_.sources[source].topic, " has the member ", written,
@@ -129,7 +178,8 @@ private:
     std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
     query_.end_source(source);
     std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
-    ahead_.reset();
+    for (auto at = source; at < ahead_.size(); ++at)
+      ahead_[at].reset();
     return {};
   }
 
@@ -167,7 +217,7 @@ private:
   uint64_t steps_ = 0;
   int64_t offsets_done_ = 0; // of the sources that are finished
   std::deque<topic_reader> readers_;
-  std::optional<look_ahead> ahead_;
+  std::array<std::optional<look_ahead>, sql::sources_max> ahead_; // by source
   query_summary summary_;
   record_decoding decoding_;
   sql::finite_query query_;
@@ -205,7 +255,8 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
   }
   if (!is_continuous)
     options.now_micros = std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};
-  PESSOA_TRY(out.plan, sql::make_plan(std::move(parsed), options));
+  PESSOA_TRY(out.plan, is_continuous ? sql::make_plan(std::move(parsed), options)
+                                     : sql::make_plan(std::move(parsed), options, out.links));
   for (const auto& source : out.plan->sources)
     out.topics.push_back(topics.at(source.topic));
   return out;
