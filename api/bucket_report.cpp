@@ -71,12 +71,19 @@ std::string give_up_command(const std::string& topic, partition_id partition) {
   return joined("pessoa bucket give-up ", topic, " -p ", partition);
 }
 
-std::string why_stuck(const actors::archive_report& report, const std::string& topic,
-                      partition_id partition) {
+constexpr const char* lost_in_rehearsal = "; this is a rehearsal, and the archive's cluster may have deleted "
+                                          "the records: run 'pessoa cluster verify --bucket' "
+                                          "there, and delete the topic here or rehearse in a new cluster";
+
+std::string why_stuck(const actors::archive_report& report, const std::string& topic, partition_id partition,
+                      const actors::bucket_access& access) {
   const bool has_intact = report.uploaded_end > report.log_start && report.uploaded_end < report.local_start;
+  const auto lack =
+      joined("the bucket lacks evicted records at offsets ",
+             has_intact ? report.uploaded_end : report.log_start, " to ", report.local_start.value() - 1);
+  if (access.rehearses) return lack + lost_in_rehearsal;
   return joined(
-      "uploads have stopped, because the bucket lacks evicted records at offsets ",
-      has_intact ? report.uploaded_end : report.log_start, " to ", report.local_start.value() - 1,
+      "uploads have stopped, because ", lack,
       has_intact
           ? ": put the objects back, or copy the earlier records and then delete all evicted ones with '"
           : ": put the objects back, or delete these records with '",
@@ -84,7 +91,9 @@ std::string why_stuck(const actors::archive_report& report, const std::string& t
 }
 
 std::string describe_damage(const error& damage, const actors::archive_report& report,
-                            const std::string& topic, partition_id partition) {
+                            const std::string& topic, partition_id partition,
+                            const actors::bucket_access& access) {
+  if (access.rehearses) return store_text(damage.message) + lost_in_rehearsal;
   const auto on_disks = report.local_start < report.uploaded_end
                             ? joined("; no record from offset ", report.local_start,
                                      " on is lost, because the disks have them, but eviction stops before a "
@@ -146,7 +155,7 @@ std::vector<std::string> eviction_problems(const node_view& view,
 
 std::string why_waiting(const actors::archive_report& report, const actors::topic_route& topic,
                         partition_id partition, const actors::bucket_access& access) {
-  if (report.what == archive_state::stuck) return why_stuck(report, topic.name, partition);
+  if (report.what == archive_state::stuck) return why_stuck(report, topic.name, partition, access);
   if (report.failure) return store_text(report.failure->message);
   if (report.what == archive_state::local_only) return why_local_only(topic);
   if (topic.restore.awaits_archive()) return "'pessoa restore' has not finished";
@@ -185,7 +194,8 @@ bucket_partition_report local_partition(const node_view& view, const actors::top
   if (report->waiting_since)
     out.waiting_ms = std::max<int64_t>(
         0, std::chrono::duration_cast<std::chrono::milliseconds>(view.now - *report->waiting_since).count());
-  if (report->damage) out.damage = describe_damage(*report->damage, *report, topic.name, index);
+  if (report->damage)
+    out.damage = describe_damage(*report->damage, *report, topic.name, index, view.bucket->access());
   return out;
 }
 
@@ -316,10 +326,12 @@ void add_partition_problems(const node_view& view, bool names_failures, std::vec
     const auto& topic = view.routes->find(key.topic)->name;
     const auto name = joined(topic, "[", key.index, "]: ");
     if (report.what == archive_state::stuck) {
-      if (++troubles <= named_max) out.push_back(name + why_stuck(report, topic, key.index));
+      if (++troubles <= named_max)
+        out.push_back(name + why_stuck(report, topic, key.index, view.bucket->access()));
     } else if (report.damage) {
       if (++troubles <= named_max)
-        out.push_back(name + describe_damage(*report.damage, report, topic, key.index));
+        out.push_back(name
+                      + describe_damage(*report.damage, report, topic, key.index, view.bucket->access()));
     } else if (++failing == 1 && report.failure) {
       failure = name + store_text(report.failure->message);
     }

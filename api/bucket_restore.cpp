@@ -18,6 +18,8 @@ namespace pessoa::api {
 
 namespace {
 
+using stored_signs = std::vector<protocol::stored_sign>;
+
 template <class T>
 kj::Promise<result<std::vector<T>>> all_or_first_error(kj::Array<kj::Promise<result<T>>> promises) {
   return kj::joinPromises(kj::mv(promises)).then([](kj::Array<result<T>> all) -> result<std::vector<T>> {
@@ -95,9 +97,9 @@ public:
     return list(protocol::groups_folder(archive_), from, 1)
         .then([self = *this](const result<object_listing>& listed) -> kj::Promise<outcome> {
           if (!listed) return outcome{listed.error()};
-          if (listed->objects.empty()) return outcome{archived_groups{}};
+          if (listed->objects.empty()) return self.end_of_groups();
           const auto& object = listed->objects.front();
-          archived_groups out{.next = listed->more ? object.key : ""};
+          archived_groups out{.next = object.key};
           if (!protocol::partition_of_groups(self.archive_, object.key)) return outcome{out};
           // The object may have grown since it was listed, if its cluster runs.
           return self.decoded(object.key, 2 * object.size + 1024, protocol::decode_saved_groups)
@@ -111,15 +113,12 @@ public:
         });
   }
 
-  [[nodiscard]] kj::Promise<result<std::vector<sign_of_life>>> signs() const {
-    using outcome = result<std::vector<sign_of_life>>;
-    using listing = std::vector<listed_object>;
-    return ask<listing>([&](auto done) {
-             protocol::list_all(store(), protocol::signs_folder(archive_), std::move(done));
-           })
-        .then([self = *this](const result<listing>& listed) -> kj::Promise<outcome> {
+  [[nodiscard]] kj::Promise<result<stored_signs>> signs() const {
+    using outcome = result<stored_signs>;
+    return list_all(protocol::signs_folder(archive_))
+        .then([self = *this](const result<std::vector<listed_object>>& listed) -> kj::Promise<outcome> {
           if (!listed) return outcome{listed.error()};
-          auto reads = kj::heapArrayBuilder<kj::Promise<result<sign_of_life>>>(listed->size());
+          auto reads = kj::heapArrayBuilder<kj::Promise<result<protocol::stored_sign>>>(listed->size());
           for (const auto& object : *listed)
             reads.add(self.sign(object));
           return all_or_first_error(reads.finish());
@@ -129,14 +128,15 @@ public:
   [[nodiscard]] kj::Promise<result<std::vector<chain_check>>>
   chains(const std::vector<chain_check>& checks) const {
     using outcome = result<std::vector<chain_check>>;
-    if (std::ranges::all_of(checks, [](const chain_check& check) { return check.newest >= 0; }))
-      return continued(checks);
-    return signs().then([self = *this, all = checks](
-                            const result<std::vector<sign_of_life>>& found) mutable -> kj::Promise<outcome> {
-      if (!found) return outcome{found.error()};
-      for (auto& check : all)
-        if (check.newest < 0) protocol::check_empty_chain(check, self.archive_, *found);
-      return self.continued(all);
+    return continued(checks).then([self = *this](const outcome& all) -> kj::Promise<outcome> {
+      if (!all || std::ranges::none_of(*all, &chain_check::is_finished)) return outcome{all};
+      return self.signs().then([self, all](const result<stored_signs>& found) -> kj::Promise<outcome> {
+        if (!found) return outcome{found.error()};
+        auto ends = kj::heapArrayBuilder<kj::Promise<result<chain_check>>>(all->size());
+        for (const auto& check : *all)
+          ends.add(self.with_checked_end(check, protocol::last_signed_upload(*found, check.partition)));
+        return all_or_first_error(ends.finish());
+      });
     });
   }
 
@@ -156,6 +156,11 @@ private:
   [[nodiscard]] kj::Promise<result<object_listing>> list(const std::string& prefix, const std::string& after,
                                                          size_t keys_max) const {
     return ask<object_listing>([&](auto done) { store().list(prefix, after, keys_max, std::move(done)); });
+  }
+
+  [[nodiscard]] kj::Promise<result<std::vector<listed_object>>> list_all(const std::string& folder) const {
+    return ask<std::vector<listed_object>>(
+        [&](auto done) { protocol::list_all(store(), folder, std::move(done)); });
   }
 
   [[nodiscard]] error unusable(const std::string& key, const error& why) const {
@@ -195,16 +200,65 @@ private:
     return all_or_first_error(steps.finish());
   }
 
-  [[nodiscard]] kj::Promise<result<sign_of_life>> sign(const listed_object& object) const {
+  [[nodiscard]] kj::Promise<result<chain_check>> with_checked_end(const chain_check& check,
+                                                                  const protocol::signed_upload& said) const {
+    using outcome = result<chain_check>;
+    const bool has_end = check.is_finished() && (check.gaps.empty() || check.gaps.back().end != no_offset);
+    if (!has_end || said.end <= check.end) return outcome{check};
+    return partition(check.partition, false)
+        .then([archive = archive_, out = check,
+               said](const result<archived_partition>& newest) mutable -> outcome {
+          PESSOA_CHECK(newest);
+          protocol::check_chain_end(out, archive, said, newest->origin);
+          return std::move(out);
+        });
+  }
+
+  // Only the signs of the archive's last cluster count: it removes the objects of an earlier one that had more coordinators.
+  [[nodiscard]] kj::Promise<result<archived_groups>> end_of_groups() const {
+    using outcome = result<archived_groups>;
+    return newest_catalog().then(
+        [self = *this](const result<archive_catalog>& catalog) -> kj::Promise<outcome> {
+          if (!catalog && catalog.error().code == ec::not_found) return outcome{archived_groups{}};
+          if (!catalog) return outcome{catalog.error()};
+          return self.signs().then(
+              [self, cluster = catalog->cluster](const result<stored_signs>& found) -> kj::Promise<outcome> {
+                if (!found) return outcome{found.error()};
+                std::set<std::string> keys;
+                for (const auto& one : *found)
+                  for (const auto index : one.groups)
+                    if (one.cluster == cluster) keys.insert(protocol::groups_key(self.archive_, index));
+                return self.require_groups(std::move(keys));
+              });
+        });
+  }
+
+  [[nodiscard]] kj::Promise<result<archived_groups>> require_groups(std::set<std::string> keys) const {
+    return list_all(protocol::groups_folder(archive_))
+        .then([absent = std::move(keys)](
+                  const result<std::vector<listed_object>>& listed) mutable -> result<archived_groups> {
+          PESSOA_CHECK(listed);
+          for (const auto& object : *listed)
+            absent.erase(object.key);
+          if (absent.empty()) return archived_groups{};
+          return error{ec::not_found,
+                       joined("the offsets of some groups cannot be read: object ", *absent.begin(),
+                              " is missing",
+                              absent.size() > 1 ? joined(", and ", absent.size() - 1, " more in that folder")
+                                                : std::string{})};
+        });
+  }
+
+  [[nodiscard]] kj::Promise<result<protocol::stored_sign>> sign(const listed_object& object) const {
     // It may have grown since it was listed.
     return ask<bytes>(
                [&](auto done) { store().read(object.key, 0, 2 * object.size + 1024, std::move(done)); })
-        .then([self = *this, key = object.key](const result<bytes>& data) -> result<sign_of_life> {
+        .then([self = *this, key = object.key](const result<bytes>& data) -> result<protocol::stored_sign> {
           if (!data && data.error().code == ec::not_found)
             return self.unusable(key, {ec::overloaded, "it has just been removed"});
           PESSOA_CHECK(data);
           if (auto found = protocol::decode_sign(*data)) return found;
-          return sign_of_life{{}, node_id{-1}, crc32c(*data)};
+          return protocol::stored_sign{{{}, node_id{-1}, crc32c(*data)}};
         });
   }
 
@@ -329,7 +383,10 @@ kj::Promise<result<archived_groups>> read_archived_groups(front& node, const arc
 kj::Promise<result<std::vector<sign_of_life>>> read_signs_of_life(front& node, const archive_id& archive) {
   const auto reading = archive_reading::begin(node, archive);
   if (!reading) return result<std::vector<sign_of_life>>{reading.error()};
-  return reading->signs();
+  return reading->signs().then([](const result<stored_signs>& found) -> result<std::vector<sign_of_life>> {
+    PESSOA_CHECK(found);
+    return std::vector<sign_of_life>(found->begin(), found->end());
+  });
 }
 
 kj::Promise<result<std::vector<chain_check>>> check_archived_chains(front& node, const archive_id& archive,

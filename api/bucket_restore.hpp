@@ -19,7 +19,7 @@ kj::Promise<result<std::vector<archived_partition>>>
 read_archived_partitions(front& node, const archive_id& archive, const std::vector<partition_key>& keys,
                          bool numbers_only);
 
-// `from`: empty, or `next` of the previous answer.
+// `from`: empty, or `next` of the previous answer. Error also: not_found, behind the last object, if the signs of life name others.
 kj::Promise<result<archived_groups>> read_archived_groups(front& node, const archive_id& archive,
                                                           const std::string& from);
 

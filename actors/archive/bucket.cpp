@@ -70,7 +70,7 @@ void bucket_state::advance() {
       parts_->probe.forget();
     else if (!watch.catalogs().empty() && !archive->catalogs.rehearses())
       parts_->probe.advance(archive->catalogs.archive());
-    archive->signs.advance();
+    archive->signs.advance(archive->groups);
     archive->folders.advance();
     archive->groups.advance();
   }

@@ -38,6 +38,10 @@ void group_saver::advance() {
   read_page("");
 }
 
+bool group_saver::has_stored_offsets() const {
+  return stored_checksum_ && *stored_checksum_ != checksum_of_offsets(protocol::encode_saved_groups({}));
+}
+
 std::optional<error> group_saver::problem() const {
   return catalogs_->watch().has_permit() ? attempts_.problem() : std::nullopt;
 }
@@ -151,6 +155,13 @@ void group_savers::advance() {
     if (route.coordinator != nullptr)
       savers_.try_emplace(partition, *context_, *catalogs_, partition, route).first->second.advance();
   }
+}
+
+std::set<partition_id> group_savers::with_stored_offsets() const {
+  std::set<partition_id> out;
+  for (const auto& [partition, saver] : savers_)
+    if (saver.has_stored_offsets()) out.insert(partition);
+  return out;
 }
 
 std::optional<error> group_savers::problem() const {

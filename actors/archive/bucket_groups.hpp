@@ -5,6 +5,7 @@
 #include "actors/archive/bucket_catalogs.hpp"
 
 #include <map>
+#include <set>
 
 namespace pessoa::actors {
 
@@ -16,6 +17,8 @@ public:
 
   void advance();
   [[nodiscard]] leader_epoch epoch() const { return epoch_; }
+  // The bucket is known to have an object with offsets.
+  [[nodiscard]] bool has_stored_offsets() const;
   [[nodiscard]] std::optional<error> problem() const;
 
 private:
@@ -54,6 +57,7 @@ public:
       : context_(&context), catalogs_(&catalogs) {}
 
   void advance();
+  [[nodiscard]] std::set<partition_id> with_stored_offsets() const;
   [[nodiscard]] std::optional<error> problem() const;
 
 private:

@@ -4,15 +4,21 @@
 
 namespace pessoa::actors {
 
-void sign_writer::advance() {
+void sign_writer::advance(const group_savers& groups) {
   constexpr size_t running_max = 2; // one request that hangs does not silence the node
   const auto now = context_->now();
   if (now < due_ || running_ == running_max || !is_wanted()) return;
   auto& env = *context_->env;
-  sign_of_life sign{context_->routes->cluster, env.self, env.random->next(),
-                    protocol::sign_interval(env.upkeep_interval, env.bucket->settings().interval)};
-  for (const auto& [key, report] : env.bucket->reports())
-    if (report.uploaded_end > offset{0}) sign.uploaded.emplace(key, report.uploaded_end);
+  protocol::stored_sign sign{{context_->routes->cluster, env.self, env.random->next(),
+                              protocol::sign_interval(env.upkeep_interval, env.bucket->settings().interval)}};
+  for (const auto& [key, report] : env.bucket->reports()) {
+    // Evicted records were uploaded, even if their objects are gone.
+    const auto end = report.what == archive_report::state::stuck ? report.local_start : report.uploaded_end;
+    if (end <= offset{0}) continue;
+    sign.uploaded.emplace(key, end);
+    sign.epochs.emplace(key, report.epoch);
+  }
+  sign.groups = groups.with_stored_offsets();
   due_ = now + sign.interval;
   ++running_;
   context_->store().overwrite(protocol::sign_key(catalogs_->archive(), env.self),

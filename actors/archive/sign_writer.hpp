@@ -1,7 +1,7 @@
 // Renews this node's sign of life in the archive, so that a restore does not take it from a cluster that still runs.
 #pragma once
 
-#include "actors/archive/bucket_catalogs.hpp"
+#include "actors/archive/bucket_groups.hpp"
 
 namespace pessoa::actors {
 
@@ -10,7 +10,7 @@ public:
   sign_writer(const bucket_context& context, const catalog_keeper& catalogs)
       : context_(&context), catalogs_(&catalogs), callbacks_(context) {}
 
-  void advance();
+  void advance(const group_savers& groups);
   [[nodiscard]] std::optional<error> problem() const {
     return is_wanted() ? outcomes_.problem() : std::nullopt;
   }

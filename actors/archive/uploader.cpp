@@ -139,7 +139,11 @@ void uploader::rehearse() {
   const auto& listed = objects_.newest();
   if (listed != nullptr && chain_.newest() != nullptr && listed->start > chain_.newest()->start)
     return chain_.invalidate();
-  has_inherited_start();
+  if (!has_inherited_start() || !context_.access().is_confirmed()
+      || !protocol::is_stuck(chain_.tip(), context_.log.bounds))
+    return pause_.reset();
+  wait(upload_state::stuck);
+  chain_.invalidate();
 }
 
 // -- a chain that does not continue this log ---

@@ -3,7 +3,10 @@
 namespace pessoa::actors {
 
 result<void> begin_at_origin(persistence::partition_log& log, const partition_origin& origin) {
-  if (log.failed() || log.log_end() >= origin.end || log.local_start() != log.log_end()) return {};
+  // A crash in begin_evicted() may leave the origin's start. Any other log has a history, which an unclean election may choose.
+  const auto end = log.log_end();
+  const bool is_new = log.log_start() == end && (end == offset{0} || end == origin.start);
+  if (log.failed() || !is_new || end >= origin.end) return {};
   if (origin.start == origin.end) return log.begin_anew(origin.end);
   // The epochs before the last are unknown. They end as late as possible, so that no consumer sees a truncation.
   std::vector<persistence::epoch_start> lineage{{origin.last_epoch, origin.start}};

@@ -6,7 +6,7 @@
 
 namespace pessoa::actors {
 
-// Moves a log without records up to its origin; any other log stays as it is. Blocking. Errors: those of the log.
+// Moves a new log up to its origin; any other log stays as it is. Blocking. Errors: those of the log.
 result<void> begin_at_origin(persistence::partition_log& log, const partition_origin& origin);
 
 } // namespace pessoa::actors

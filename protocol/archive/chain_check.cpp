@@ -149,15 +149,18 @@ void continue_chain_check(object_store& store, const archive_id& archive, chain_
       .read_header();
 }
 
-void check_empty_chain(chain_check& check, const archive_id& archive,
-                       const std::vector<sign_of_life>& signs) {
-  auto end = no_offset;
-  for (const auto& sign : signs)
-    if (const auto found = sign.uploaded.find(check.partition); found != sign.uploaded.end())
-      end = std::max(end, found->second);
-  if (end <= offset{0}) return;
-  check.gaps = {{0, 0, offset{0}, end,
-                 joined("all objects in ", partition_folder(archive, check.partition), " are missing")}};
+void check_chain_end(chain_check& check, const archive_id& archive, const signed_upload& said,
+                     const partition_origin& newest) {
+  // A later leader may have abandoned the objects of which the sign speaks.
+  if (newest.object != check.newest || said.end <= newest.end || said.epoch < newest.writer_epoch) return;
+  const auto next = check.newest + 1;
+  chain_gap gap{next, next, newest.end, said.end,
+                next == 0
+                    ? joined("all objects in ", partition_folder(archive, check.partition), " are missing")
+                    : joined("the newest objects are missing, from ",
+                             object_key(archive, check.partition, next), " on")};
+  if (check.gaps.size() < chain_gaps_max) return check.gaps.push_back(std::move(gap));
+  add_chain_gap(check, std::move(gap));
 }
 
 } // namespace pessoa::protocol

@@ -2,6 +2,7 @@
 // them. It reads no blocks and no listing. docs/internals/protocols/backup.md
 #pragma once
 
+#include "protocol/archive/sign_of_life.hpp"
 #include "schema/records/archive_contents.hpp"
 #include "schema/seams/object_store.hpp"
 
@@ -13,7 +14,9 @@ namespace pessoa::protocol {
 void continue_chain_check(object_store& store, const archive_id& archive, chain_check check,
                           size_t objects_max, object_store::answer<chain_check> done);
 
-// For a partition without any object: adds a gap if a sign of life says that it had one, since the newest is never deleted.
-void check_empty_chain(chain_check& check, const archive_id& archive, const std::vector<sign_of_life>& signs);
+// Adds a gap behind the newest object of a finished check if a sign of life says that the uploads went further. The gap's first
+// number is above `check.newest`. `newest` must be read after the sign, because the archive's cluster may run.
+void check_chain_end(chain_check& check, const archive_id& archive, const signed_upload& said,
+                     const partition_origin& newest);
 
 } // namespace pessoa::protocol

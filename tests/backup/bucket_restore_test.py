@@ -204,6 +204,7 @@ class BucketRestore(RestoreWorld):
         receipt.write_bytes(receipt.read_bytes()[:-1])
         self.fails(1, "0.receipt .* cannot be used", "restore", self.bucket, "--archive", first)
         receipt.unlink()
+        shutil.rmtree(self.bucket / first / "alive", ignore_errors=True)
         self.restore("--archive", first)
         self.assertEqual(self.lines("orders"), ["a", "b", "c"])
 
@@ -222,6 +223,7 @@ class BucketRestore(RestoreWorld):
         self.new_cluster()
         newest = min(key for key in objects.copy() if "/0/" in key)
         del objects[newest.rpartition("/")[0] + ".receipt"]
+        objects.pop(newest.partition("/topics/")[0] + "/alive/1", None)
         late, listings = objects.pop(newest), []
 
         def upload_before_the_last_check(request):

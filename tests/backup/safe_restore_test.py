@@ -38,6 +38,91 @@ class SafeRestore(RestoreWorld):
     def content(self, archive):
         return {file: file.read_bytes() for file in (self.bucket / archive).rglob("*") if file.is_file()}
 
+    def await_sign(self, archive):
+        sign = self.bucket / archive / "alive" / "1"
+        seen = set()
+        self.until(lambda: sign.exists() and (seen.add(sign.read_bytes()) or len(seen) == 3), "a sign of life has followed the upload")
+
+    def restart(self, data):
+        self.node.end(signal.SIGKILL)
+        self.use(self.start_node(data, new=False))
+        self.cluster.append(self.node)
+
+    def test_verify_says_which_records_of_a_gap_the_disks_still_have(self):
+        self.archive_of_objects(4)[2].unlink()
+        ended = self.fails(3, "copy all readable records below the offset of --before.*--before 3", "cluster", "verify", "--bucket")
+        self.assertIn(b"lacks offsets 2 to 2, but the disks still have them", ended.out)
+        self.assertEqual(self.lines("orders", "%o"), ["0", "1", "2", "3"])
+
+    def test_missing_newest_objects_are_a_gap_without_their_receipt_too(self):
+        objects = self.archive_of_objects(6)
+        archive = self.status()["archive"]
+        self.await_sign(archive)
+        self.new_cluster()
+        for file in (*objects[4:], objects[0].parent.with_suffix(".receipt")):
+            file.unlink()
+        signs = self.bucket / archive / "alive"
+        shutil.copy(signs / "1", signs / "2")  # of a node that no later cluster has
+        gap = f"(?s)offsets 4 to 5 cannot be read: the newest objects are missing.*{objects[4].name}.*"
+        self.fails(1, gap + "nothing was restored", "restore", self.bucket)
+        self.assertNotIn(b"give-up", self.fails(1, gap + "all other records are restored", "restore", self.bucket, "--allow-gaps").err)
+        self.ok("cluster", "verify", "--bucket")
+        self.produce("orders", ["new"])
+        self.await_uploads("orders")
+        self.new_cluster()
+        self.restore("--rehearse")
+        self.assertEqual(self.lines("orders", "%o"), ["0", "1", "2", "3", "4"])
+
+    def test_verify_finds_missing_newest_objects_and_a_restart_uploads_them_again(self):
+        objects = self.archive_of_objects(3)
+        self.await_sign(self.status()["archive"])
+        objects[2].unlink()
+        objects[2].parent.with_suffix(".receipt").unlink()
+        ended = self.fails(3, "restart node 1", "cluster", "verify", "--bucket")
+        self.assertIn(b"lacks offsets 2 to 2, but the disks still have them", ended.out)
+        self.assertNotIn(b"give-up", ended.err)
+        self.restart(self.data)
+        self.until(objects[2].exists, "the record is uploaded again")
+        self.assertEqual(self.ok("cluster", "verify", "--bucket", "--output", "json").json()["objects"], 3)
+
+    def test_a_missing_object_of_groups_is_a_gap(self):
+        self.new_cluster(1, "--offsets-partitions", "4")
+        self.ok("topic", "create", "orders", "-p", "1", *FOR_EVER)
+        self.produce("orders", ["a", "b"])
+        self.await_uploads("orders")
+        groups = [f"reader-{number}" for number in range(5)]
+        for group in groups:
+            self.commit(group, "orders", 1)
+        for group in groups:
+            self.await_object("groups", group.encode())
+        archive = self.status()["archive"]
+        self.await_sign(archive)
+        self.new_cluster()
+        lost = next(file for file in (self.bucket / archive / "groups").iterdir() if b"reader-0" in file.read_bytes())
+        kept = [group for group in groups if group.encode() not in lost.read_bytes()]
+        lost.unlink()
+        gap = f"(?s)groups/{lost.name} is missing.*"
+        self.fails(1, gap + "nothing was restored", "restore", self.bucket)
+        self.fails(1, gap + "all other records are restored", "restore", self.bucket, "--allow-gaps")
+        self.assertEqual(self.committed(kept[0]), [1])
+
+    def test_health_of_a_rehearsal_names_the_records_that_the_other_cluster_has_deleted(self):
+        archive = self.small_archive("orders", *FOR_EVER)
+        original = self.node
+        rehearsal, data = self.second_cluster(), self.path(f"data-{len(self.nodes) - 1}")
+        self.restore("--rehearse")
+        self.use(original)
+        self.ok("topic", "delete", "orders", "--yes")
+        self.until(lambda: not self.objects(archive), "the objects are deleted")
+        self.use(rehearsal)
+        self.restart(data)
+        self.until(lambda: "may have deleted the records" in repr(self.run_command("cluster", "health")), "health names the gap")
+        ended = self.run_command("cluster", "health")
+        self.assertEqual(ended.status, 3)
+        self.assertIn("offsets 0 to 2", repr(ended))
+        self.ok("topic", "delete", "orders", "--yes")
+        self.ok("cluster", "health", "-e")
+
     def test_missing_and_short_objects_are_named_until_they_are_back_or_given_up(self):
         objects = self.archive_of_objects(6)
         self.assertEqual(self.ok("cluster", "verify", "--bucket", "--output", "json").json()["objects"], 6)
@@ -64,9 +149,7 @@ class SafeRestore(RestoreWorld):
 
     def test_a_topic_whose_whole_folder_is_missing_is_named(self):
         archive = self.small_archive("orders", *FOR_EVER)
-        sign = self.bucket / archive / "alive" / "1"
-        seen = set()
-        self.until(lambda: sign.exists() and (seen.add(sign.read_bytes()) or len(seen) == 3), "a sign of life has followed the upload")
+        self.await_sign(archive)
         self.new_cluster()
         shutil.rmtree(self.bucket / archive / "topics")
         self.fails(1, "(?s)offsets 0 to 2 cannot be read: all objects in .* are missing.*nothing was restored", "restore", self.bucket)

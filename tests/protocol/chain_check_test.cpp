@@ -126,24 +126,37 @@ TEST_CASE_METHOD(stored_chain, "chain check: the last gap covers those beyond th
 
 TEST_CASE_METHOD(stored_chain, "chain check: signs of life tell that a partition had objects",
                  "[protocol][restore]") {
-  std::vector<sign_of_life> signs(2);
-  chain_check empty{partition};
-  signs[0].uploaded[{partition.topic, partition_id{1}}] = offset{99};
-  check_empty_chain(empty, archive, signs);
-  CHECK(empty.gaps.empty());
-  signs[0].uploaded[partition] = offset{30};
-  signs[1].uploaded[partition] = offset{20};
-  check_empty_chain(empty, archive, signs);
-  CHECK(empty.gaps.at(0).end == offset{30});
+  std::vector<stored_sign> signs(2);
+  const auto say = [&](size_t node, int32_t epoch, int64_t end) {
+    signs[node].epochs[partition] = leader_epoch{epoch};
+    signs[node].uploaded[partition] = offset{end};
+  };
+  const auto missing_end = [&](int64_t checked, const partition_origin& newest) {
+    chain_check ended{partition, checked};
+    check_chain_end(ended, archive, last_signed_upload(signs, partition), newest);
+    return ended.gaps.empty() ? no_offset : ended.gaps.back().end;
+  };
+  const partition_origin fourth{3, offset{0}, offset{20}, leader_epoch{2}, leader_epoch{2}};
+  CHECK(missing_end(-1, {}) == no_offset);
+  say(0, 1, 40);
+  CHECK(missing_end(-1, {}) == offset{40});
+  CHECK(missing_end(3, fourth) == no_offset); // a later leader has written it
+  say(0, 2, 30);
+  CHECK(missing_end(3, fourth) == offset{30});
+  CHECK(missing_end(2, fourth) == no_offset); // uploads go on
+  say(1, 3, 20);
+  CHECK(missing_end(3, fourth) == no_offset);
 }
 
 TEST_CASE("sign of life: it is read back, and its silence is bounded", "[protocol][restore]") {
   using namespace std::chrono_literals;
-  const sign_of_life sign{cluster_id{{7}},
+  const stored_sign sign{{cluster_id{{7}},
                           node_id{3},
                           UINT64_MAX,
                           sign_interval(30s, 10min),
-                          {{{topic_id{{2}}, partition_id{5}}, offset{77}}}};
+                          {{{topic_id{{2}}, partition_id{5}}, offset{77}}}},
+                         {{{topic_id{{2}}, partition_id{5}}, leader_epoch{4}}},
+                         {partition_id{0}, partition_id{9}}};
   auto data = encode_sign(sign);
   CHECK(decode_sign(data).value() == sign);
   CHECK(sign.silence() == 32s);

@@ -17,10 +17,42 @@ std::string checked_name(const client::topic_partition& at) {
   return joined(at.topic, "[", at.partition, "]");
 }
 
-std::string describe_gap(const chain_gap& gap) {
-  return joined(gap.from < gap.end ? joined("offsets ", gap.from, " to ", gap.end - 1, " cannot be read")
-                                   : joined("a reader may stop at offset ", gap.from),
-                ": ", gap.reason, gap.first < gap.last ? ", and later objects cannot be used either" : "");
+std::string describe_gap(const chain_gap& gap, offset local_start) {
+  const auto offsets = joined("offsets ", gap.from, " to ", gap.end - 1);
+  const auto cause =
+      joined(": ", gap.reason, gap.first < gap.last ? ", and later objects cannot be used either" : "");
+  if (gap.from >= gap.end) return joined("a reader may stop at offset ", gap.from, cause);
+  if (gap.from >= local_start)
+    return joined("the bucket lacks ", offsets, ", but the disks still have them", cause);
+  return joined(offsets, " cannot be read", cause,
+                gap.end > local_start ? joined("; the disks still have those from ", local_start, " on")
+                                      : "");
+}
+
+// The leader knows better than any sign of life where the objects should end. True: it counts on objects whose records it still has.
+bool compare_with_leader(checked_partition& partition, const client::bucket_partition& log) {
+  const auto& origin = partition.origin;
+  auto& gaps = partition.gaps;
+  const offset local_start{log.local_start};
+  partition.local_start = local_start;
+  std::erase_if(gaps, [&](const chain_gap& gap) { return gap.first > origin.object; });
+  const auto end = std::max(origin.start, origin.end);
+  if (end < local_start) gaps.push_back({0, 0, end, local_start, "they are evicted, and no object has them"});
+  const auto from = std::max(end, local_start);
+  if (from >= offset{log.uploaded_end}) return false;
+  gaps.push_back(
+      {0, 0, from, offset{log.uploaded_end}, "they were uploaded, and the newest objects are missing"});
+  return true;
+}
+
+// What `pessoa bucket give-up` has to delete. The log goes on behind missing newest objects, unless it has evicted their records.
+offset end_to_give_up(const checked_partition& partition) {
+  const auto end =
+      partition.local_start ? std::max(partition.origin.end, *partition.local_start) : partition.origin.end;
+  auto out = no_offset;
+  for (const auto& gap : partition.gaps)
+    if (gap.from < end || gap.end <= end) out = std::min(gap.end, end);
+  return out;
 }
 
 void drop_gaps_below_start(checked_partition& partition) {
@@ -102,15 +134,13 @@ client::result<archive_findings> check_against_logs(const client::cluster& clust
       partition.origin.start = std::max(partition.origin.start, offset{log->second->log_start});
   PESSOA_CHECK(check_archived_partitions(archives, archive, partitions));
 
-  for (auto& partition : partitions) {
-    const auto log = logs.find(partition.at);
-    const auto from = std::max({partition.origin.start, partition.origin.end,
-                                partition.gaps.empty() ? no_offset : partition.gaps.back().end});
-    if (log != logs.end() && from < offset{log->second->local_start})
-      partition.gaps.push_back(
-          {0, 0, from, offset{log->second->local_start}, "they are evicted, and no object has them"});
-  }
+  std::set<int32_t> restarts;
+  for (auto& partition : partitions)
+    if (const auto log = logs.find(partition.at);
+        log != logs.end() && compare_with_leader(partition, *log->second))
+      restarts.insert(log->second->leader);
   auto out = findings_of(partitions);
+  out.restarts = std::move(restarts);
   out.problems.insert(out.problems.end(), unreadable.begin(), unreadable.end());
   return out;
 }
@@ -144,10 +174,11 @@ archive_findings findings_of(const std::vector<checked_partition>& partitions) {
     out.objects += partition.objects;
     out.bytes += partition.bytes;
     for (const auto& gap : partition.gaps)
-      out.problems.push_back(joined(checked_name(partition.at), ": ", describe_gap(gap)));
-    if (!partition.gaps.empty() && partition.gaps.back().end > partition.origin.start)
+      out.problems.push_back(joined(checked_name(partition.at), ": ",
+                                    describe_gap(gap, partition.local_start.value_or(gap.end))));
+    if (const auto end = end_to_give_up(partition); end > partition.origin.start)
       out.give_ups.push_back(joined("'pessoa bucket give-up ", partition.at.topic, " -p ",
-                                    partition.at.partition, " --before ", partition.gaps.back().end, "'"));
+                                    partition.at.partition, " --before ", end, "'"));
   }
   return out;
 }
@@ -169,6 +200,15 @@ std::string archive_problem_of(const client::cluster& cluster, const client::top
 
 std::string remedy_for(const archive_findings& found) {
   constexpr size_t commands_max = 5;
+  // First, because a give-up uploads an object behind the missing ones, and their records are then never uploaded again.
+  if (!found.restarts.empty()) {
+    std::vector<std::string> nodes;
+    nodes.reserve(found.restarts.size());
+    for (const auto node : found.restarts)
+      nodes.push_back(joined("node ", node));
+    return "put the objects back; or restart " + join(nodes, ", ")
+           + " before the next upload, so that the newest records are uploaded again. Then verify again";
+  }
   if (found.give_ups.empty())
     return "put the objects back. If they are gone for good, remove a damaged newest object, and the receipt "
            "that names it";
@@ -177,8 +217,9 @@ std::string remedy_for(const archive_findings& found) {
     commands.resize(commands_max);
     commands.emplace_back("and so on");
   }
-  return "put the objects back. If they are gone for good, copy the readable records before them, and delete "
-         "the rest with "
+  return "put the objects back. If they are gone for good, first copy all readable records below the offset "
+         "of --before, "
+         "also those that only the disks have. Then delete them all with "
          + join(commands, ", ");
 }
 

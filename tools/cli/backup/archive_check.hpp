@@ -4,6 +4,7 @@
 #include "client/archive_access.hpp"
 
 #include <functional>
+#include <set>
 
 namespace pessoa::cli {
 
@@ -12,7 +13,8 @@ struct checked_partition {
   partition_key key;
   partition_origin origin; // of its newest object; records below the start do not count
   std::vector<chain_gap> gaps = {};
-  uint64_t objects = 0, bytes = 0; // that are sound
+  uint64_t objects = 0, bytes = 0;        // that are sound
+  std::optional<offset> local_start = {}; // of its leader, if it has one
 };
 
 // Fills in the rest of each. The archive's cluster may run: an origin's start rises if its objects are deleted meanwhile.
@@ -25,12 +27,13 @@ struct archive_findings {
   uint64_t objects = 0, bytes = 0;
   std::vector<std::string> problems = {}; // each begins with its partition
   std::vector<std::string> give_ups =
-      {}; // the commands that delete the records up to each partition's last gap
+      {};                          // the commands that delete the records up to each partition's last gap
+  std::set<int32_t> restarts = {}; // the leaders that count on newest objects which are gone
 };
 [[nodiscard]] archive_findings findings_of(const std::vector<checked_partition>& partitions);
 
-// Checks these partitions of the topics in the cluster's own archive, also that their objects reach the evicted records. Errors:
-// those of archive_access; not_found if the cluster has no archive.
+// Checks these partitions of the topics in the cluster's own archive, also that their objects reach as far as their leaders believe.
+// Errors: those of archive_access; not_found if the cluster has no archive.
 client::result<archive_findings> check_own_archive(const client::cluster& cluster,
                                                    const std::vector<client::topic_info>& topics);
 // The first problem; empty if it has none, or cannot be checked.

@@ -39,7 +39,8 @@ client::error unreadable_archive(client::error why) {
 client::error unreadable_partition(client::error why) {
   if (why.code != ec::not_found) return unreadable_archive(std::move(why));
   return with_hint({ec::corrupt_data, why.message + "; nothing was restored"},
-                   "put the missing objects back; or remove that receipt from the bucket, to restore the "
+                   "put the missing objects back; or remove that receipt from the bucket and give "
+                   "--allow-gaps, to restore the "
                    "partition without their records");
 }
 
@@ -106,8 +107,10 @@ private:
     for (auto& topic : archive.catalog.topics)
       PESSOA_CHECK(add_later_partitions(archive.id, topic));
     PESSOA_TRY(auto topics, read_topics(archive, false));
-    PESSOA_TRY(const auto groups, read_groups(archive.id));
-    PESSOA_TRY(const auto found, check_objects(archive.id, topics));
+    std::vector<std::string> missing_groups;
+    PESSOA_TRY(const auto groups, read_groups(archive.id, missing_groups));
+    PESSOA_TRY(auto found, check_objects(archive.id, topics));
+    found.problems.insert(found.problems.end(), missing_groups.begin(), missing_groups.end());
     if (!found.problems.empty() && !options_.allow_gaps)
       return with_hint(incomplete(found, "nothing was restored"),
                        "put the objects back, or finish the copy of the bucket. If they are gone for good, "
@@ -311,10 +314,15 @@ private:
     return out;
   }
 
-  [[nodiscard]] client::result<std::vector<archived_groups>> read_groups(const archive_id& archive) const {
+  [[nodiscard]] client::result<std::vector<archived_groups>>
+  read_groups(const archive_id& archive, std::vector<std::string>& missing) const {
     std::vector<archived_groups> out;
     do {
       auto object = archives_.groups(archive, out.empty() ? "" : out.back().next);
+      if (!object && object.error().code == ec::not_found) {
+        missing.push_back(object.error().message);
+        break;
+      }
       if (!object) return unreadable_archive(object.error());
       out.push_back(std::move(*object));
     } while (!out.back().next.empty());
