@@ -143,7 +143,7 @@ class Spellings(SqlWorld):
         self.stream("s")
         self.ok("produce", "s", "-f", "csv", stdin=b"sale,price\n5.00,6.00\n,5.00\n,n/a\n")
         self.check("count(DISTINCT coalesce(sale, price)) FROM s", ["2"], "sale are matched as text")
-        self.check("count(DISTINCT coalesce(sale::text, price)) FROM s", ["2"])
+        self.check("count(DISTINCT coalesce(sale::text, price)) FROM s", ["2"], r"\A(?s:(?!matched as text).)*\Z")
 
     def test_members_that_are_compared_are_judged_together(self):
         for topic, codes in ("rooms", "1.10 1.11 2.10"), ("short", "1.1 2.1"), ("o", "1.1 1.10"), ("c", "1.1 1.10 2.0.1"):
