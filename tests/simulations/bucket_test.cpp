@@ -35,7 +35,17 @@ struct bucket_world {
 
 TEST_CASE("sim_bucket: it keeps the contract of a store, with long and short pages", "[sim]") {
   bucket_world made{GENERATE(range<uint64_t>(1, 9))};
-  tests::check_object_store_contract(*made.connect("a").store, [&] { made.step(); });
+  const auto node = made.connect("a");
+  const std::function<void()> step = [&] { made.step(); };
+  // The seed draws the order of listings.
+  tests::awaited_store store{*node.store, step};
+  for (const auto* key : {"a.c", "a/b"})
+    store.create(key, "").value();
+  const bool walks_folders = store.list_all("").at(0).starts_with("a/b");
+  for (const auto* key : {"a.c", "a/b"})
+    store.remove(key).value();
+  tests::check_object_store_contract(*node.store, step,
+                                     walks_folders ? tests::key_order::folders : tests::key_order::bytes);
 }
 
 TEST_CASE("sim_bucket: changes take effect after their failure, and after their sender's death", "[sim]") {
