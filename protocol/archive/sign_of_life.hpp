@@ -30,7 +30,7 @@ struct signed_upload {
   leader_epoch epoch = no_epoch;
   offset end{0};
 };
-// What the partition's last leader has said.
+// The upload that the partition's last leader has reported.
 [[nodiscard]] signed_upload last_signed_upload(const std::vector<stored_sign>& signs,
                                                const partition_key& partition);
 

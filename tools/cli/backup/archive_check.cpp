@@ -45,7 +45,7 @@ bool compare_with_leader(checked_partition& partition, const client::bucket_part
   return true;
 }
 
-// What `pessoa bucket give-up` has to delete. The log goes on behind missing newest objects, unless it has evicted their records.
+// The records for `pessoa bucket give-up`. The log goes on behind missing newest objects, unless it has evicted their records.
 offset end_to_give_up(const checked_partition& partition) {
   const auto end =
       partition.local_start ? std::max(partition.origin.end, *partition.local_start) : partition.origin.end;
