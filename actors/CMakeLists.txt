@@ -28,7 +28,6 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     archive/path_retention.cpp
     archive/evictor.cpp
     archive/follower_check.cpp
-    archive/guarded_store.cpp
     archive/sign_writer.cpp
     archive/store_probe.cpp
     archive/uploader.cpp
@@ -89,5 +88,6 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
   LINK pessoa_routing pessoa_protocol pessoa_persistence pessoa_wire pessoa_caf)
 
 # The routing snapshot and the node's bucket, for readers that do without CAF.
-pessoa_library(pessoa_routing PLANTED SOURCES routing.cpp archive/block_cache.cpp archive/node_bucket.cpp archive/queued_store.cpp archive/upload_slots.cpp
+pessoa_library(pessoa_routing PLANTED SOURCES routing.cpp archive/block_cache.cpp archive/guarded_store.cpp archive/node_bucket.cpp
+  archive/queued_store.cpp archive/upload_slots.cpp
   LINK pessoa_protocol)
