@@ -2,6 +2,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/seams/seams_posix.hpp"
 
+#include <algorithm>
 #include <future>
 #include <map>
 #include <optional>

@@ -45,7 +45,10 @@ void collect_pages(object_store& store, std::string prefix, object_store::answer
           [found, key_of, done = std::move(done)](const result<void>& listed) {
             if (!listed) return done(listed.error());
             std::ranges::sort(*found, {}, key_of);
-            found->erase(std::ranges::unique(*found, {}, key_of).begin(), found->end());
+            const auto same_key = [&](const T& a, const T& b) {
+              return std::invoke(key_of, a) == std::invoke(key_of, b);
+            };
+            found->erase(std::unique(found->begin(), found->end(), same_key), found->end());
             done(std::move(*found));
           }};
   list_pages(job, "");

@@ -5,6 +5,8 @@
 
 #include "sql/execution/empty_cells.hpp"
 
+#include <map>
+
 namespace pessoa::sql {
 
 class member_spellings {
