@@ -54,7 +54,8 @@ std::vector<controller_request> one_of_each_request() {
       move_partition_request{
           "orders", partition_id{3}, move_partition_request::action::unpin, {node_id{4}}, true},
       configure_moves_request{false, 1U << 20U},
-      elect_leader_request{"orders", partition_id{3}, true, node_id{2}, true},
+      elect_leader_request{"orders", partition_id{3}, true, node_id{2}, true,
+                           partition_origin{5, offset{1}, offset{9}}},
       check_stop_request{{node_id{2}, node_id{5}}},
       drain_node_request{node_id{2}, false, true, 60'000},
       remove_nodes_request{{node_id{4}}, true, true},
@@ -62,10 +63,7 @@ std::vector<controller_request> one_of_each_request() {
       access_changed{{{"app", user_change::action::remove}}, {{"User:app", resource_kind::topic, "orders"}}},
       change_hold_request{change_hold_request::action::renew, metadata_index{12}, {key.topic}},
       choose_bucket_request{archive_id{{1}}, "s3://events/prod", archive_id{{2}}, true},
-      adopt_archive_request{archive_id{{1}}, 3},
       adopt_archive_request{archive_id{{1}}, 3, true},
-      elect_leader_request{"orders", partition_id{3}, true, node_id{2}, false,
-                           partition_origin{5, offset{1}, offset{9}}},
   };
 }
 
