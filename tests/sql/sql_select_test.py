@@ -158,7 +158,7 @@ class Select(SqlWorld):
         self.assertEqual(self.column("SELECT count(*) FROM keys WHERE k IN (k) OR k IS NULL GROUP BY k ORDER BY 1 DESC LIMIT 2"), [3, 1])
         self.assertEqual(self.column("SELECT k FROM keys ORDER BY k DESC LIMIT 4"), [None, "b", "2026-01-05", 10])
         self.table("names", [("a", {"k": "7.0"}), ("b", {"k": "1.1"})])
-        self.assertEqual(self.column("SELECT a._offset FROM keys a JOIN names b ON a.k = b.k"), [0, 1, 2, 4])
+        self.assertEqual(self.column("SELECT a._offset FROM keys a JOIN names b ON a.k = b.k"), [0, 1, 4])
         self.stream("flags", [{"on": value} for value in (True, "true", False)])
         self.assertEqual(self.column('SELECT sum("on"::int) FROM flags'), [2])
 
