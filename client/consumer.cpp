@@ -28,16 +28,16 @@ auto ending(std::shared_ptr<consumer_engine> core, std::shared_ptr<group_engine>
 }
 } // namespace
 
-std::string to_string(const offset_gap& gap) {
+std::string gap_message(const offset_gap& gap) {
   const auto count = gap.to - gap.from;
   return joined("skipped ", count, count == 1 ? " offset of " : " offsets of ", to_string(gap.at), " (",
                 gap.from, " to ", gap.to - 1, "), because offset ", gap.from,
                 " was deleted before it was read");
 }
 
-std::string to_string(const omission& left_out) {
+std::string omission_message(const omission& left_out) {
   const auto& [at, missing, cause] = left_out;
-  if (cause == omission_cause::deleted) return to_string(offset_gap{at, missing.start, missing.end});
+  if (cause == omission_cause::deleted) return gap_message(offset_gap{at, missing.start, missing.end});
   return joined("stopped before an open transaction, without offsets ", missing.start, " to ",
                 missing.end - 1, " of ", to_string(at));
 }
@@ -349,7 +349,7 @@ void consumer::state::report_gaps() {
 }
 
 void consumer::state::report_gap(const offset_gap& gap) const {
-  if (logs_gaps) current_runtime().log_warning("the consumer " + to_string(gap));
+  if (logs_gaps) current_runtime().log_warning("the consumer " + gap_message(gap));
   if (gap_handler) gap_handler(gap);
 }
 
@@ -434,7 +434,7 @@ result<void> consumer::state::note_ends() {
   ends.omissions = std::move(logs.blocked);
   // Once only, because a program that loops beside a transactional writer meets one almost every time.
   if (logs_gaps && !ends.omissions.empty() && !std::exchange(has_logged_open_transaction, true))
-    current_runtime().log_warning("until_end() " + to_string(ends.omissions.front()));
+    current_runtime().log_warning("until_end() " + omission_message(ends.omissions.front()));
   follow_positions();
   return {};
 }

@@ -52,7 +52,7 @@ struct offset_gap {
   friend bool operator==(const offset_gap&, const offset_gap&) = default;
 };
 // "skipped 5 offsets of orders-0 (3 to 7), because offset 3 was deleted before it was read"
-std::string to_string(const offset_gap& gap);
+std::string gap_message(const offset_gap& gap);
 
 enum class omission_cause : uint8_t {
   open_transaction, // it held the offsets back; they can be read when it has ended
@@ -64,7 +64,7 @@ struct omission {
   offset_range missing;
   omission_cause cause = omission_cause::open_transaction;
 };
-std::string to_string(const omission& left_out);
+std::string omission_message(const omission& left_out);
 
 class hand_out;
 

@@ -111,7 +111,7 @@ int bench_consume(console& term, bench_options& o) {
       reporter.conclude(run_all(workers, [](consume_worker& worker, int64_t) { worker.run(); }));
   for (auto& worker : workers)
     for (const auto& each : worker->take_omissions())
-      term.warn(to_string(each));
+      term.warn(omission_message(each));
   const auto read = progress.records.load();
   if (progress.stop || read >= static_cast<uint64_t>(o.records)) return status;
   if (logs->blocked.empty())

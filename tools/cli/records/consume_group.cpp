@@ -43,7 +43,7 @@ public:
     } else if (!o_.uncommitted) {
       transactions_.emplace(term_, cluster_, o_.topics, o_.partitions);
     }
-    consumer_.on_gap([this](const client::offset_gap& gap) { term_.warn(to_string(gap)); }, false);
+    consumer_.on_gap([this](const client::offset_gap& gap) { term_.warn(gap_message(gap)); }, false);
     output_.push_header(printer_.take_header());
     consumer_.begin_at([this](const client::topic_partition& at) -> client::result<int64_t> {
       PESSOA_TRY(const auto log, consumer_.offsets(at));

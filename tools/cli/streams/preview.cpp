@@ -103,7 +103,7 @@ private:
   void report_deleted() {
     for (const auto& each : reader_.take_omissions()) {
       has_lost_records_ = true;
-      term_.warn(to_string(each));
+      term_.warn(omission_message(each));
     }
   }
 

@@ -150,7 +150,7 @@ json deleted_as_json(const client::omission& deleted) {
   return {{"partition", deleted.at.partition},
           {"startOffset", deleted.missing.start},
           {"endOffset", deleted.missing.end},
-          {"message", to_string(deleted)}};
+          {"message", omission_message(deleted)}};
 }
 
 reply read_page(record_scan& scan, read_options& options, const call& c) {
@@ -267,7 +267,7 @@ bool stream_records(record_scan& scan, read_options& options, bool follows, cons
   if (deleted.empty()) return write(std::move(chunk));
   std::string message = "the export is incomplete";
   for (const auto& each : deleted)
-    message += "; it " + to_string(each);
+    message += "; it " + omission_message(each);
   return fail({ec::offset_out_of_range, message});
 }
 
