@@ -135,5 +135,28 @@ aggregate_node make_aggregate(aggregate_node node, std::string name, State initi
   return node;
 }
 
+template <class State, class V, class F>
+group_node::update make_update(F f) {
+  static_assert(std::is_void_v<std::invoke_result_t<const F&, State&, const V&>>,
+                "an aggregate's function changes its first argument, and returns nothing");
+  return [f = std::move(f)](void* state, std::string_view row, group_entries&) {
+    const auto& value = codec<V>::decode(row);
+    f(*static_cast<State*>(state), value);
+  };
+}
+
+template <class State>
+group_node make_group(std::string name, State initial, group_node::update add, group_node::update subtract) {
+  return {std::move(name),
+          state_type_of<State>(),
+          [initial = std::move(initial)] { return make_box<State>(initial); },
+          std::move(add),
+          std::move(subtract),
+          [](void* state, group_entries&, group_result& out) {
+            out.value = make_box(std::optional<State>{std::in_place, as<State>(state)});
+          },
+          [] { return make_box(std::optional<State>{}); }};
+}
+
 } // namespace detail
 } // namespace pessoa::streams

@@ -25,7 +25,16 @@ struct metrics {
   // -- now ---
   uint64_t tasks = 0;
   uint64_t running_tasks = 0; // the others are opening or restoring
-  uint64_t lag = 0;           // offsets of the running tasks' inputs that are not processed yet
+  uint64_t lag =
+      0; // offsets of the running tasks' inputs that are not processed yet, and rows that await a refresh
+
+  // -- of tables, since the worker's start ---
+  uint64_t withdrawn_results = 0; // times that a group's result could no longer be computed
+  uint64_t bad_rows =
+      0; // times that a stored row has turned bad; bad_records has those that were bad at once
+  // -- of tables, now, in the running tasks; these are stored, so they outlast a restart ---
+  uint64_t missing_results = 0; // groups whose result is withdrawn
+  uint64_t missing_rows = 0;    // rows that are left out as bad, at once or later
 };
 
 // In Prometheus's text format.

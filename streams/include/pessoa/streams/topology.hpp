@@ -11,7 +11,7 @@
 //
 // Streams are handles; using one twice branches it. Names identify stored state, so they must stay the same from one
 // version of a program to the next. Functions may be called again for the same record after a failure: only their effects
-// on topics and state happen once. docs/reference/stream-semantics.md has the semantics, S1 to S11.
+// on topics and state happen once. docs/reference/stream-semantics.md has the semantics, S1 to S12.
 #pragma once
 
 #include "pessoa/streams/erasure.hpp"
@@ -101,6 +101,9 @@ source_node make_source(std::string topic, read_options<V> options) {
           sees_tombstones,
           is_table};
 }
+
+// The changes of a row_node's groups, in the tasks that own those groups. One or more group_nodes follow.
+handle group_rows(const handle& rows, const std::string& name);
 
 template <class K>
 concept keyed = !std::is_same_v<K, unkeyed>;
@@ -443,6 +446,77 @@ public:
   }
 };
 
+template <class K, class State>
+class aggregated_table {
+public:
+  explicit aggregated_table(detail::handle at) : at_(std::move(at)) {}
+  // The group's aggregate after each change of one of its rows; null when its last row has gone.
+  [[nodiscard]] stream<K, std::optional<State>> updates() const {
+    return stream<K, std::optional<State>>{at_};
+  }
+
+private:
+  detail::handle at_;
+};
+
+// The groups of a table's rows.
+template <class K, class V>
+class grouped_table {
+public:
+  explicit grouped_table(detail::handle at) : at_(std::move(at)) {}
+
+  // add(State&, const V&); subtract(State&, const V&) undoes it, and gets only values that were added. For a changed row
+  // that stays in its group, `subtract` runs first, and there is one update. That of a group without rows is null.
+  template <class State, class Add, class Subtract>
+  [[nodiscard]] aggregated_table<K, State> aggregate(std::string name, State initial, Add add,
+                                                     Subtract subtract) const {
+    return aggregated_table<K, State>{at_.then(
+        detail::make_group(std::move(name), std::move(initial), detail::make_update<State, V>(std::move(add)),
+                           detail::make_update<State, V>(std::move(subtract))))};
+  }
+  [[nodiscard]] aggregated_table<K, int64_t> count(std::string name) const {
+    auto by = [](int64_t step) {
+      return [step](void* count, std::string_view, detail::group_entries&) {
+        *static_cast<int64_t*>(count) += step;
+      };
+    };
+    return aggregated_table<K, int64_t>{
+        at_.then(detail::make_group(std::move(name), int64_t{0}, by(1), by(-1)))};
+  }
+
+private:
+  detail::handle at_;
+};
+
+// The present rows of a topic: a record replaces the row of its key, and a null value deletes it.
+template <class K, class V>
+class row_table {
+public:
+  explicit row_table(detail::handle at) : at_(std::move(at)) {}
+
+  // `f` takes (const V&) or (const K&, const V&), and returns the key of the row's group; an empty std::optional leaves
+  // the row out. Changes go through the topic APP.NAME.repartition.
+  template <class F, class Key = detail::owned_t<detail::call_result_t<K, V, F>>>
+  [[nodiscard]] grouped_table<detail::content_t<Key>, V> group_by(const std::string& name, F f) const {
+    const auto grouping = at_.of->readers_of(at_.at.node).size();
+    auto& contribute = std::get<detail::row_node>(at_.of->nodes[at_.at.node].kind).contribute;
+    contribute = [earlier = std::move(contribute), f = std::move(f), grouping](const detail::stored_row& row,
+                                                                               detail::contribution& out) {
+      if (earlier) earlier(row, out);
+      const auto value = codec<V>::decode(row.columns);
+      detail::call_with<K, V>(f, {row.key, &value}, [&](auto&& chosen) {
+        const Key& owned = static_cast<Key>(chosen);
+        if (std::string group; detail::encode<Key>(&owned, group))
+          out.items.push_back({std::move(group), std::string{row.columns}, grouping});
+      });
+    };
+    return grouped_table<detail::content_t<Key>, V>{detail::group_rows(at_, name)};
+  }
+
+private:
+  detail::handle at_;
+};
+
 class topology {
 public:
   // Processes with one application id share the work. It also names their consumer group and their internal topics.
@@ -457,12 +531,32 @@ public:
         {graph_, graph_->add({detail::make_source<K, V>(std::move(topic), std::move(options)), {}})}};
   }
 
+  // Reads a topic as a table, for aggregates that follow updates and deletions. The rows are stored under `name`. A record
+  // that cannot be decoded is bad, and if it is skipped, its key has no row. The cluster needs feature level 4.
+  template <class K, class V>
+  [[nodiscard]] row_table<K, V> read_table(std::string name, std::string topic) {
+    static_assert(!detail::is_optional<K> && !detail::is_optional<V>, "a row has a key and a value");
+    auto read = [](const client::received& in, std::string& columns) {
+      if (!in.key || !in.value) return false;
+      if constexpr (!std::is_same_v<K, std::string>) detail::decode<K>(in.key);
+      if constexpr (!std::is_same_v<V, std::string>) detail::decode<V>(in.value);
+      columns += *in.value;
+      return true;
+    };
+    return row_table<K, V>{read_rows(
+        std::move(topic),
+        {.name = std::move(name), .read = read, .contribute = {}, .version = detail::codec_version<V>()})};
+  }
+
   // Allows a name to vanish from the topology, and deletes its topics.
   void forget(std::string name) { graph_->forgotten.insert(std::move(name)); }
   // Records a text with a name, such as the meaning of its state. A start with another text is refused.
   void tag(const std::string& name, std::string text) { graph_->tags[name] = std::move(text); }
 
   [[nodiscard]] const detail::graph& internals() const { return *graph_; }
+  // The untyped form of read_table(), for SQL. `gate`: as in read_options.
+  [[nodiscard]] detail::handle read_rows(std::string topic, detail::row_node rows,
+                                         std::function<bool(const client::received&)> gate = {});
 
 private:
   std::shared_ptr<detail::graph> graph_;
