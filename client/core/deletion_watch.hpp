@@ -33,6 +33,9 @@ struct missed_deletions {
 // "compaction has removed tombstones between offsets 3 and 7 of orders-0 before they were read"
 [[nodiscard]] std::string to_string(const missed_deletions& missed);
 
+// The metadata of an offset whose reader is to go on with the keys that it has, whatever it has missed so far.
+inline constexpr std::string_view deletions_accepted = "pessoa accepted";
+
 class deletion_watch {
 public:
   // For a reader that has no record of the partition yet.
@@ -52,6 +55,8 @@ public:
                                                       const std::optional<deletion_marks>& marks);
   // The fetch has returned records.
   void note_records() { has_records_ = true; }
+  // Somebody else has moved the reader's offset. The reader keeps its keys, and so needs the tombstones from `from` on.
+  void note_move(int64_t from, int64_t to);
   // To be stored no later than the first position behind a record. None: no node has told its marks.
   [[nodiscard]] std::optional<int64_t> began_at() const { return began_at_; }
 
@@ -60,6 +65,15 @@ private:
   std::optional<int64_t> began_at_;
   int64_t inherited_end_ = 0; // the `tombstones_end` of the log that this one is a copy of
   deletion_marks reported_;
+  struct offset_move {
+    int64_t from = 0, to = 0;
+  };
+  std::optional<offset_move> move_; // until a fetch at its `to` has shown that nothing was missed
+
+  // The position up to which the reader has really read.
+  [[nodiscard]] int64_t read_end(int64_t position) const {
+    return move_ && move_->to == position ? move_->from : position;
+  }
 };
 
 } // namespace pessoa::client
