@@ -1,4 +1,4 @@
-"""Records per CPU second of a worker, for the same queries as SQL and as flags; and the memory of oversized queries."""
+"""Records per CPU second of a worker, for the same queries as SQL and as flags, or in two builds; and the memory of oversized queries."""
 import argparse
 import json
 import os
@@ -16,6 +16,12 @@ QUERIES = {
                       "total=value->>'cents'"],
                      ["--grace", "0s", "INSERT INTO {} SELECT shop, window_start, window_end, sum(cents) AS total FROM orders "
                                        "GROUP BY shop, tumble(at, '1 minute')"])}
+# A build that cannot aggregate a table gets the second source instead.
+TABLE_QUERIES = {
+    "join of tables": ("SELECT o.id, o.cents, s.land FROM {} o JOIN shops s ON s.name = o.shop", "latest(orders)", "latest(orders)"),
+    "sum of a table": ("SELECT shop, count(*) AS n, sum(cents) AS total FROM {} GROUP BY 1", "latest(orders)", "orders"),
+    "sum of a join": ("SELECT s.land, sum(o.cents) AS total FROM {} o JOIN shops s ON s.name = o.shop GROUP BY 1", "latest(orders)",
+                      "orders")}
 OVERSIZED = ["SELECT * FROM orders", "SELECT * FROM latest(orders) LIMIT 1", "SELECT id FROM orders ORDER BY note",
              "SELECT id, max(note) FROM orders GROUP BY 1", "SELECT count(DISTINCT _value) FROM orders", "SELECT DISTINCT * FROM orders",
              "SELECT count(*) FROM orders GROUP BY id, session(at, '1 s')",
@@ -67,6 +73,24 @@ def compare(world: World, options: argparse.Namespace, results: dict[str, int]) 
             print(f"{name:13} {kind:12} {middle:9,.0f} records per CPU second ({min(each):,.0f} to {max(each):,.0f})  {middle / base:.2f}")
 
 
+def compare_builds(world: World, options: argparse.Namespace, results: dict[str, int]) -> None:
+    world.ok("topic", "create", "shops", "-c", "cleanup.policy=compact")
+    shops = "".join(json.dumps({"name": f"shop-{i}", "land": f"land-{i % 10}"}) + "\n" for i in range(SHOPS))
+    world.ok("produce", "shops", "--key-field", "name", stdin=shops.encode())
+    cases = {name: (sql, sql, results[name]) for name, (_, sql) in QUERIES.items()}
+    for name, (select, ours, theirs) in TABLE_QUERIES.items():
+        cases[name] = (["INSERT INTO {} " + select.format(ours)], ["INSERT INTO {} " + select.format(theirs)], options.records)
+    for name, (our_words, their_words, count) in cases.items():
+        rates: tuple[list[float], list[float]] = [], []
+        for _ in range(options.rounds):
+            for each, program, words in zip(rates, (BINARY, options.builds), (our_words, their_words)):
+                target = f"out{time.monotonic_ns()}"
+                each.append(options.records / cpu_seconds(world, [program, "sql", *(word.format(target) for word in words)], target, count))
+        our_rate, their_rate = map(statistics.median, rates)
+        print(f"{name:15} {our_rate:9,.0f} records per CPU second, the other build {their_rate:9,.0f}  {our_rate / their_rate:.2f}",
+              flush=True)
+
+
 def measure_memory(world: World, mebibytes: int) -> None:
     for statement in OVERSIZED:
         # A child of this process would inherit its peak.
@@ -81,6 +105,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--records", type=int, default=1_000_000)
     parser.add_argument("--other", metavar="PESSOA", help="another build, whose flags are the base of the ratios")
+    parser.add_argument("--builds", metavar="PESSOA", help="instead, compare SQL over streams and tables with that of another build")
     parser.add_argument("--memory", type=int, metavar="MIB", help="measure oversized queries instead; needs GNU time")
     options = parser.parse_args()
     world = World()
@@ -90,6 +115,8 @@ def main() -> None:
         results = write_orders(world, options.records)
         if options.memory:
             measure_memory(world, options.memory)
+        elif options.builds:
+            compare_builds(world, options, results)
         else:
             compare(world, options, results)
     finally:

@@ -33,7 +33,7 @@ endforeach()
 add_test(NAME "chaos: actors" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/actors_test.py)
 set_tests_properties("chaos: actors" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 300 LABELS chaos)
 set(last_release 17c1c2f)
-add_test(NAME "chaos: the last release is built" COMMAND ${CMAKE_SOURCE_DIR}/scripts/build-release ${last_release} pessoa)
+add_test(NAME "chaos: the last release is built" COMMAND ${CMAKE_SOURCE_DIR}/scripts/build-release ${last_release} pessoa pessoa-streams)
 set_tests_properties("chaos: the last release is built" PROPERTIES FIXTURES_SETUP last_release RUN_SERIAL ON TIMEOUT 7200 LABELS "chaos;long")
 add_test(NAME "chaos: upgrade" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
 set_tests_properties("chaos: upgrade" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 600 LABELS "chaos;long"
