@@ -78,7 +78,7 @@ def compute_again(shop: Shop) -> None:
         site.run("streams", "reset", f"sql-{query}", "--yes")
     for sink in ("copies", "results"):
         pipeline.connect("reset", "reporting", sink, "--yes")
-    shop.database.sql("reporting", "TRUNCATE customers, orders, payments, sales, revenue, unpaid")
+    shop.database.sql("reporting", "TRUNCATE customers, orders, payments, sales, revenue, takings, unpaid")
     for topic in (*CAPTURED, *RESULTS):
         site.run("topic", "delete", topic, "--yes")
     pipeline.create_topics(CAPTURED | RESULTS)
