@@ -12,8 +12,10 @@ constexpr std::string_view position_prefix = "connect.", topology_suffix = ".top
 
 bool has_internal_topics(const std::map<std::string, saved_topic>& topics, const std::string& application) {
   const auto prefix = application + ".";
-  for (auto at = topics.lower_bound(prefix); at != topics.end() && at->first.starts_with(prefix); ++at)
+  for (auto at = topics.lower_bound(prefix); at != topics.end() && at->first.starts_with(prefix); ++at) {
+    if (at->first.ends_with("._reports.changelog")) continue; // no state
     if (at->first.ends_with(".changelog") || at->first.ends_with(".repartition")) return true;
+  }
   return false;
 }
 

@@ -51,12 +51,16 @@ public:
       : core_(core), coordinators_(std::move(coordinators)), is_wanted_(std::move(is_wanted)),
         patience_(patience) {}
 
-  kj::Promise<result<group_survey>> run() {
+  kj::Promise<result<group_survey>> run(bool with_logs) {
     return perform(&group_surveyor::list)
         .then([this] { return perform(&group_surveyor::describe); })
-        .then([this] { return perform(&group_surveyor::find_topics); })
+        .then([this, with_logs] {
+          return with_logs ? perform(&group_surveyor::find_topics) : kj::Promise<void>{kj::READY_NOW};
+        })
         .then([this] { return perform(&group_surveyor::find_logs); })
-        .then([this] { return perform(&group_surveyor::find_queue_bounds); })
+        .then([this, with_logs] {
+          return with_logs ? perform(&group_surveyor::find_queue_bounds) : kj::Promise<void>{kj::READY_NOW};
+        })
         .then([this]() -> result<group_survey> {
           // These were deleted after they were listed.
           std::erase_if(found_.groups, [](const surveyed_group& each) {
@@ -111,6 +115,8 @@ private:
               return;
             }
             each.members = described->members.size();
+            for (const auto& member : described->members)
+              each.member_ids.push_back(member.id);
             each.offsets = std::move(described->offsets);
           });
     }
@@ -188,21 +194,32 @@ private:
   group_survey found_;
 };
 
+result<group_survey> run_survey(const cluster& on, const std::function<bool(const group_info&)>& is_wanted,
+                                std::chrono::milliseconds patience, bool with_logs) {
+  return on.internals()->wait<group_survey>([is_wanted, patience, with_logs](engine& core) {
+    return core.topic(std::string{offsets_topic})
+        .then([&core, is_wanted, patience,
+               with_logs](const result<known_topic>& found) -> kj::Promise<result<group_survey>> {
+          if (!found && found.error().code == ec::unknown_topic) return result<group_survey>{group_survey{}};
+          if (!found) return result<group_survey>{found.error()};
+          auto surveyor = std::make_shared<group_surveyor>(core, found->info, is_wanted, patience);
+          auto done = surveyor->run(with_logs);
+          return done.attach(std::move(surveyor));
+        });
+  });
+}
+
 } // namespace
 
 result<group_survey> survey_groups(const cluster& on, const std::function<bool(const group_info&)>& is_wanted,
                                    std::chrono::milliseconds patience) {
-  return on.internals()->wait<group_survey>([is_wanted, patience](engine& core) {
-    return core.topic(std::string{offsets_topic})
-        .then([&core, is_wanted,
-               patience](const result<known_topic>& found) -> kj::Promise<result<group_survey>> {
-          if (!found && found.error().code == ec::unknown_topic) return result<group_survey>{group_survey{}};
-          if (!found) return result<group_survey>{found.error()};
-          auto surveyor = std::make_shared<group_surveyor>(core, found->info, is_wanted, patience);
-          auto done = surveyor->run();
-          return done.attach(std::move(surveyor));
-        });
-  });
+  return run_survey(on, is_wanted, patience, true);
+}
+
+result<group_survey> survey_group_members(const cluster& on,
+                                          const std::function<bool(const group_info&)>& is_wanted,
+                                          std::chrono::milliseconds patience) {
+  return run_survey(on, is_wanted, patience, false);
 }
 
 } // namespace pessoa::client

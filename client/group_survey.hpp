@@ -21,6 +21,7 @@ struct surveyed_group {
   std::vector<group_offset> offsets = {};
   std::optional<queue_description> queue =
       {}; // has no log bounds if a leader of its partitions has not answered
+  std::vector<std::string> member_ids = {}; // not of a queue
 };
 
 // From the log start to the high watermark, by partition.
@@ -37,5 +38,9 @@ struct group_survey {
 // Errors: those of cluster::topic().
 result<group_survey> survey_groups(const cluster& on, const std::function<bool(const group_info&)>& is_wanted,
                                    std::chrono::milliseconds patience);
+// The same without the logs.
+result<group_survey> survey_group_members(const cluster& on,
+                                          const std::function<bool(const group_info&)>& is_wanted,
+                                          std::chrono::milliseconds patience);
 
 } // namespace pessoa::client

@@ -78,6 +78,15 @@ auto stopping_worker(Work work) {
   }
 }
 
+// Only the gate sees the tombstones of a stream.
+std::function<bool(const client::received&)> gate_of(sql::row_reader& reader, stream_schemas& schemas) {
+  if (!reader.watches_versions()) return schemas.gate();
+  return [&reader, has_schemas = schemas.gate()](const client::received& record) {
+    reader.watch_version(record);
+    return !has_schemas || has_schemas(record);
+  };
+}
+
 } // namespace
 
 sql_topology::sql_topology(const sql::plan& of, const std::string& application, const std::string& target,
@@ -165,7 +174,7 @@ sql_topology::items sql_topology::read_first_source() {
                                                          [&] { return decode_first_source(record); });
                                                    },
                                                .skips_null_values = !plan_.sources.front().is_table,
-                                               .gate = schemas_.gate(),
+                                               .gate = gate_of(readers_.front(), schemas_),
                                                .is_table = plan_.sources.front().is_table};
   if (tables_ != nullptr)
     options.gate = [this, has_schemas = options.gate](const client::received& record) {
@@ -230,7 +239,7 @@ sql_topology::items sql_topology::join_streams() {
                                                    {.time = &decoded<side_row>::time,
                                                     .decode = decode,
                                                     .skips_null_values = true,
-                                                    .gate = schemas_.gate()})
+                                                    .gate = gate_of(readers_[source], schemas_)})
         .flat_map(&decoded<side_row>::items)
         .key_by(side_names[source], &side_row::join_key);
   };

@@ -48,6 +48,7 @@ pessoa_library(pessoa_sql
     execution/empty_cells.cpp
     execution/member_spellings.cpp
     execution/member_survey.cpp
+    execution/version_watch.cpp
     parser/duckdb_command.cpp
     planner/comma_joins.cpp
     planner/group_aliases.cpp

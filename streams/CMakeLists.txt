@@ -4,6 +4,16 @@ find_path(RAPIDJSON_INCLUDE rapidjson/reader.h)
 if(NOT RAPIDJSON_INCLUDE)
   message(FATAL_ERROR "Pessoa needs RapidJSON, which is not installed. Run scripts/setup, or as root:\n  apt-get install rapidjson-dev")
 endif()
+# A library of its own, so that a program can read the workers' reports without linking a worker.
+pessoa_library(pessoa_streams_status
+  SOURCES
+    status/application_reports.cpp
+    status/count_series.cpp
+    status/judgement.cpp
+    status/report_reading.cpp
+  LINK pessoa_client_worker nlohmann_json::nlohmann_json)
+pessoa_has_coroutines(pessoa_streams_status)
+target_include_directories(pessoa_streams_status PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 pessoa_library(pessoa_streams PLANTED
   SOURCES
     administration.cpp
@@ -34,6 +44,10 @@ pessoa_library(pessoa_streams PLANTED
     core/provenance.cpp
     worker/end_probe.cpp
     worker/task_deletions.cpp
-  LINK pessoa_client_worker pessoa_persistence nlohmann_json::nlohmann_json)
+    worker/reporter.cpp
+    worker/reports_topic.cpp
+    worker/start_failure.cpp
+    worker/task_report.cpp
+  LINK pessoa_streams_status pessoa_client_worker pessoa_persistence nlohmann_json::nlohmann_json)
 target_include_directories(pessoa_streams PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 pessoa_has_coroutines(pessoa_streams pessoa_streams_planted)

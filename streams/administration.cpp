@@ -3,9 +3,12 @@
 #include "pessoa/streams/run.hpp"
 #include "schema/base/result.hpp"
 #include "schema/topic_config.hpp"
+#include "streams/status/judgement.hpp"
+#include "streams/status/report_reading.hpp"
 #include "streams/worker/topology_record.hpp"
 
 #include <algorithm>
+#include <chrono>
 
 namespace pessoa::streams {
 
@@ -43,6 +46,27 @@ void add_lag(const client::topic_description& input, const client::group_descrip
   }
 }
 
+result<application_reports> fetch_reports(const client::cluster& cluster, const std::string& application) {
+  constexpr std::chrono::seconds patience{10};
+  PESSOA_TRY(const auto home, cluster.topic(topology_topic(application)));
+  return read_reports(cluster, {{application, home.id}}, patience).at(application);
+}
+
+// A worker joins before it reports, and reports its end before it leaves. So the group is described before the reports are
+// read, and again if they name a worker that it lacked.
+result<application_status> fetch_status(const client::cluster& cluster, const std::string& application,
+                                        const std::string& checksum, client::group_description& group) {
+  auto reports = fetch_reports(cluster, application);
+  if (!reports) return judge_without_reports(group.members.size(), reports.error());
+  // A worker of an earlier release has changed the statement.
+  if (reports->statement && !checksum.empty() && reports->statement->checksum != checksum)
+    reports->statement->text.clear();
+  if (judge(*reports, group).condition == condition::lost) {
+    PESSOA_TRY(group, fetch_group(client::admin{cluster}, application));
+  }
+  return judge(*reports, group);
+}
+
 } // namespace
 
 result<topology_record> fetch_record(const client::cluster& cluster, const std::string& application) {
@@ -57,8 +81,9 @@ result<topology_record> fetch_record(const client::cluster& cluster, const std::
 result<application_description> describe(const client::cluster& cluster, const std::string& application) {
   PESSOA_TRY(const auto recorded, fetch_record(cluster, application));
   const client::admin admin{cluster};
-  PESSOA_TRY(const auto group, fetch_group(admin, application));
-  application_description out{group.group.state, group.members.size(), {}, {}};
+  PESSOA_TRY(auto group, fetch_group(admin, application));
+  PESSOA_TRY(auto status, fetch_status(cluster, application, recorded.statement, group));
+  application_description out{group.group.state, group.members.size(), {}, {}, std::move(status)};
   for (const auto& [inputs, outputs] : recorded.stages) {
     auto& stage = out.stages.emplace_back(stage_description{inputs, outputs, {}});
     for (const auto& topic : inputs) {

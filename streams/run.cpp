@@ -7,6 +7,7 @@
 #include "streams/core/remedies.hpp"
 #include "streams/settings_check.hpp"
 #include "streams/simulated_host.hpp"
+#include "streams/worker/start_failure.hpp"
 #include "streams/worker/worker.hpp"
 
 #include <cstdlib>
@@ -54,10 +55,17 @@ result<void> run(const topology& app, const client::cluster& cluster, const sett
   PESSOA_CHECK(home.begin_call());
   if (home.on_loop()) return {ec::invalid_argument, "a blocking function was called from a callback"};
   auto* simulated = dynamic_cast<simulated_host*>(home.host.get());
-  PESSOA_TRY(auto complete, complete_options(app, cluster, options, simulated));
+  const auto fail_at_start = [&](const error& why) {
+    report_start_failure(cluster, app.internals().application, options, why);
+    return why;
+  };
+  auto complete = complete_options(app, cluster, options, simulated);
+  if (!complete) return fail_at_start(complete.error());
   const auto real_disk = simulated != nullptr ? nullptr : persistence::make_posix_storage_env();
   auto& disk = simulated != nullptr ? simulated->disk() : *real_disk;
-  PESSOA_TRY(const auto running, worker::create(home.core, disk, std::move(complete)));
+  const auto created = worker::create(home.core, disk, std::move(*complete));
+  if (!created) return fail_at_start(created.error());
+  const auto& running = *created;
   const std::stop_callback wake_on_stop{stop, running->waker()};
   for (auto report_at = home.core->now();; running->wait()) {
     PESSOA_CHECK(home.begin_call());
@@ -67,6 +75,7 @@ result<void> run(const topology& app, const client::cluster& cluster, const sett
       options.on_metrics(running->current_metrics());
       report_at = home.core->now() + 1s;
     }
+    if (ended && !*ended && !running->was_member()) return fail_at_start(ended->error());
     if (ended) return *ended;
   }
 }

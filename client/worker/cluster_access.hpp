@@ -108,6 +108,8 @@ public:
   void wait();
   // For the log: why fetches have got nothing for longer than a failover takes. Each reason is given once.
   std::optional<std::string> take_trouble();
+  // The last of those reasons, for as long as fetches get nothing; otherwise empty.
+  [[nodiscard]] const std::string& lasting_trouble() const { return told_trouble_; }
 
 private:
   friend class partition_reader;

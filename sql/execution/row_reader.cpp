@@ -10,6 +10,7 @@
 #include "sql/values/comparison.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace pessoa::sql {
 
@@ -66,6 +67,18 @@ void refuse_repeated_row(const client::received& record, const source_plan& sour
       header, "') IS NULL; or count such rows too, with WHERE (header('", header, "') IS NULL OR true)")};
 }
 
+// A query that reads the header `op` has decided about updates and deletes.
+std::optional<version_watch> make_version_watch(const plan& of, const source_plan& source) {
+  if (of.ends || !of.grouping || !source.reads_changes) return std::nullopt;
+  for (const auto& each : source.fields)
+    if (each.from == field::origin::header && each.path.front().name == "op") return std::nullopt;
+  return version_watch{
+      source.is_compacted,
+      "changes() counts every version of a row and ignores deletes. To aggregate the present "
+      "rows, write FROM "
+          + table_reference(source.topic, source.is_compacted) + ", with a new --name and output topic."};
+}
+
 std::string list_names(const named_values& members) {
   std::string out;
   size_t count = 0;
@@ -100,7 +113,8 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
     : source_(of.sources[source]), index_(source), wording_(of.wording), decode_(std::move(decode)),
       found_(source_.fields.size()), refuses_repeats_(!source_.is_table && !of.only_lists),
       empty_cells_(source_, find_content), spellings_(of, source, std::move(find_content)),
-      similar_(source_.fields.size()), hidden_members_(source_.hidden_members) {
+      similar_(source_.fields.size()), hidden_members_(source_.hidden_members),
+      versions_(make_version_watch(of, source_)) {
   for (const auto& name : hidden_members_)
     in_value_.add({path_step{name}}, std::nullopt);
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
@@ -141,6 +155,11 @@ bool row_reader::read(const client::received& record, source_row& out) {
   return true;
 }
 
+void row_reader::watch_version(const client::received& record) {
+  if (auto warning = versions_ ? versions_->check(record) : std::nullopt)
+    version_warning_ = std::move(warning);
+}
+
 row row_reader::alone(const source_row& of) const {
   row out{};
   out[index_] = of.columns.data();
@@ -177,6 +196,7 @@ std::vector<misspelling> row_reader::misspellings() const {
 
 std::vector<std::string> row_reader::take_warnings(bool at_end) {
   auto out = empty_cells_.take_warnings();
+  if (auto warning = std::exchange(version_warning_, std::nullopt)) out.push_back(std::move(*warning));
   for (auto& each : spellings_.take_warnings())
     out.push_back(std::move(each));
   std::erase_if(hidden_members_, [&](const std::string& name) {

@@ -5,6 +5,7 @@
 #include "sql/evaluator/json_paths.hpp"
 #include "sql/execution/empty_cells.hpp"
 #include "sql/execution/member_spellings.hpp"
+#include "sql/execution/version_watch.hpp"
 #include "sql/planner/plan.hpp"
 
 namespace pessoa::sql {
@@ -42,6 +43,11 @@ public:
   // The columns of that row, without those of other sources.
   [[nodiscard]] row alone(const source_row& of) const;
 
+  // Whether it feeds a continuous aggregate over changes(), which warns of updated and deleted rows. It must then be shown
+  // each record, also a tombstone.
+  [[nodiscard]] bool watches_versions() const { return versions_.has_value(); }
+  void watch_version(const client::received& record);
+
   // One for each member that the first 1,000 records lack. With `at_end` fewer records suffice. They are given once.
   std::vector<std::string> take_warnings(bool at_end);
   [[nodiscard]] bool has_found(size_t slot) const { return found_[slot]; }
@@ -68,6 +74,8 @@ private:
   member_spellings spellings_;
   std::vector<std::string> similar_;        // by slot; empty: none
   std::vector<std::string> hidden_members_; // without a warning so far
+  std::optional<version_watch> versions_;
+  std::optional<std::string> version_warning_;
 };
 
 // Throws data_error if the time is NULL.

@@ -30,6 +30,7 @@ struct field {
 struct source_plan {
   std::string topic;
   bool is_table = false;
+  bool is_compacted = false, reads_changes = false; // the latter: it is written as changes(topic)
   std::vector<field> fields = {};
   expressions filter = {};                      // needs no other source
   std::set<std::string> qualifiers = {};        // as they were written; each hides a member of that name

@@ -37,6 +37,8 @@ void add_sources(const statement& of, const plan_options& options, plan& out) {
                            .is_table = each.read_as == reading::by_topic
                                            ? options.compacted.contains(each.topic)
                                            : each.read_as == reading::latest,
+                           .is_compacted = options.compacted.contains(each.topic),
+                           .reads_changes = each.read_as == reading::changes,
                            .hidden_members = each.hidden_members,
                            .is_left_join = each.is_left_join});
 }

@@ -4,6 +4,8 @@
 #include "streams/core/remedies.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <set>
 
 namespace pessoa::streams {
 
@@ -17,6 +19,28 @@ std::string printable(std::string text) {
   std::ranges::replace_if(
       text, [](unsigned char c) { return c < ' ' || c > '~'; }, '?');
   return text;
+}
+
+void add_source_topics(const plan& of, const stage_input& input, std::set<std::string>& topics) {
+  if (!input.written_by) {
+    topics.insert(input.topic);
+    return;
+  }
+  for (const auto& upstream : of.stages[*input.written_by].inputs)
+    add_source_topics(of, upstream, topics);
+}
+
+// "2026-03-02T03:42:30.000Z". Requires: it is not before 1970.
+std::string utc_text(int64_t time_ms) {
+  const std::chrono::year_month_day day{std::chrono::sys_days{std::chrono::days{time_ms / 86'400'000}}};
+  const auto padded = [](int64_t number, size_t digits) {
+    const auto text = std::to_string(number);
+    return std::string(digits - std::min(digits, text.size()), '0') + text;
+  };
+  return joined(static_cast<int>(day.year()), '-', padded(static_cast<unsigned>(day.month()), 2), '-',
+                padded(static_cast<unsigned>(day.day()), 2), 'T', padded(time_ms / 3'600'000 % 24, 2), ':',
+                padded(time_ms / 60'000 % 60, 2), ':', padded(time_ms / 1000 % 60, 2), '.',
+                padded(time_ms % 1000, 3), 'Z');
 }
 
 } // namespace
@@ -50,6 +74,25 @@ void task_context::note_late(bool is_handled) {
   if (const auto record = provenance_for_letters(); record && !is_handled && !is_counted(counts.late))
     write_dead_letter(*record, "it is late: event time had moved on by more than the grace");
   count(counts.late);
+  counts.last_late_place.clear();
+  if (original == nullptr || !stage().inputs[present.input].written_by) return;
+  counts.last_late_time = original->timestamp_ms;
+  if (without_provenance(original->headers).size() == original->headers.size()) return;
+  const auto source = provenance::carried_by(*original);
+  counts.last_late_place =
+      joined("topic ", source.topic, ", partition ", source.partition, ", offset ", source.offset);
+}
+
+std::string task_context::describe_late(const record_counts& of) const {
+  const auto& input = stage().inputs[of.late.last.input];
+  if (!input.written_by) return describe(of.late.last);
+  if (!of.last_late_place.empty()) return printable(of.last_late_place);
+  std::set<std::string> topics;
+  add_source_topics(*options.of, input, topics);
+  std::string text;
+  for (const auto& topic : topics)
+    text += (text.empty() ? "topic " : " or ") + topic;
+  return joined(text, ", with the event time ", utc_text(of.last_late_time));
 }
 
 std::optional<provenance> task_context::provenance_for_letters() const {

@@ -34,6 +34,8 @@ struct record_counts {
   uint64_t read = 0, written = 0;
   skipped late, nulls, bad;
   std::string last_bad_reason;
+  int64_t last_late_time = 0;  // its record's timestamp, which in a repartition is its event time
+  std::string last_late_place; // of its input record, if it has come through a repartition with that
 
   void add_to(metrics& totals) const;
 };
@@ -45,6 +47,9 @@ public:
   [[nodiscard]] const streams::stage& stage() const { return options.of->stages[options.stage]; }
   // "topic orders, partition 3, offset 17"
   [[nodiscard]] std::string describe(origin record) const;
+
+  // The last late record of these counts, in terms of the application's inputs.
+  [[nodiscard]] std::string describe_late(const record_counts& of) const;
 
   void count(record_counts::skipped& kind) const { kind = {kind.count + 1, present}; }
   // Applies the policy to the record in hand. Throws task_failure if that is to stop.

@@ -47,6 +47,7 @@ routine<void> task_runner::open(session& at) {
   }
   for (size_t store = 0; store < tables_.size(); ++store)
     PESSOA_AWAIT_CHECK(restore(store, at.writer.receipt(store)));
+  report_.open(offsets);
   const auto started = start(at, offsets);
   co_return started ? started : fatal(started.error());
 }

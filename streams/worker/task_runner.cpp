@@ -52,6 +52,7 @@ routine<void> task_runner::live() {
                           "task " + name_ + " goes back to its last commit: " + to_string(ended.error()));
     if (closing_) co_return result<void>{};
     ++worker_.totals.task_restarts;
+    report_.note_failure(ended.error());
     PESSOA_AWAIT_CHECK(worker_.cluster.sleep(std::min<duration>(50ms * ++failures_, 1s)));
   }
 }
@@ -179,6 +180,9 @@ routine<void> task_runner::commit(session& at) {
                                    *batch->positions[i], false, reader.epoch(*batch->positions[i]),
                                    reader.deletions().to_metadata()});
   const auto describe = [&at](origin record) { return at.core->context().describe(record); };
+  metrics counted;
+  batch->counts.add_to(counted);
+  report_.begin_commit(counted, offsets.positions);
   PESSOA_AWAIT(const auto ends, at.writer.commit(*batch, offsets, describe));
   if (!ends) {
     auto why = ends.error();
@@ -192,6 +196,7 @@ routine<void> task_runner::commit(session& at) {
   for (size_t i = 0; i < at.committed.size(); ++i)
     at.committed[i] = batch->positions[i].value_or(at.committed[i]);
   failures_ = 0;
+  report_.end_commit();
   report(at, batch->counts);
   co_return result<void>{};
 }
@@ -227,9 +232,10 @@ void task_runner::report(const session& at, const record_counts& counts) {
   counts.add_to(totals);
   auto tell = [&](const record_counts::skipped& kind, const std::string& subject, uint64_t total,
                   const std::string& reason = {}) {
-    if (kind.count > 0)
-      worker_.log_sparingly(subject, joined(subject, ": ", total, " so far, the last in ",
-                                            at.core->context().describe(kind.last), reason));
+    if (kind.count == 0) return;
+    const auto& context = at.core->context();
+    const auto place = &kind == &counts.late ? context.describe_late(counts) : context.describe(kind.last);
+    worker_.log_sparingly(subject, joined(subject, ": ", total, " so far, the last in ", place, reason));
   };
   const bool keeps = worker_.options.on_bad_record == bad_record_policy::dead_letter;
   tell(counts.late, "late records", totals.late_records,

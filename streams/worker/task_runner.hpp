@@ -8,6 +8,7 @@
 
 #include "streams/worker/end_probe.hpp"
 #include "streams/worker/local_state.hpp"
+#include "streams/worker/task_report.hpp"
 #include "streams/worker/task_writer.hpp"
 #include "streams/worker/topic_setup.hpp"
 
@@ -22,6 +23,7 @@ struct worker_context {
   cluster_access& cluster;
   state_directory& directory;
   client::group_engine& group;
+  task_findings& findings;
   topic_layout layout = {};
   size_t tasks = 0, stores = 0; // that it owns, and that share its memory
   metrics totals = {};
@@ -82,6 +84,7 @@ private:
   size_t stage_index_;
   int32_t partition_;
   std::string name_; // its transactional id
+  task_report report_{worker_.findings, worker_.cluster, name_, stage_index_, partition_};
   std::deque<local_state> tables_;
   bool closing_ = false, running_ = false, failed_for_good_ = false;
   uint32_t failures_ = 0; // since the last commit

@@ -43,8 +43,9 @@ result<std::unique_ptr<worker>> worker::create(const std::shared_ptr<client::eng
 worker::worker(const std::shared_ptr<client::engine>& core, state_directory directory, worker_options options)
     : cluster_(core, config_for_tasks(options)), directory_(std::move(directory)),
       group_(core, std::make_shared<client::group_engine>(core, cluster_.config(), cluster_.waker())),
-      context_{options.of, std::move(options.given), options.idle_after, options.steps_per_turn, cluster_,
-               directory_, *group_.shared()},
+      reporter_(cluster_, *group_.shared(), options.of, options.given),
+      context_{options.of, std::move(options.given), options.idle_after,  options.steps_per_turn, cluster_,
+               directory_, *group_.shared(),         reporter_.findings()},
       swept_at_(core->now()), life_(live()) {}
 
 std::optional<result<void>> worker::step() {
@@ -52,7 +53,10 @@ std::optional<result<void>> worker::step() {
   group_->polled();
   if (cluster_.closed()) fail({ec::shutting_down, "the cluster's connection was closed"});
   const bool gives_up = stop_by_ && (!joined_ || cluster_.closed() || cluster_.now() >= *stop_by_);
-  if (!gives_up && !life_.poll()) return std::nullopt;
+  if (!gives_up && !life_.poll()) {
+    reporter_.poll();
+    return std::nullopt;
+  }
   if (gives_up && !tasks_.empty())
     context_.options.log(
         "stopped before the last commit was answered: the next owner goes on from the one before");
@@ -62,6 +66,7 @@ std::optional<result<void>> worker::step() {
 
 void worker::stop() {
   if (!stop_by_) stop_by_ = cluster_.now() + stop_time_max;
+  reporter_.note_end(failure_);
   for (auto& [id, running] : tasks_)
     running.close();
 }
@@ -91,6 +96,7 @@ routine<void> worker::live() {
   }
   cluster_.core()->loop().post([group = group_.shared(), bundles] { group->subscribe_bundles(bundles); });
   joined_ = true;
+  reporter_.start(context_.layout.topology_topic);
 
   auto watch = watch_unassigned_inputs();
   std::optional<routine<void>> statement_check;
@@ -117,6 +123,7 @@ routine<void> worker::live() {
     remove_unused_state();
     PESSOA_AWAIT_CHECK(cluster_.yield());
   }
+  PESSOA_AWAIT_CHECK(reporter_.finish());
   // If this fails, the session's end frees the tasks.
   PESSOA_AWAIT([[maybe_unused]] const auto left,
                cluster_.call<bool>([group = group_.shared()](client::engine&) { return group->leave({}); }));

@@ -3,6 +3,7 @@
 // step() never waits for the network. Time, disk and network come from outside, so the simulator runs it unchanged.
 #pragma once
 
+#include "streams/worker/reporter.hpp"
 #include "streams/worker/task_runner.hpp"
 
 namespace pessoa::streams {
@@ -30,6 +31,8 @@ public:
 
   [[nodiscard]] std::function<void()> waker() const { return cluster_.waker(); }
   [[nodiscard]] metrics current_metrics() const;
+  // If it has not, it leaves no report of its end.
+  [[nodiscard]] bool was_member() const { return reporter_.was_member(); }
 
 private:
   using task_id = std::pair<size_t, int32_t>; // stage and partition
@@ -49,6 +52,7 @@ private:
   cluster_access cluster_;
   state_directory directory_;
   attached<client::group_engine> group_;
+  reporter reporter_;
   worker_context context_;
   std::deque<client::group_change> changes_; // the first waits for the tasks that it closes
   std::set<client::topic_partition> held_;

@@ -101,6 +101,8 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
     streams/totals.cpp
     streams/worker_command.cpp
     streams/worker_setup.cpp
+    streams/pipeline_text.cpp
+    streams/status_text.cpp
   LINK pessoa_cli_worker pessoa_cli_reports pessoa_cli_stream_reports pessoa_query_streams)
 # `pessoa sql`, in the same program.
 pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers

@@ -66,7 +66,8 @@ pessoa_library(pessoa_cli_reports PRECOMPILED pessoa_cli_headers
     reports/record_counts.cpp
     reports/seek_plan.cpp
     reports/state_json.cpp
-  LINK pessoa_cli_base)
+    reports/application_conditions.cpp
+  LINK pessoa_cli_base pessoa_streams_status)
 # A library of its own, so that the command does not link streams.
 pessoa_library(pessoa_cli_stream_reports PRECOMPILED pessoa_cli_headers
   SOURCES reports/application_json.cpp

@@ -114,6 +114,7 @@ int run_statement(console& term, const sql_options& o, command app) {
   const auto target = parsed->target;
   auto continuous = o.continuous;
   continuous.statement = describe_conversions(o.schemas, o.zone) + parsed->text;
+  continuous.worker.settings.statement = parsed->text;
   if (const auto contradiction = find_contradiction(o, app, target.has_value()))
     return term.usage(*contradiction, program_name);
   const auto cluster = connect(o.continuous.worker, term);
@@ -122,9 +123,9 @@ int run_statement(console& term, const sql_options& o, command app) {
     if (const auto recalled = recall_earlier_runs(*cluster, *target, continuous, term); !recalled)
       return fail_at_runtime(term, recalled.error());
   auto query = plan_query(*cluster, std::move(*parsed), o.zone, target || o.follows, continuous.rules);
-  if (!query) return fail(term, query.error());
+  if (!query) return fail(term, report_failed_start(*cluster, target, continuous, query.error()));
   const auto schemas = open_record_schemas(o.schemas, *cluster, term, target.value_or(""));
-  if (!schemas) return fail(term, schemas.error());
+  if (!schemas) return fail(term, report_failed_start(*cluster, target, continuous, schemas.error()));
   for (const auto& encoder : {schemas->encoders.keys, schemas->encoders.values})
     if (encoder && encoder->schema().has_local_timestamps() && !o.zone.name().empty()
         && o.zone.name() != "UTC")

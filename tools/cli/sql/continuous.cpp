@@ -4,6 +4,7 @@
 #include "query/topology.hpp"
 #include "schema/error_reasons.hpp"
 #include "streams/core/remedies.hpp"
+#include "streams/worker/start_failure.hpp"
 #include "tools/cli/sql/earlier_results.hpp"
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_setup.hpp"
@@ -46,7 +47,8 @@ public:
   }
 
   client::result<void> run(const std::optional<std::string>& target) {
-    PESSOA_CHECK(load_tables());
+    if (const auto loaded = load_tables(); !loaded)
+      return report_failed_start(cluster_, target, options_, loaded.error());
     if (signals_.raised()) return {};
     if (!target) schemas_.preview_signals = &signals_;
     const std::string application = target ? application_of(options_, *target) : preview_name;
@@ -81,18 +83,30 @@ private:
   }
 
   client::result<void> insert(const std::string& target) {
-    if (plan_.writes_table())
-      PESSOA_CHECK(prepare_table_target(cluster_, query_.topics.front(), target, flags_.settings, term_));
-    else if (!plan_.grouping)
+    if (plan_.writes_table()) {
+      const auto prepared =
+          prepare_table_target(cluster_, query_.topics.front(), target, flags_.settings, term_);
+      if (!prepared) return report_failed_start(cluster_, target, options_, prepared.error());
+    } else if (!plan_.grouping) {
       warn_of_compacted_target(cluster_, target, term_);
+    }
     std::stop_source stop;
     flags_.settings.on_metrics = [this, &stop](const streams::metrics& now) {
       if (!check_tables()) stop.request_stop();
       watch(now.records_read, now.tasks > 0 && now.running_tasks == now.tasks && now.lag == 0);
     };
-    const auto ended = run_worker(topology_->application(), cluster_, flags_, term_, signals_, stop);
-    if (ended) return check_tables();
-    auto why = ended.error();
+    flags_.settings.explain_end = [this, &target](const client::result<void>& outcome) {
+      return explain_end(outcome, application_of(options_, target));
+    };
+    return flags_.settings.explain_end(
+        run_worker(topology_->application(), cluster_, flags_, term_, signals_, stop));
+  }
+
+  [[nodiscard]] client::result<void> explain_end(const client::result<void>& outcome,
+                                                 const std::string& application) const {
+    const auto ended = outcome ? check_tables() : outcome;
+    if (ended) return {};
+    auto why = streams::with_remedy_for(remedy_wording::sql, ended.error(), application);
     if (why.reason == error_reason::group_refuses_member || why.reason == error_reason::group_is_queue)
       why.hint = "stop the workers of the other statement, or give this one a --name of its own";
     return why;
@@ -186,6 +200,13 @@ client::result<void> recall_earlier_runs(const client::cluster& cluster, const s
       + " began under an earlier release, and keeps its rules for empty text, windows and sums of integers");
   options.rules = sql::rule_set::first;
   return {};
+}
+
+client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,
+                                  const continuous_options& options, client::error why) {
+  if (target && !options.is_new)
+    streams::report_start_failure(cluster, application_of(options, *target), options.worker.settings, why);
+  return why;
 }
 
 int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,

@@ -20,6 +20,10 @@ struct continuous_options {
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
                                          continuous_options& options, console& term);
 
+// Leaves in the cluster an error that keeps an INSERT from starting its worker. Returns that error.
+client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,
+                                  const continuous_options& options, client::error why);
+
 // Returns the exit status, after a signal or an error.
 int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
                    const std::optional<std::string>& target, const continuous_options& options,

@@ -1,6 +1,7 @@
 // pessoa streams list | describe APP | reset APP --yes
 #include "pessoa/streams/run.hpp"
 #include "tools/cli/streams/commands.hpp"
+#include "tools/cli/streams/status_text.hpp"
 #include "tools/common/program/connection.hpp"
 #include "tools/common/program/json.hpp"
 #include "tools/common/program/table.hpp"
@@ -21,7 +22,7 @@ struct application_options {
 
 std::string application_as_text(const std::string& id, const application_report& found) {
   auto out = id + ": " + std::to_string(found.workers) + (found.workers == 1 ? " worker, " : " workers, ")
-             + found.state + "\n";
+             + found.state + "\n" + status_as_text(found.status);
   for (size_t i = 0; i < found.stages.size(); ++i) {
     const auto& stage = found.stages[i];
     table tasks{{">task", ">lag", "owner", "host"}};
@@ -40,8 +41,10 @@ std::string application_as_text(const std::string& id, const application_report&
 }
 
 std::string applications_as_text(const applications& all) {
-  table rows{{"application", "state", ">workers", ">tasks", ">lag"}};
+  table rows{
+      {"application", "state", ">workers", ">tasks", ">lag", "condition", ">late", ">bad", ">withdrawn"}};
   bool has_bound = false;
+  std::string errors;
   for (const auto& [id, found] : all) {
     size_t tasks = 0;
     int64_t lag = 0;
@@ -52,11 +55,19 @@ std::string applications_as_text(const applications& all) {
         lag += task.lag.value_or(0);
         is_lag_known = is_lag_known && task.lag;
       }
+    const auto counts = found.status.counts.value_or(streams::problem_counts{});
+    const auto count_cell = [is_known = found.status.counts.has_value()](uint64_t count) {
+      return is_known ? std::to_string(count) : "-";
+    };
     rows.row({id, found.state, std::to_string(found.workers), std::to_string(tasks),
-              is_lag_known ? count_as_text(lag, found.bounded.empty()) : "?"});
+              is_lag_known ? count_as_text(lag, found.bounded.empty()) : "?",
+              std::string{streams::name_of(found.status.condition)}, count_cell(counts.late_records),
+              count_cell(counts.bad_records + counts.bad_rows), count_cell(counts.withdrawn_results)});
+    errors += summarize_error(id, found.status);
     has_bound = has_bound || (is_lag_known && !found.bounded.empty());
   }
-  return rows.text() + (has_bound ? upper_bound_note : "");
+  return rows.text() + (has_bound ? upper_bound_note : "")
+         + (errors.empty() ? "" : "\n" + errors + "'pessoa streams describe APP' has the remedy\n");
 }
 
 int list_applications(console& term, const application_options& o) {
@@ -116,8 +127,9 @@ void add_streams_administration(command root, invocation& inv) {
     sub.add_text("APP", o->application, "The application id").required();
     return sub;
   };
-  add_output(add("list", "All applications, with their workers and lag", list_applications), o->as_json);
-  add_output(with_id(add("describe", "The stages of an application, with each task's owner and lag",
+  add_output(add("list", "All applications, with their condition, workers and lag", list_applications),
+             o->as_json);
+  add_output(with_id(add("describe", "An application's statement, last error and counts, and its tasks",
                          describe_application)),
              o->as_json);
   with_id(add("reset", "Delete the state and offsets of an application without workers; its output stays",

@@ -1,9 +1,11 @@
 #include "tools/cli/streams/pipeline.hpp"
 
+#include "client/scan.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/row_headers.hpp"
 #include "schema/topic_config.hpp"
+#include "sql/execution/version_watch.hpp"
 #include "streams/core/failure.hpp"
 #include "streams/core/statement_tag.hpp"
 #include "tools/cli/streams/event_time.hpp"
@@ -229,6 +231,23 @@ auto make_skip_warning(const warning_sink& warn) {
   };
 }
 
+using record_decoder = std::function<evaluated(const client::received&)>;
+
+record_decoder warning_of_versions(record_decoder decode, const std::string& topic,
+                                   const client::cluster& cluster, const warning_sink& warn) {
+  const auto found = cluster.topic(topic); // the worker reports a failure
+  const bool is_table = found && client::is_compacted(*found);
+  const auto watch = std::make_shared<sql::version_watch>(
+      is_table,
+      "These aggregates count every version of a row and ignore deletes. To aggregate the present rows, "
+      "use pessoa sql with FROM "
+          + sql::table_reference(topic, is_table) + ", and a new output topic.");
+  return [decode = std::move(decode), watch, warn](const client::received& record) {
+    if (const auto warning = watch->check(record)) warn(*warning);
+    return decode(record);
+  };
+}
+
 std::string describe_aggregates(const pipeline_options& options) {
   constexpr const char* functions[] = {"count", "sum", "min", "max", "mean"};
   std::vector<std::string> parts;
@@ -437,8 +456,11 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
   app.tag(streams::statement_tag, checksum_of_flags(options, to));
   auto read = [&](const std::string& topic) {
     return app.read<std::optional<std::string>, evaluated>(
-        topic,
-        {.time = &evaluated::time, .decode = decode, .gate = gate, .is_table = options.aggregates.empty()});
+        topic, {.time = &evaluated::time,
+                .decode = options.aggregates.empty() ? record_decoder{decode}
+                                                     : warning_of_versions(decode, topic, cluster, warn),
+                .gate = gate,
+                .is_table = options.aggregates.empty()});
   };
   auto input = read(options.from.front());
   for (size_t i = 1; i < options.from.size(); ++i)

@@ -6,9 +6,11 @@
 #include "schema/base/joined.hpp"
 #include "sql/text/local_days.hpp"
 #include "streams/core/remedies.hpp"
+#include "streams/worker/start_failure.hpp"
 #include "tools/cli/streams/commands.hpp"
 #include "tools/cli/streams/event_time.hpp"
 #include "tools/cli/streams/pipeline.hpp"
+#include "tools/cli/streams/pipeline_text.hpp"
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_command.hpp"
 #include "tools/cli/streams/worker_setup.hpp"
@@ -94,11 +96,22 @@ int run_application(console& term, run_options o) {
 
   const auto cluster = connect(o.worker, term);
   if (!cluster) return fail(term, cluster.error());
+  const auto reword = [application = o.pipeline.application](const client::error& why) {
+    return streams::with_remedy_for(remedy_wording::command, why, application);
+  };
+  o.worker.settings.statement = pipeline_as_command(o.pipeline, to);
+  o.worker.settings.explain_end = [reword](const client::result<void>& outcome) {
+    return outcome ? outcome : client::result<void>{reword(outcome.error())};
+  };
+  const auto reported = [&](const client::error& why) {
+    if (o.to) streams::report_start_failure(*cluster, o.pipeline.application, o.worker.settings, why);
+    return why;
+  };
   const auto opened = open_record_schemas(o.pipeline.schemas, *cluster, term, o.to.value_or(""));
-  if (!opened) return fail(term, opened.error());
+  if (!opened) return fail(term, reported(opened.error()));
   auto prepared = choose_calendar(*cluster, o, term);
   if (prepared) prepared = prepare_filtered_copy(*cluster, o, term);
-  if (!prepared) return fail_at_runtime(term, prepared.error());
+  if (!prepared) return fail_at_runtime(term, reported(prepared.error()));
   const interrupts signals;
   stream_schemas schemas{*opened, warn};
   if (!o.to) schemas.preview_signals = &signals;
@@ -114,8 +127,7 @@ int run_application(console& term, run_options o) {
                      term, signals);
   if (ended && !o.to) absences->finish();
   if (ended) return exit_ok;
-  return fail_at_runtime(
-      term, streams::with_remedy_for(remedy_wording::command, ended.error(), o.pipeline.application));
+  return fail_at_runtime(term, reword(ended.error()));
 }
 
 void add_pipeline_flags(command app, pipeline_options& o) {

@@ -2,6 +2,7 @@
 
 #include "schema/base/result.hpp"
 #include "tools/common/program/status.hpp"
+#include "tools/common/reports/application_conditions.hpp"
 #include "tools/common/reports/record_counts.hpp"
 
 namespace pessoa::cli {
@@ -72,7 +73,7 @@ client::result<applications> find_applications(const client::cluster& cluster,
     auto id = topic.substr(0, topic.size() - suffix.size());
     auto found = report_application(cluster, id);
     if (found) {
-      if (!found->stages.empty()) out.emplace(std::move(id), std::move(*found));
+      if (!found->stages.empty() || found->status.last_error) out.emplace(std::move(id), std::move(*found));
     } else if (const int status = status_of(found.error().code);
                status != exit_usage && status != exit_not_found && status != exit_denied) {
       return found.error();
@@ -100,6 +101,7 @@ json application_as_json(const std::string& id, const application_report& found)
   }
   for (const auto& [name, definition] : found.names)
     out["names"].push_back({{"name", name}, {"definition", definition}});
+  out.update(application_status_as_json(found.status));
   return out;
 }
 

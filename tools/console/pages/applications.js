@@ -1,8 +1,8 @@
 // Transactions, stream applications and connectors.
 import {get, path, send} from './api.js';
 import {h} from './dom.js';
-import {BY_OFFSETS, bytes, dateTime, duration, hostName, pessoa, plural, recordCount} from './format.js';
-import {badge, button, card, commandLine, empty, formDialog, heading, link, live, table, toast} from './widgets.js';
+import {BY_OFFSETS, bytes, count, dateTime, duration, hostName, pessoa, plural, recordCount} from './format.js';
+import {badge, button, card, commandLine, empty, formDialog, heading, link, live, notice, stat, stats, table, toast} from './widgets.js';
 
 const TRANSACTIONS_MAX = 500;
 
@@ -52,18 +52,50 @@ const owner = task => task.owner ? h('code', task.owner) : h('span.muted', 'none
 const lagOf = task => recordCount(task.lag, task.lagExact);
 const boundNote = tasks => tasks.some(task => task.lag > 0 && !task.lagExact) && h('footer.pager', h('small', `≤ means ${BY_OFFSETS}`));
 
-const applicationCard = ({application, state, workers, stages}) => card([application, badge(workers ? state : 'stopped')], h('small', plural(workers, 'worker')),
-  stages.map((stage, i) => [
-    h('div.flow', topicChips(stage.inputs), h('i', '→'), h('b', `Stage ${i + 1}`), h('i', '→'), topicChips(stage.outputs)),
-    table({'Task': task => task.partition, 'Worker': owner, 'Host': task => hostName(task.host), '>Lag': [lagOf, task => task.lag]}, stage.tasks)]),
-  boundNote(stages.flatMap(stage => stage.tasks)),
-  commandLine(pessoa('streams', 'describe', application)));
+// The most urgent first, with the tone of the badge.
+const CONDITIONS = {failed: 'bad', lost: 'bad', stalled: 'bad', restarting: 'warn', unknown: 'warn', running: 'good', stopped: '', inactive: ''};
+const urgency = ({condition}) => Object.keys(CONDITIONS).indexOf(condition);
+const statementText = text => h('pre.statement', text.trimEnd());
+
+function errorNotice({condition, lastError: {message, remedy, time, past, atStart, endedWorker, statement}}) {
+  const event = atStart ? 'A worker could not start' : endedWorker ? 'An error ended a worker' : past ? 'A worker was stalled' : 'A worker keeps trying';
+  const details = [h('pre.message', message), !past && remedy && h('p', 'Try: ', remedy),
+    statement && [h('p', 'That worker had another statement:'), statementText(statement)]];
+  return past ? h('details.past-error', h('summary', `Past error, at ${dateTime(time)}`), h('div.notice', h('strong', event), details))
+    : h('div.notice.' + CONDITIONS[condition], h('strong', `${event}, at ${dateTime(time)}`), details);
+}
+
+function countTiles(counts) {
+  const tile = (label, number, note, missing) => stat(label, count(number), missing ? `${count(missing)} missing now` : note, missing ? 'bad' : number ? 'warn' : '');
+  return stats(
+    tile('Late records', counts.lateRecords, 'came after their window had closed'),
+    tile('Bad records', counts.badRecords, 'skipped, or kept as dead letters'),
+    tile('Bad rows', counts.badRows, 'turned bad in a table', counts.missingRows),
+    tile('Withdrawn results', counts.withdrawnResults, 'could not be computed', counts.missingResults));
+}
+
+function applicationCard(found) {
+  const {application, condition, since, workers, statement, counts, problem, stages} = found;
+  const summary = condition === 'stopped' ? `stopped on purpose at ${dateTime(since)}` : plural(workers, 'worker');
+  return card([application, badge(condition, CONDITIONS[condition])], h('small', summary),
+    h('div.report',
+      condition === 'lost' && notice('bad', 'A worker was killed or cut off, and none has taken over', 'Start the application again. It goes on from its last commit.'),
+      problem && notice('warn', 'Part of this is unknown', problem),
+      found.lastError && errorNotice(found),
+      statement && statementText(statement)),
+    counts && countTiles(counts),
+    stages.map((stage, i) => [
+      h('div.flow', topicChips(stage.inputs), h('i', '→'), h('b', `Stage ${i + 1}`), h('i', '→'), topicChips(stage.outputs)),
+      table({'Task': task => task.partition, 'Worker': owner, 'Host': task => hostName(task.host), '>Lag': [lagOf, task => task.lag]}, stage.tasks)]),
+    boundNote(stages.flatMap(stage => stage.tasks)),
+    commandLine(pessoa('streams', 'describe', application)));
+}
 
 export const streamsPage = ({signal}) => [
   heading('Streams', 'Applications that filter, aggregate and join records, exactly once'),
   live(signal, async () => {
     const {applications} = await get('streams', {}, signal);
-    return applications.length ? applications.map(applicationCard) : card(null, null,
+    return applications.length ? applications.sort((a, b) => urgency(a) - urgency(b)).map(applicationCard) : card(null, null,
       empty('streams', 'No stream applications', 'An application appears here after its first run.', 'pessoa streams run tally --from orders --count n --to totals'));
   })];
 

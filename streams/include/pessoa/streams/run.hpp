@@ -3,6 +3,7 @@
 
 #include "pessoa/client.hpp"
 #include "pessoa/streams/settings.hpp"
+#include "pessoa/streams/status.hpp"
 
 #include <stop_token>
 #include <vector>
@@ -42,13 +43,15 @@ struct application_description {
   size_t workers = 0;
   std::vector<stage_description> stages;
   std::vector<name_description> names;
+  application_status status = {};
 };
 // Error: not_found.
 client::result<application_description> describe(const client::cluster& cluster,
                                                  const std::string& application);
 
-// Deletes the application's offsets, state and repartition topics, so that its next run begins at the start of its inputs.
-// Output topics and dead letters stay. Returns the deleted topics. Errors: not_found; invalid_argument while workers run.
+// Deletes the application's offsets, state, repartition topics and reports, so that its next run begins at the start of its
+// inputs. Output topics and dead letters stay. Returns the deleted topics.
+// Errors: not_found; invalid_argument while workers run.
 client::result<std::vector<std::string>> reset(const client::cluster& cluster,
                                                const std::string& application);
 

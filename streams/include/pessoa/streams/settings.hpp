@@ -57,6 +57,12 @@ struct settings {
   // wait.after.idle.ms: after a start, and when input resumes, idle tasks hold event time back for this long
   std::chrono::milliseconds wait_after_idle{0};
 
+  // Says what the application computes. The worker stores it in the cluster, where describe() finds it.
+  std::string statement = {};
+  // Gets the outcome with which the worker is ending, and returns the one to store: an error with another remedy, or the
+  // error for which the program has requested the stop. It is called on the thread of run(), whose result it does not change.
+  std::function<client::result<void>(const client::result<void>&)> explain_end = {};
+
   // By the names above. Error: invalid_config.
   client::result<void> set(std::string_view key, std::string_view value);
 };

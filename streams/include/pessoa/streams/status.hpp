@@ -25,15 +25,20 @@ struct reported_error {
   std::string message, remedy; // untrusted text, which may quote records
   int64_t time_ms = 0;         // since 1970, by the worker's clock
   bool ended_worker = false;
-  bool is_past = false; // the application has worked, or was stopped, since then
+  bool is_past = false;       // the application has worked, or was stopped, since then
+  bool at_start = false;      // the worker had not joined the others yet
+  std::string statement = {}; // of that worker, if the application has another
 };
 
 // Of committed transactions, since the application's first run or its reset.
 struct problem_counts {
   uint64_t late_records = 0;
   uint64_t bad_records = 0;       // skipped, or sent to the dead-letter topic
-  uint64_t bad_rows = 0;          // rows of tables that were left out
-  uint64_t withdrawn_results = 0; // they could not be computed
+  uint64_t bad_rows = 0;          // times that a stored row of a table has turned bad
+  uint64_t withdrawn_results = 0; // times that a group's result could no longer be computed
+  // -- as of the last commits ---
+  uint64_t missing_rows = 0;    // rows of tables that are left out as bad
+  uint64_t missing_results = 0; // groups whose result is withdrawn
 
   friend bool operator==(const problem_counts&, const problem_counts&) = default;
 };
