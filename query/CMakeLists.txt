@@ -13,4 +13,8 @@ pessoa_library(pessoa_query_streams PRECOMPILED pessoa_cli_headers
     followed_tables.cpp
     stream_schemas.cpp
     topology.cpp
+    query_topology.cpp
+    stream_group_topology.cpp
+    stream_join_topology.cpp
+    table_topology.cpp
   LINK pessoa_cli_query pessoa_streams)

@@ -2,6 +2,7 @@
 
 #include "client/scan.hpp"
 #include "query/part_decoder.hpp"
+#include "schema/base/joined.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/partition_choice.hpp"
 
@@ -16,37 +17,59 @@ bool is_temporary(const client::error& why) {
   return why.code == ec::timed_out || why.code == ec::disconnected || why.retriable();
 }
 
+std::optional<std::string> warn_of_retention(const client::topic_info& topic) {
+  const auto setting = [&topic](const char* name, const char* otherwise) {
+    const auto found = topic.config.find(name);
+    return found == topic.config.end() ? std::string{otherwise} : found->second;
+  };
+  if (setting("cleanup.policy", "delete").find("delete") == std::string::npos
+      || (setting("retention.ms", "") == "-1" && setting("retention.bytes", "-1") == "-1"))
+    return std::nullopt;
+  return joined("retention can delete rows of the joined table ", topic.name,
+                ", and a running query does not notice that; to keep them: pessoa topic alter ", topic.name,
+                " -c cleanup.policy=compact");
+}
+
 } // namespace
 
 client::result<std::unique_ptr<followed_tables>> followed_tables::start(const client::cluster& cluster,
-                                                                        planned_query query,
-                                                                        size_t memory_bytes,
-                                                                        bool skips_bad_records) {
+                                                                        planned_query query, options given) {
   PESSOA_TRY(auto source, create_lone_consumer(cluster, {{"isolation.level", "read_committed"}}));
   std::unique_ptr<followed_tables> out{
-      new followed_tables{cluster, std::move(query), std::move(source), memory_bytes, skips_bad_records}};
+      new followed_tables{cluster, std::move(query), std::move(source), given}};
   auto* self = out.get();
-  auto say = [self](const std::string& text) { self->note_warning(text); };
   auto reject = [self](const std::string& topic, sql::record_origin at, const std::string& reason) {
     self->reject(sql::describe(topic, at), reason);
   };
   const auto& topics = self->query_.topics;
   for (size_t i = 1; i < topics.size(); ++i) {
-    PESSOA_TRY(auto reader, topic_reader::open(cluster, topics[i], client::on_compaction::read_past_if_slow,
-                                               fetch_bytes_beside(self->memory_), say));
-    self->tables_.push_back(
-        {std::move(reader), std::make_unique<sql::row_table>(*self->query_.plan, i, self->memory_, reject,
-                                                             make_part_decoder(self->decoding_))});
+    PESSOA_TRY(auto reader, self->open_reader(i));
+    auto rows = std::make_unique<sql::row_table>(*self->query_.plan, i, self->memory_, reject,
+                                                 make_part_decoder(self->decoding_));
+    if (given.reports_changes) {
+      rows->report_changes([self, i](const std::string& key) { self->note_change(i, key); });
+      if (auto warning = warn_of_retention(topics[i])) self->note_warning(*warning);
+    }
+    self->tables_.push_back({std::move(reader), std::move(rows), i});
   }
   self->thread_ = std::jthread{[self](const std::stop_token& stop) { self->follow(stop); }};
   return out;
 }
 
 followed_tables::followed_tables(client::cluster cluster, planned_query query, client::consumer source,
-                                 size_t memory_bytes, bool skips_bad_records)
+                                 options given)
     : cluster_(std::move(cluster)), query_(std::move(query)), source_(std::move(source)),
-      skips_bad_records_(skips_bad_records), memory_(memory_bytes, "or raise --memory"),
-      decoding_(query_.decoding, [this](const std::string& text) { note_warning(text); }) {}
+      skips_bad_records_(given.skips_bad_records), memory_(given.memory_bytes, "or raise --memory"),
+      decoding_(query_.decoding, [this](const std::string& text) { note_warning(text); }) {
+  if (given.reports_changes)
+    changes_ = std::make_shared<streams::detail::join_changes>([this] { request_round(); });
+}
+
+client::result<topic_reader> followed_tables::open_reader(size_t source) {
+  return topic_reader::open(cluster_, query_.topics[source], client::on_compaction::read_past_if_slow,
+                            fetch_bytes_beside(memory_),
+                            [this](const std::string& text) { note_warning(text); });
+}
 
 // -- for the worker ---
 
@@ -62,6 +85,12 @@ bool followed_tables::admits(const client::received& record) {
   wanted_[record.partition] = record.offset + 1;
   wake_.notify_one();
   return false;
+}
+
+void followed_tables::request_round() {
+  const auto held = lock();
+  is_round_wanted_ = true;
+  wake_.notify_one();
 }
 
 std::vector<const sql::row_table*> followed_tables::tables() const {
@@ -110,7 +139,8 @@ void followed_tables::follow(const std::stop_token& stop) {
       warnings_.push_back("the joined tables cannot be read, so the query waits: "
                           + client::to_string(ended.error()));
     is_retrying_ = !ended;
-    wake_.wait_until(held, stop, next_round, [this] { return !is_retrying_ && !wanted_.empty(); });
+    wake_.wait_until(held, stop, next_round,
+                     [this] { return !is_retrying_ && (is_round_wanted_ || !wanted_.empty()); });
   }
 }
 
@@ -118,8 +148,10 @@ client::result<void> followed_tables::run_round(const std::stop_token& stop) {
   // A record that the worker has seen is committed, whatever a node that is behind says of its partition.
   auto ends = [this] {
     const auto held = lock();
+    is_round_wanted_ = false;
     return wanted_;
   }();
+  if (changes_) changes_->begin_round();
   auto partitions = partitions_of({query_.topics.front()});
   for (auto index = static_cast<int32_t>(partitions.size()); !ends.empty() && index <= ends.rbegin()->first;
        ++index)
@@ -127,9 +159,19 @@ client::result<void> followed_tables::run_round(const std::stop_token& stop) {
   PESSOA_TRY(const auto ranges, source_.offsets_of(partitions));
   for (size_t i = 0; i < ranges.size(); ++i)
     ends[partitions[i].partition] = std::max(ends[partitions[i].partition], ranges[i].end);
-  for (auto& each : tables_)
-    PESSOA_CHECK(catch_up(each, stop));
+  for (auto& each : tables_) {
+    const auto caught_up = catch_up(each, stop);
+    if (caught_up) continue;
+    // The next round loads it.
+    if (changes_ && caught_up.error().code == ec::offset_out_of_range) return reload(each, caught_up.error());
+    return caught_up.error();
+  }
   if (stop.stop_requested()) return {};
+  if (changes_) {
+    report_changes();
+    report_bad_rows();
+    changes_->end_round();
+  }
   const auto held = lock();
   for (const auto& [partition, end] : ends)
     admitted_[partition] = std::max(admitted_[partition], end);
@@ -139,7 +181,7 @@ client::result<void> followed_tables::run_round(const std::stop_token& stop) {
 }
 
 client::result<void> followed_tables::catch_up(table& behind, const std::stop_token& stop) {
-  auto& [reader, rows] = behind;
+  auto& reader = behind.reader;
   auto apply = [this, &behind, &stop](const client::received& record) {
     if (stop.stop_requested() || !decoding_.await(record, [&stop] { return !stop.stop_requested(); })) return;
     const auto held = lock();
@@ -151,10 +193,49 @@ client::result<void> followed_tables::catch_up(table& behind, const std::stop_to
     PESSOA_CHECK(reader.read(apply));
   }
   const auto held = lock();
-  rows->settle();
-  for (auto& each : rows->take_warnings(true))
+  behind.rows->settle();
+  for (auto& each : behind.rows->take_warnings(true))
     warnings_.push_back(std::move(each));
   return {};
+}
+
+client::result<void> followed_tables::reload(table& stale, const client::error& cause) {
+  PESSOA_TRY(stale.reader, open_reader(stale.source));
+  changes_->begin_reload();
+  const auto& topic = query_.topics[stale.source].name;
+  const auto held = lock();
+  stale.rows->clear();
+  warnings_.push_back(joined("loading the joined table ", topic, " again: ", cause.message));
+  // A first repeat is at once; later ones wait, so that a table which is never read in time does not keep a core busy.
+  is_round_wanted_ = ++stale.reloads == 1;
+  if (stale.reloads > 1)
+    warnings_.push_back(
+        joined("the joined table ", topic, " has been loaded again ", stale.reloads,
+               " times; raise its delete.retention.ms above the time that a worker may be away or "
+               "needs to read it"));
+  return {};
+}
+
+// Requires: the lock. Before the first load has ended there is no task.
+void followed_tables::note_change(size_t source, const std::string& join_key) {
+  if (!is_loaded_) return;
+  changed_keys_.push_back(streams::detail::join_digest(source, join_key));
+  if (changed_keys_.size() > streams::detail::join_changes::queued_keys_max) report_changes();
+}
+
+// Changes wait for the end of their round, so that a bad row stops the query before it has revised any result.
+void followed_tables::report_changes() {
+  for (const auto digest : changed_keys_)
+    changes_->key_changed(digest);
+  changed_keys_.clear();
+}
+
+void followed_tables::report_bad_rows() {
+  uint64_t count = 0;
+  const auto held = lock();
+  for (const auto& each : tables_)
+    count += each.rows->bad_rows();
+  changes_->set_missing_rows(count, last_bad_record_);
 }
 
 void followed_tables::note_warning(const std::string& text) {

@@ -2,8 +2,11 @@
 //
 // It works in rounds: it notes the stable ends of the query's first source, reads each table to its high watermarks, and only
 // then admits the source's records below those ends. So a record sees every row that was committed before it or with it.
+//
+// For a query that revises its results, each round ends by reporting the join keys whose rows have changed.
 #pragma once
 
+#include "pessoa/streams/join_changes.hpp"
 #include "query/query.hpp"
 #include "query/topic_reader.hpp"
 #include "sql/execution/row_table.hpp"
@@ -16,9 +19,16 @@ namespace pessoa::cli {
 
 class followed_tables {
 public:
+  struct options {
+    size_t memory_bytes = 0;
+    bool skips_bad_records = false;
+    // It then also loads a table again whose deletions it has missed, and does not fail.
+    bool reports_changes = false;
+  };
+
   // Requires: the query joins tables.
-  static client::result<std::unique_ptr<followed_tables>>
-  start(const client::cluster& cluster, planned_query query, size_t memory_bytes, bool skips_bad_records);
+  static client::result<std::unique_ptr<followed_tables>> start(const client::cluster& cluster,
+                                                                planned_query query, options given);
 
   // Whether the first round has ended, or following has failed.
   [[nodiscard]] bool is_loaded() const;
@@ -29,6 +39,9 @@ public:
   [[nodiscard]] std::vector<const sql::row_table*> tables() const;
   [[nodiscard]] std::unique_lock<std::mutex> lock() const { return std::unique_lock{mutex_}; }
 
+  // Null unless it reports changes.
+  [[nodiscard]] std::shared_ptr<streams::detail::join_changes> changes() const { return changes_; }
+
   std::vector<std::string> take_warnings();
   // After it, no further record is admitted.
   [[nodiscard]] std::optional<client::error> failure() const;
@@ -37,13 +50,20 @@ private:
   struct table {
     topic_reader reader;
     std::unique_ptr<sql::row_table> rows;
+    size_t source = 0;
+    uint64_t reloads = 0;
   };
 
-  followed_tables(client::cluster cluster, planned_query query, client::consumer source, size_t memory_bytes,
-                  bool skips_bad_records);
+  followed_tables(client::cluster cluster, planned_query query, client::consumer source, options given);
+  client::result<topic_reader> open_reader(size_t source);
+  void request_round();
   void follow(const std::stop_token& stop);
   client::result<void> run_round(const std::stop_token& stop);
   client::result<void> catch_up(table& behind, const std::stop_token& stop);
+  client::result<void> reload(table& stale, const client::error& cause);
+  void note_change(size_t source, const std::string& join_key);
+  void report_changes();
+  void report_bad_rows();
   void note_warning(const std::string& text);
   void reject(const std::string& place, const std::string& reason);
 
@@ -55,11 +75,13 @@ private:
   record_decoding decoding_;
   std::vector<table> tables_;
   bool is_retrying_ = false;
+  std::shared_ptr<streams::detail::join_changes> changes_;
+  std::vector<uint64_t> changed_keys_; // not reported yet
 
   mutable std::mutex mutex_; // for the tables' rows, and all that follows
   std::condition_variable_any wake_;
   std::map<int32_t, int64_t> admitted_, wanted_; // ends, by partition
-  bool is_loaded_ = false;
+  bool is_loaded_ = false, is_round_wanted_ = false;
   uint64_t bad_records_ = 0, reported_bad_records_ = 0;
   std::string last_bad_record_;
   std::vector<std::string> warnings_;

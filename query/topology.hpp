@@ -1,33 +1,19 @@
-// The stream application of a continuous query.
+// The stream application of a continuous query that takes nothing back: one that begins with a stream, or copies a table.
+// Before feature level 4 it also joins tables.
 //
 // The work on one record is done while it is decoded, where a failure makes it a bad record: conversions, WHERE, joins
 // with tables, and the select list or the inputs of aggregates. Groups and joins of streams always repartition.
 #pragma once
 
-#include "pessoa/streams/topology.hpp"
-#include "query/followed_tables.hpp"
-#include "query/stream_schemas.hpp"
+#include "query/query_topology.hpp"
 #include "sql/execution/group.hpp"
-#include "sql/execution/row_mapper.hpp"
 
 namespace pessoa::cli {
 
-// Ends the recorded checksum of a statement that runs under rule_set::current.
-inline constexpr const char* current_rules_suffix = "; rules 2";
-
-class sql_topology {
+class sql_topology final : public query_topology {
 public:
-  // `tables` is null unless the query joins some; it, `of` and `schemas` outlive this.
   sql_topology(const sql::plan& of, const std::string& application, const std::string& target,
                std::chrono::milliseconds grace, followed_tables* tables, stream_schemas& schemas);
-  sql_topology(const sql_topology&) = delete;
-  sql_topology& operator=(const sql_topology&) = delete;
-
-  // It calls this object, so one thread runs it and takes the warnings.
-  [[nodiscard]] const streams::topology& application() const { return app_; }
-  // Workers of one application must have the same statement, apart from its spaces.
-  void record_statement(std::string_view text, sql::rule_set rules);
-  std::vector<std::string> take_warnings(bool at_end);
 
   // On its way to a repartition or to the target. No value is a tombstone.
   struct item {
@@ -60,22 +46,21 @@ private:
   decoded<side_row> decode_side(size_t source, const client::received& record);
   [[nodiscard]] int64_t time_of_dropped(const sql::expression& time, size_t source,
                                         const client::received& record) const;
-  [[nodiscard]] std::string value_of(sql::values result) const;
-  [[nodiscard]] std::string with_key_decoding(const std::string& definition) const;
   [[nodiscard]] item pack(sql::values made) const;
   items aggregate(const items& inputs);
   void add_to(stored_group& state, const item& input);
   [[nodiscard]] std::vector<item> result_of(const stored_group& state, sql::window_bounds window) const;
 
-  const sql::plan& plan_;
   std::chrono::milliseconds grace_;
-  followed_tables* tables_;
-  stream_schemas& schemas_;
-  std::vector<sql::row_reader> readers_; // of the sources that are streams of the application
-  sql::row_mapper mapper_;
-  sql::source_row row_;
   sql::values group_input_;
-  streams::topology app_;
 };
 
 } // namespace pessoa::cli
+
+// read() needs a codec, although each source has a decoder of its own.
+template <class Item>
+struct pessoa::streams::codec<pessoa::cli::sql_topology::decoded<Item>> {
+  static cli::sql_topology::decoded<Item> decode(std::string_view) {
+    throw std::logic_error{"a source lacks its decoder"};
+  }
+};

@@ -52,5 +52,7 @@ pessoa_library(pessoa_sql
     parser/duckdb_command.cpp
     planner/comma_joins.cpp
     planner/group_aliases.cpp
+    evaluator/retractable_aggregate.cpp
+    execution/retractable_group.cpp
   LINK pessoa_sql_zones pessoa_client
   PRIVATE_LINK pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

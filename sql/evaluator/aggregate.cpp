@@ -108,7 +108,7 @@ bool aggregate::is_better(const value& candidate, const value& best) const {
 }
 
 value aggregate::result_of(const accumulator& state) const {
-  if (function_ == function::count) return is_distinct_ ? std::ssize(state.seen) : state.count;
+  if (function_ == function::count) return state.count + std::ssize(state.seen);
   if (sums_integers_) return convert(state.total, type::bigint, zone_);
   if (function_ != function::avg || is_null(state.total)) return state.total;
   const auto* sum = std::get_if<decimal>(&state.total);

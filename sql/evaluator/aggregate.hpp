@@ -38,6 +38,7 @@ public:
   }
 
 private:
+  friend class retractable_aggregate;
   enum class function : uint8_t { count, sum, avg, min, max };
 
   void add_to_total(accumulator& state, const value& input) const;

@@ -28,7 +28,8 @@ struct member_use {
       parent; // see member_links.hpp; null in the root, which speaks for all that are linked
   // -- of a root ---
   std::set<std::string> stand_ins; // the constants that are numbers, as in coalesce(price, '0.00')
-  std::optional<bool> has_numbers; // a query that ends decides it once, before it matters
+  std::optional<bool>
+      has_numbers; // decided once, before it matters; never in a continuous query over a stream
 };
 using member_uses = std::vector<std::shared_ptr<member_use>>;
 

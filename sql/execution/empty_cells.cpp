@@ -2,16 +2,47 @@
 
 #include "sql/evaluator/json_paths.hpp"
 
+#include <algorithm>
+
 namespace pessoa::sql {
+
+member_content content_in(const value& cell) {
+  if (is_null(cell) || is_empty_text(cell)) return member_content::nothing;
+  const auto* text = text_in(cell);
+  return text != nullptr && (split_number(*text) || parse_calendar_time(*text))
+             ? member_content::numbers_or_times
+             : member_content::other;
+}
 
 empty_cells::empty_cells(const source_plan& source, content_finder find_content)
     : source_(source), find_content_(std::move(find_content)) {
   for (const auto& each : source.fields)
     rules_.push_back(each.empty_is == empty_text::by_other_values && !find_content_ ? empty_text::text
                                                                                     : each.empty_is);
+  for (size_t slot = 0; slot < rules_.size(); ++slot)
+    if (const auto& each = source.fields[slot]; rules_[slot] != each.empty_is && !each.is_star())
+      undecided_.push_back({slot});
+}
+
+void empty_cells::watch_undecided(const values& columns) {
+  for (auto& member : undecided_) {
+    const auto& cell = columns[member.slot];
+    member.has_empty_text = member.has_empty_text || is_empty_text(cell);
+    member.content = std::max(member.content, content_in(cell));
+  }
+  std::erase_if(undecided_, [this](const undecided_member& member) {
+    if (!member.has_empty_text || member.content != member_content::numbers_or_times)
+      return member.content == member_content::other;
+    warnings_.push_back(
+        source_.fields[member.slot].name
+        + " has empty text beside numbers or times. It stays text here, and is NULL in a SELECT "
+          "that ends; cast the member, as with ::numeric, to make it NULL");
+    return true;
+  });
 }
 
 void empty_cells::replace(values& columns) {
+  if (!undecided_.empty()) watch_undecided(columns);
   bool has_replaced = false;
   for (size_t slot = 0; slot < columns.size(); ++slot)
     if (is_empty_text(columns[slot])) {

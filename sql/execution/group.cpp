@@ -5,6 +5,7 @@
 #include "sql/evaluator/text_functions.hpp"
 #include "sql/execution/result_row.hpp"
 #include "sql/execution/row_reader.hpp"
+#include "sql/text/local_days.hpp"
 #include "sql/text/time_text.hpp"
 #include "sql/values/comparison.hpp"
 #include "sql/values/value_codec.hpp"
@@ -45,6 +46,23 @@ std::string group_key(const grouping_plan& of, const values& input) {
 
 int64_t time_ms_of(const values& group_input) { return std::get<int64_t>(group_input.back()); }
 
+void for_each_window(const plan& of, int64_t time_ms, const std::function<void(window_bounds)>& visit) {
+  const auto& window = *of.window();
+  const bool counts_days = window.has_local_days;
+  const int64_t unit_ms = counts_days ? ms_per_day : 1;
+  const auto at = counts_days ? day_of(of.zone, time_ms) : time_ms, size = window.size_ms / unit_ms,
+             advance = window.advance_ms / unit_ms;
+  for (auto first = floor_div(at, advance) * advance; first + size > at; first -= advance)
+    visit(counts_days ? window_bounds{start_of_day(of.zone, first), start_of_day(of.zone, first + size)}
+                      : window_bounds{first, first + size});
+}
+
+void append_window_key(std::string& out, const window_plan& of, window_bounds window) {
+  append_ordered(out, window.start_ms);
+  // Where a zone has skipped a day, two windows can begin together.
+  if (of.has_local_days) append_ordered(out, window.end_ms);
+}
+
 void group::add(const grouping_plan& of, const values& input) {
   if (input.size() < of.keys.size() + of.totals.size())
     throw data_error{"a stored row belongs to another query"};
@@ -74,12 +92,13 @@ bool group::satisfies_having(const grouping_plan& of) const {
   return of.having.empty() || all_hold(of.having, {keys.data(), results_of(of, totals).data()});
 }
 
-std::string group::key_as_json(const grouping_plan& of, window_bounds window) const {
+std::string group::key_as_json(const grouping_plan& of, window_bounds window, key_spelling spelling) const {
   std::string out = "{";
   for (size_t i = 0; i < of.key_names.size(); ++i) {
     append_json_string(i > 0 ? out += ',' : out, of.key_names[i]);
-    append_json(out += ':',
-                i < keys.size() ? normalized(keys[i]) : time_value{window.start_ms * micros_per_ms});
+    append_json(out += ':', i >= keys.size()                   ? time_value{window.start_ms * micros_per_ms}
+                            : spelling == key_spelling::normal ? normalized(keys[i])
+                                                               : keys[i]);
   }
   return out += '}';
 }

@@ -16,6 +16,13 @@ struct window_bounds {
   int64_t start_ms = 0, end_ms = 0;
 };
 
+// The windows that have the time. Requires: tumble or hop.
+void for_each_window(const plan& of, int64_t time_ms, const std::function<void(window_bounds)>& visit);
+// The same bytes for the same window, in the order of their starts.
+void append_window_key(std::string& out, const window_plan& of, window_bounds window);
+
+enum class key_spelling : uint8_t { normal, as_in_result };
+
 struct group {
   values keys; // as its first record spells them
   std::vector<accumulator> totals;
@@ -27,7 +34,8 @@ struct group {
   [[nodiscard]] std::optional<values> result(const plan& of, window_bounds window) const;
   [[nodiscard]] bool satisfies_having(const grouping_plan& of) const;
   // A JSON object of its keys, and of its window's start.
-  [[nodiscard]] std::string key_as_json(const grouping_plan& of, window_bounds window) const;
+  [[nodiscard]] std::string key_as_json(const grouping_plan& of, window_bounds window,
+                                        key_spelling spelling = key_spelling::normal) const;
   // For a message.
   [[nodiscard]] std::string describe(const grouping_plan& of, window_bounds window) const;
 

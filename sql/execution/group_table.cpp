@@ -1,8 +1,6 @@
 #include "sql/execution/group_table.hpp"
 
 #include "sql/execution/row_mapper.hpp"
-#include "sql/text/local_days.hpp"
-#include "sql/text/time_text.hpp"
 #include "sql/values/comparison.hpp"
 
 namespace pessoa::sql {
@@ -21,13 +19,11 @@ void group_table::add(const std::string& key, const values& input) {
   try {
     if (!window) return add_to_window(key, {}, input);
     if (window->is_session) return add_to_session(key, input);
-    if (window->has_local_days) return add_to_days(key, input);
-    const auto time = time_ms_of(input);
-    for (auto start = floor_div(time, window->advance_ms) * window->advance_ms;
-         start + window->size_ms > time; start -= window->advance_ms) {
+    const auto add_to = [&](window_bounds each) {
       on_window_();
-      add_to_window(key, {start, start + window->size_ms}, input);
-    }
+      add_to_window(key, each, input);
+    };
+    for_each_window(plan_, time_ms_of(input), std::cref(add_to));
   } catch (const data_error& e) {
     throw fail_result("a group", e);
   }
@@ -35,23 +31,11 @@ void group_table::add(const std::string& key, const values& input) {
 
 void group_table::add_to_window(const std::string& key, window_bounds window, const values& input) {
   buffer_.clear();
-  if (grouping_.window) append_ordered(buffer_, window.start_ms);
-  // Where a zone has skipped a day, two windows can begin together.
-  if (grouping_.window && grouping_.window->has_local_days) append_ordered(buffer_, window.end_ms);
+  if (grouping_.window) append_window_key(buffer_, *grouping_.window, window);
   auto& found = *entries_.try_emplace(buffer_ += key).first;
   found.second.window = window;
   found.second.totals.add(grouping_, input);
   account_for(found);
-}
-
-void group_table::add_to_days(const std::string& key, const values& input) {
-  const auto& zone = plan_.zone;
-  const auto day = day_of(zone, time_ms_of(input)), size = grouping_.window->size_ms / ms_per_day,
-             advance = grouping_.window->advance_ms / ms_per_day;
-  for (auto first = floor_div(day, advance) * advance; first + size > day; first -= advance) {
-    on_window_();
-    add_to_window(key, {start_of_day(zone, first), start_of_day(zone, first + size)}, input);
-  }
 }
 
 void group_table::add_to_session(const std::string& key, const values& input) {

@@ -28,7 +28,6 @@ private:
   using entries = std::map<std::string, entry>;
 
   void add_to_window(const std::string& key, window_bounds window, const values& input);
-  void add_to_days(const std::string& key, const values& input);
   void add_to_session(const std::string& key, const values& input);
   void account_for(entries::value_type& changed);
 

@@ -26,7 +26,8 @@ void member_spellings::respell(values& columns) {
       watch_constants(member, *text, *number);
       if (is_matched && matches_by_value(member, *text, *number))
         cell = make_respelt(*text, std::string{*number});
-    } else if (auto time = is_matched && plan_.ends ? normal_time(*text, plan_.zone) : std::nullopt) {
+    } else if (auto time =
+                   is_matched && plan_.matches_spellings() ? normal_time(*text, plan_.zone) : std::nullopt) {
       cell = make_respelt(*text, std::move(*time));
     }
   }
@@ -54,7 +55,7 @@ bool member_spellings::matches_by_value(watched_member& member, const std::strin
     member.padded = describe(text);
     // For a matched member, the finder answers for all that are linked with it.
     member.has_numbers = find_content_ ? find_content_(watched) == member_content::numbers_or_times
-                                       : plan_.ends && watched.use.is_converted;
+                                       : plan_.revises_results() || (plan_.ends && watched.use.is_converted);
     if (!*member.has_numbers && !find_content_)
       warnings_.push_back(joined(watched.name, " is matched as text, so ", member.padded, " differs from ",
                                  describe(std::string{normal}),
@@ -63,7 +64,8 @@ bool member_spellings::matches_by_value(watched_member& member, const std::strin
   if (!member.has_numbers.value_or(false)) return false;
   // Versions such as 1.1 and 1.10 look the same.
   if (member.has_other_scale && !watched.use.is_converted && !std::exchange(member.has_warned, true))
-    warnings_.push_back(joined(watched.name, " has only numbers, so the last zeros of ", member.padded,
+    warnings_.push_back(joined(watched.name, plan_.ends ? " has only numbers" : " is matched by value",
+                               ", so the last zeros of ", member.padded,
                                " do not count; cast it with ::text if they do, or with ::numeric"));
   return text != normal;
 }

@@ -11,14 +11,6 @@ namespace {
 // Records with more names use them as data. The further ones count as text.
 constexpr size_t star_columns_max = 2000, star_name_bytes_max = 1000;
 
-member_content content_in(const value& cell) {
-  if (is_null(cell) || is_empty_text(cell)) return member_content::nothing;
-  const auto* text = text_in(cell);
-  return text != nullptr && (split_number(*text) || parse_calendar_time(*text))
-             ? member_content::numbers_or_times
-             : member_content::other;
-}
-
 } // namespace
 
 member_survey::member_survey(const plan& of, size_t source, memory_budget& memory, part_decoder decode)

@@ -59,7 +59,7 @@ void row_mapper::watch_keys(const values& item) {
   spellings_.resize(keys + columns);
   for (size_t i = 0; i < keys; ++i)
     watch_key(spellings_[i], item[i]);
-  for (size_t i = 0; grouping && !plan_.ends && i < keys; ++i)
+  for (size_t i = 0; grouping && !plan_.matches_spellings() && i < keys; ++i)
     if (grouping->keys[i].of == type::member) watch_time(spellings_[i], item[i]);
   // The input of count(DISTINCT x) is a key already, and no longer tells numbers from text.
   bool counts_distinct = false;
@@ -112,6 +112,7 @@ void row_mapper::join_from(size_t source, const item_sink& add) {
   probed_ |= 1U << source;
   if (auto first = join_key(joined.probe_keys, row_)) {
     settled_ |= 1U << source;
+    if (on_lookup_) on_lookup_(source, *first);
     auto last = *first;
     if (const auto& bound = plan_.stream_join) {
       const auto time = event_time(bound->times[0], row_);

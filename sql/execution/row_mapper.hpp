@@ -17,11 +17,15 @@ query_failure fail_result(const std::string& subject, const data_error& cause);
 class row_mapper {
 public:
   using item_sink = std::function<void(values)>;
+  using lookup_sink = std::function<void(size_t source, const std::string& join_key)>;
 
   // `joined` has an entry for each source behind the first. `on_match` is called before each row that a table offers,
   // and may throw.
   row_mapper(const plan& of, std::vector<const row_table*> joined, std::function<void()> on_match = {})
       : plan_(of), joined_(std::move(joined)), on_match_(std::move(on_match)) {}
+
+  // From now on it reports each key that it looks up in a joined table, with or without a match.
+  void report_lookups(lookup_sink to) { on_lookup_ = std::move(to); }
 
   // Throws data_error for a bad record, possibly after some of its items, and query_failure.
   void map(const source_row& first, const item_sink& add);
@@ -52,6 +56,7 @@ private:
   const plan& plan_;
   std::vector<const row_table*> joined_;
   std::function<void()> on_match_;
+  lookup_sink on_lookup_;
   row row_{};
   std::array<std::optional<record_origin>, sources_max> origins_;
   std::vector<key_spellings> spellings_; // of the keys, then of the first source's columns

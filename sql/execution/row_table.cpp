@@ -25,7 +25,7 @@ void row_table::apply(const client::received& record) {
   const auto [at, is_new] = entries_.try_emplace(std::move(key), entry{.indexed = index_.end()});
   auto& held = at->second;
   if (!is_new && !is_superseded(held, record)) return;
-  fill(held, record);
+  on_change_ ? fill_and_report(held, record) : fill(held, record);
   if (!source_.is_table && held.is != entry::state::live) {
     const auto dropped = std::move(held);
     entries_.erase(at);
@@ -77,12 +77,34 @@ void row_table::fill(entry& into, const client::received& record) {
   }
 }
 
+void row_table::fill_and_report(entry& into, const client::received& record) {
+  const bool was_live = into.is == entry::state::live;
+  const auto old_key = was_live ? into.indexed->first : std::string{};
+  const auto old_columns = std::move(into.bytes);
+  bad_rows_ -= into.is == entry::state::bad ? 1 : 0;
+  fill(into, record);
+  bad_rows_ += into.is == entry::state::bad ? 1 : 0;
+  const bool is_live = into.is == entry::state::live;
+  if (was_live && is_live && into.bytes == old_columns) return;
+  if (was_live) on_change_(old_key);
+  if (is_live && (!was_live || into.indexed->first != old_key)) on_change_(into.indexed->first);
+}
+
+void row_table::clear() {
+  unsettled_.clear();
+  index_.clear();
+  entries_.clear();
+  memory_.clear();
+  bad_rows_ = 0;
+}
+
 void row_table::settle() {
   for (; !unsettled_.empty(); unsettled_.pop_front()) {
     auto& held = unsettled_.front()->second;
     held.awaits_settling = false;
     if (held.is == entry::state::live) continue;
     if (held.is == entry::state::bad) on_bad_record_(source_.topic, held.origin, held.bytes);
+    if (held.is == entry::state::bad && on_change_) continue; // it counts until it is replaced
     memory_.shrink(held.memory);
     entries_.erase(unsettled_.front());
   }

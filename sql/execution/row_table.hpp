@@ -22,6 +22,13 @@ public:
   row_table(const row_table&) = delete;
   row_table& operator=(const row_table&) = delete;
 
+  // From now on it reports the old and the new join key of each row whose columns change. Requires: a joined table.
+  void report_changes(std::function<void(const std::string& join_key)> to) { on_change_ = std::move(to); }
+  // The keys whose latest record is bad. Requires: it reports changes.
+  [[nodiscard]] uint64_t bad_rows() const { return bad_rows_; }
+  // Forgets all rows, and reports none of them.
+  void clear();
+
   // Throws query_failure. Requires: a stream's record has a value.
   void apply(const client::received& record);
   // For a moment at which all partitions are read to their ends: reports the bad records, and forgets deleted keys.
@@ -53,6 +60,7 @@ private:
 
   bool is_superseded(const entry& held, const client::received& record);
   void fill(entry& into, const client::received& record);
+  void fill_and_report(entry& into, const client::received& record);
   static void decode(const entry& from, source_row& out);
 
   const plan& plan_;
@@ -60,12 +68,14 @@ private:
   row_reader reader_;
   memory_budget::account& memory_;
   bad_record_handler on_bad_record_;
+  std::function<void(const std::string&)> on_change_;
   entries entries_;
   index index_;
   std::deque<entries::iterator> unsettled_;
   source_row scratch_;
   std::string buffer_;
   std::optional<std::string> split_key_warning_;
+  uint64_t bad_rows_ = 0;
   bool has_split_key_ = false;
 };
 

@@ -1,5 +1,6 @@
 #include "sql/planner/group_scope.hpp"
 
+#include "schema/base/joined.hpp"
 #include "sql/evaluator/member_links.hpp"
 #include "sql/parser/parser.hpp"
 #include "sql/planner/joins.hpp"
@@ -53,19 +54,21 @@ bool is_grouped(const statement& of) {
 
 group_scope::group_scope(const statement& resolved, const row_scope& rows, rule_set rules, plan& out)
     : statement_(resolved), rows_(rows.compiler()), plan_(out), out_(out.grouping.emplace()),
-      is_continuous_(!rows_.now_micros()), rules_(rules),
+      follows_table_(!rows_.now_micros() && out.sources.front().is_table),
+      follows_stream_(!rows_.now_micros() && !follows_table_), rules_(rules),
       compiler_(rows_.zone(), rows_.now_micros(), [this](const syntax& node) { return resolve(node); }) {
-  if (is_continuous_ && out.sources.front().is_table)
-    throw refusal{
-        resolved.sources.front().position,
-        out.sources.front().topic
-            + " is a table, and a continuous aggregate cannot take back rows that change or are deleted",
-        "run it as a SELECT that ends; or, if rows are only ever inserted, aggregate every change with FROM "
-        "changes(\""
-            + out.sources.front().topic + "\")"};
   for (const auto& each : resolved.group_by)
     is_window(each) ? plan_window(each) : add_key(each);
-  if (out_.window) out_.key_names.push_back(unique_name("window_start", out_.key_names));
+  if (out_.window) out_.key_names.push_back(unique_name(name_window_start(), out_.key_names));
+}
+
+// A sink finds the row for a tombstone by the names in its key.
+std::string group_scope::name_window_start() const {
+  for (const auto& item : statement_.select)
+    if (follows_table_ && item.alias && item.value.of == syntax::kind::window_bound
+        && item.value.name == "window_start")
+      return *item.alias;
+  return "window_start";
 }
 
 void group_scope::plan_window(const syntax& call) {
@@ -78,7 +81,11 @@ void group_scope::plan_window(const syntax& call) {
     throw refusal{call.position, call.name + " does not take these arguments",
                   "write tumble(at, '1 minute'), hop(at, '5 minutes', every => '1 minute') or session(at, "
                   "'30 seconds')"};
-  if (is_continuous_ && sources_of(arguments[0]) != 1)
+  if (follows_table_ && call.name == "session")
+    throw refusal{call.position,
+                  "a continuous query over a table has no sessions: a changed row could split one",
+                  "use tumble or hop, or run it as a SELECT that ends"};
+  if (follows_stream_ && sources_of(arguments[0]) != 1)
     throw refusal{arguments[0].position, "the time of a continuous window comes from the stream alone",
                   "use one of its members, or its _time"};
   out_.window = {call.name == "session", rows_.compile_as(arguments[0], type::timestamp),
@@ -127,8 +134,9 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
     return make_column(type::timestamp, 2, node.name == "window_end" ? 1 : 0);
   const auto text = to_text(node);
   if (is_aggregate(node)) {
-    if (node.is_distinct && is_continuous_)
-      throw refusal{node.position, "a continuous query has no DISTINCT: its state would grow without end",
+    if (node.is_distinct && follows_stream_)
+      throw refusal{node.position,
+                    "a continuous query over a stream has no DISTINCT: its state would grow without end",
                     "group by that column too, or run it as a SELECT that ends"};
     const auto& added =
         totals_
@@ -164,14 +172,22 @@ expression group_scope::key_column(size_t index) const {
   return make_column(key.of, 0, index, key.label, key.members);
 }
 
+// Over a stream, the library's operator records these.
+std::string group_scope::define_buckets() const {
+  if (!follows_table_ || !out_.window) return {};
+  return joined("; windows of ", out_.window->size_ms, " ms every ", out_.window->advance_ms, " ms",
+                out_.window->has_local_days ? " in local days" : "", " as ", out_.key_names.back());
+}
+
 void group_scope::finish() {
   out_.definition = define_inputs(plan_) + "; group by";
   // The names make the keys of a changelog, whose earlier records would not be replaced after a change.
   for (size_t i = 0; i < key_texts_.size(); ++i)
-    out_.definition +=
-        " " + key_texts_[i]
-        + (out_.window || out_.key_names[i] == key_texts_[i] ? "" : " as " + out_.key_names[i]);
-  out_.definition += time_text_ + "; aggregates";
+    out_.definition += " " + key_texts_[i]
+                       + ((out_.window && !follows_table_) || out_.key_names[i] == key_texts_[i]
+                              ? ""
+                              : " as " + out_.key_names[i]);
+  out_.definition += time_text_ + define_buckets() + "; aggregates";
   for (auto& [text, total] : totals_) {
     out_.definition += " " + text;
     out_.totals.push_back(std::move(total));

@@ -19,6 +19,8 @@ public:
 private:
   void plan_window(const syntax& call);
   void align_window(const syntax& call);
+  [[nodiscard]] std::string name_window_start() const;
+  [[nodiscard]] std::string define_buckets() const;
   void add_key(const syntax& key);
   std::optional<expression> resolve(const syntax& node);
   [[nodiscard]] expression key_column(size_t index) const;
@@ -27,7 +29,7 @@ private:
   const expression_compiler& rows_;
   plan& plan_;
   grouping_plan& out_;
-  bool is_continuous_;
+  bool follows_table_, follows_stream_; // neither: the query ends
   rule_set rules_;
   std::vector<std::string> key_texts_;
   std::vector<const syntax*> key_nodes_;

@@ -115,7 +115,15 @@ struct plan {
     return grouping && grouping->window ? &*grouping->window : nullptr;
   }
   // Whether a continuous result replaces the earlier one with its key.
-  [[nodiscard]] bool writes_table() const { return grouping ? !grouping->window : sources.front().is_table; }
+  [[nodiscard]] bool writes_table() const {
+    return sources.front().is_table || (grouping && !grouping->window);
+  }
+  // A continuous query that begins with a table, and groups or joins. It takes back what a changed row has contributed.
+  [[nodiscard]] bool revises_results() const {
+    return !ends && sources.front().is_table && (grouping || sources.size() > 1);
+  }
+  // Whether "5" can equal "5.00", and a time its other spellings.
+  [[nodiscard]] bool matches_spellings() const { return ends || revises_results(); }
 };
 
 } // namespace pessoa::sql

@@ -96,6 +96,9 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   if (groups) groups->finish();
   if (options.rules == rule_set::current) rows.decide_members(of, out);
   out.links = rows.links();
+  if (out.revises_results() && options.rules == rule_set::current)
+    for (const auto& each : out.links)
+      each.root->has_numbers = true;
 }
 
 } // namespace

@@ -176,7 +176,7 @@ void row_scope::decide_members(const statement& resolved, plan& out) const {
     for (const auto& test : plain_tests_of(node))
       if (const auto* member = member_searched_for_empty_text(test)) keep_text(*member);
   });
-  const auto otherwise = compiler_.now_micros() ? empty_text::by_other_values : empty_text::text;
+  const auto otherwise = out.ends || out.revises_results() ? empty_text::by_other_values : empty_text::text;
   for (size_t source = 0; source < out.sources.size(); ++source)
     for (size_t slot = 0; slot < uses_[source].size(); ++slot) {
       auto& each = out.sources[source].fields[slot];

@@ -31,6 +31,29 @@ bool has_finer_digits(std::string_view time) {
   return fraction.find_first_not_of('0', fraction_digits_max) != std::string_view::npos;
 }
 
+// The sign, the position of the first digit, and the digits without zeros at either end.
+void append_sortable_number(std::string& out, const decimal& number) {
+  auto digits = number.to_string();
+  const bool is_negative = digits.starts_with('-');
+  std::erase_if(digits, [](char c) { return c == '-' || c == '.'; });
+  const auto first = digits.find_first_not_of('0');
+  out += first == std::string::npos ? '1' : is_negative ? '0' : '2';
+  if (first == std::string::npos) return;
+  const auto begin = out.size();
+  const auto magnitude = digits.size() - first + static_cast<size_t>(decimal::digits_max - number.scale());
+  out.append({static_cast<char>(magnitude >> 8), static_cast<char>(magnitude)});
+  out.append(digits, first, digits.find_last_not_of('0') + 1 - first) += '\0';
+  if (is_negative) invert_bytes(out, begin);
+}
+
+void append_sortable_text(std::string& out, std::string_view text) {
+  for (const char c : text) {
+    out += c;
+    if (c == '\0') out += '\1';
+  }
+  out.append(2, '\0');
+}
+
 } // namespace
 
 std::optional<std::string_view> normal_number(std::string_view text) {
@@ -124,6 +147,21 @@ void append_ordered(std::string& out, int64_t number) {
   const auto bits = static_cast<uint64_t>(number) ^ uint64_t { 1 } << 63;
   for (int shift = 56; shift >= 0; shift -= 8)
     out += static_cast<char>(bits >> shift);
+}
+
+void append_sortable(std::string& out, const value& of) {
+  out += static_cast<char>('a' + rank_of(of));
+  if (const auto* number = std::get_if<decimal>(&of)) return append_sortable_number(out, *number);
+  if (const auto* text = text_in(of)) return append_sortable_text(out, *text);
+  if (const auto* whole = std::get_if<int64_t>(&of)) return append_ordered(out, *whole);
+  if (const auto* time = std::get_if<time_value>(&of)) return append_ordered(out, time->micros);
+  if (const auto* span = std::get_if<interval_value>(&of)) return append_ordered(out, span->micros);
+  out += std::get<bool>(of) ? '1' : '0';
+}
+
+void invert_bytes(std::string& bytes, size_t from) {
+  for (; from < bytes.size(); ++from)
+    bytes[from] = static_cast<char>(~bytes[from]);
 }
 
 } // namespace pessoa::sql

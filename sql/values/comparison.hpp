@@ -29,6 +29,10 @@ void append_group_key(std::string& out, const value& of);
 void append_join_key(std::string& out, const value& of);
 // Bytes that sort as the numbers do.
 void append_ordered(std::string& out, int64_t number);
+// Bytes that sort as compare() does, and are equal for equal values. None are a prefix of others, so inverting them reverses
+// the order. They never begin with a zero byte. Requires: not NULL.
+void append_sortable(std::string& out, const value& of);
+void invert_bytes(std::string& bytes, size_t from);
 
 // A number without zeros at the end of its fraction; any other value as it is.
 value normalized(const value& of);

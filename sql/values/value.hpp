@@ -43,7 +43,7 @@ struct json_tree {
 };
 
 // A member's string that stands for a number or a time, and has a normal spelling other than its own, as "5.00" has "5".
-// Keys and equality go by that one. Only queries that end make it, and their results have the string again.
+// Keys and equality go by that one. See plan::matches_spellings(). Results have the string again.
 struct respelt_text {
   struct spellings {
     std::string own, normal;

@@ -16,12 +16,7 @@ size_t take_count(std::string_view& in) {
   return static_cast<size_t>(count);
 }
 
-std::string take_bytes(std::string_view& in) {
-  const auto size = take_count(in);
-  std::string out{in.substr(0, size)};
-  in.remove_prefix(size);
-  return out;
-}
+std::string take_bytes(std::string_view& in) { return std::string{take_view(in)}; }
 
 decimal take_narrow_decimal(std::string_view& in) {
   const auto units = take_integer(in), scale = take_integer(in);
@@ -84,6 +79,13 @@ int64_t take_integer(std::string_view& in) {
   if (next == nullptr) throw_damaged();
   in.remove_prefix(static_cast<size_t>(next - bytes.data()));
   return number;
+}
+
+std::string_view take_view(std::string_view& in) {
+  const auto size = take_count(in);
+  const auto out = in.substr(0, size);
+  in.remove_prefix(size);
+  return out;
 }
 
 value take_value(std::string_view& in) {

@@ -13,6 +13,8 @@ void append_value(std::string& out, const value& of);
 void append_values(std::string& out, const values& all);
 
 int64_t take_integer(std::string_view& in);
+// Of append_bytes(). It borrows from the input.
+std::string_view take_view(std::string_view& in);
 value take_value(std::string_view& in);
 // Replaces the content of `out`.
 void take_values(std::string_view& in, values& out);

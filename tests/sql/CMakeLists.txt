@@ -1,4 +1,4 @@
-pessoa_test(sql SOURCES text_test.cpp LINK pessoa_sql_zones)
+pessoa_test(sql SOURCES text_test.cpp retraction_test.cpp LINK pessoa_sql)
 
 # The command on real nodes, and beside a real PostgreSQL.
 find_program(PESSOA_PYTHON python3 REQUIRED)

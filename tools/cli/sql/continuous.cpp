@@ -1,6 +1,7 @@
 #include "tools/cli/sql/continuous.hpp"
 
 #include "client/scan.hpp"
+#include "query/table_topology.hpp"
 #include "query/topology.hpp"
 #include "schema/error_reasons.hpp"
 #include "streams/core/remedies.hpp"
@@ -27,12 +28,28 @@ std::string application_of(const continuous_options& options, const std::string&
   return options.name.value_or("sql-" + target);
 }
 
+bool has_closing_windows(const sql::plan& plan) {
+  return plan.window() != nullptr && !plan.revises_results();
+}
+
 void warn_of_compacted_target(const client::cluster& cluster, const std::string& target, console& term) {
   if (auto found = cluster.topic(target); found && is_compacted(*found))
     term.warn(
         target
         + " is compacted, so it keeps one result for each key, and refuses those without one; results keep "
           "the keys of their input records");
+}
+
+// Released joins of tables must go on before feature level 4. The worker refuses aggregates there itself.
+client::result<bool> can_revise(const client::cluster& cluster, const sql::plan& plan, console& term) {
+  if (!plan.revises_results()) return false;
+  if (plan.grouping) return true;
+  PESSOA_TRY(const bool is_allowed, streams::allows_stored_rows(cluster));
+  if (!is_allowed)
+    term.warn(
+        "a change of a joined table does not revise earlier results, because that needs feature level 4; "
+        "upgrade all nodes, and start the query again");
+  return is_allowed;
 }
 
 class continuous_run {
@@ -47,13 +64,20 @@ public:
   }
 
   client::result<void> run(const std::optional<std::string>& target) {
-    if (const auto loaded = load_tables(); !loaded)
+    const auto revises =
+        target ? can_revise(cluster_, plan_, term_) : client::result<bool>{plan_.revises_results()};
+    if (!revises) return report_failed_start(cluster_, target, options_, revises.error());
+    if (const auto loaded = load_tables(*revises); !loaded)
       return report_failed_start(cluster_, target, options_, loaded.error());
     if (signals_.raised()) return {};
     if (!target) schemas_.preview_signals = &signals_;
     const std::string application = target ? application_of(options_, *target) : preview_name;
-    topology_.emplace(plan_, application, target.value_or(preview_name), options_.grace.value_or(0ms),
-                      tables_.get(), schemas_);
+    const auto output = target.value_or(preview_name);
+    if (*revises)
+      topology_ = std::make_unique<table_topology>(plan_, application, output, tables_.get(), schemas_);
+    else
+      topology_ = std::make_unique<sql_topology>(plan_, application, output, options_.grace.value_or(0ms),
+                                                 tables_.get(), schemas_);
     topology_->record_statement(options_.statement, options_.rules);
     auto ended = target ? insert(*target) : follow();
     report(true);
@@ -62,11 +86,11 @@ public:
   }
 
 private:
-  client::result<void> load_tables() {
+  client::result<void> load_tables(bool reports_changes) {
     if (plan_.sources.size() < 2 || plan_.stream_join) return {};
-    PESSOA_TRY(tables_,
-               followed_tables::start(cluster_, query_, memory_bytes_,
-                                      flags_.settings.on_bad_record != streams::bad_record_policy::stop));
+    const followed_tables::options wanted{
+        memory_bytes_, flags_.settings.on_bad_record != streams::bad_record_policy::stop, reports_changes};
+    PESSOA_TRY(tables_, followed_tables::start(cluster_, query_, wanted));
     const auto began = steady_clock::now();
     for (bool has_said = false; !tables_->is_loaded() && signals_.wait_for(5ms);) {
       if (steady_clock::now() - began > silent_loading_time && !std::exchange(has_said, true))
@@ -118,6 +142,7 @@ private:
                             .prints_keys = plan_.writes_table(),
                             .tombstone_text = "null",
                             .decoding = schemas_.of_results()};
+    options.settings.log = [this](const std::string& line) { term_.say(line); };
     for (size_t i = 0; i < (plan_.stream_join ? 2 : 1); ++i)
       options.from.push_back(plan_.sources[i].topic);
     sql::memory_budget memory{memory_bytes_, "or raise --memory"};
@@ -156,7 +181,7 @@ private:
     const bool is_quiet = now - busy_at_ >= quiet_time;
     report(is_quiet);
     const bool holds_results =
-        plan_.window() != nullptr || (plan_.stream_join && plan_.sources[1].is_left_join);
+        has_closing_windows(plan_) || (plan_.stream_join && plan_.sources[1].is_left_join);
     if (is_quiet && holds_results && !flags_.settings.close_when_idle
         && !std::exchange(has_named_idleness_, true))
       term_.say(std::string{"the input has stopped, and "}
@@ -181,7 +206,7 @@ private:
   const interrupts signals_;
   stream_schemas schemas_;
   std::unique_ptr<followed_tables> tables_;
-  std::optional<sql_topology> topology_;
+  std::unique_ptr<query_topology> topology_;
   uint64_t records_read_ = 0;
   steady_clock::time_point busy_at_ = steady_clock::now(), partitions_checked_at_ = busy_at_;
   bool has_named_idleness_ = false;
@@ -194,6 +219,7 @@ client::result<void> recall_earlier_runs(const client::cluster& cluster, const s
   const auto application = application_of(options, target);
   PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application, term));
   options.is_new = earlier.stages.empty();
+  options.has_table_groups = earlier.names.contains(rows_name);
   if (options.is_new || earlier.statement.ends_with(current_rules_suffix)) return {};
   term.say(
       application
@@ -212,19 +238,23 @@ client::error report_failed_start(const client::cluster& cluster, const std::opt
 int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
                    const std::optional<std::string>& target, const continuous_options& options,
                    console& term) {
-  const bool has_event_time = query.plan->window() != nullptr || query.plan->stream_join;
+  const bool has_event_time = has_closing_windows(*query.plan) || query.plan->stream_join;
   if (has_event_time && !options.grace)
     return term.refuse(
         exit_usage, "a continuous window or join of streams needs --grace",
         "say how long it waits for records that are out of order, such as --grace 10s or --grace 0s");
-  if (!has_event_time && (options.grace || options.worker.settings.close_when_idle))
-    return term.usage("--grace and --close-when-idle need a window or a join of streams", "pessoa sql");
+  if (!has_event_time && (options.grace || options.worker.settings.close_when_idle)) {
+    if (!query.plan->revises_results() || !query.plan->grouping)
+      return term.usage("--grace and --close-when-idle need a window or a join of streams", "pessoa sql");
+    term.say("--grace and --close-when-idle have no effect on an aggregate of a table: no window closes, and "
+             "no row is late");
+  }
   if (schemas.encoders.keys && !query.plan->grouping)
     return term.usage("--encode-keys needs GROUP BY: other results keep the keys of their input records",
                       "pessoa sql");
   for (const auto& each : query.plan->warnings)
     term.warn(each);
-  if (target && options.is_new)
+  if (target && (options.is_new || (query.plan->revises_results() && !options.has_table_groups)))
     if (const auto checked = check_earlier_results(cluster, *query.plan, *target, schemas, term); !checked)
       return fail_at_runtime(term, checked.error());
   continuous_run run{cluster, query, schemas, options, term};
