@@ -12,6 +12,7 @@ pessoa_library(pessoa_client PLANTED
     backup/cut_taking.cpp
     backup_access.cpp
     bucket_admin.cpp
+    accepted_deletions.cpp
     cluster.cpp
     consumer.cpp
     consumer_group.cpp

@@ -2,6 +2,7 @@
 
 #include "client/backup_access.hpp"
 #include "client/consumer_state.hpp"
+#include "client/rpc/place_questions.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/batch/stored_batches.hpp"
@@ -50,6 +51,14 @@ result<readable_logs> find_readable_logs(const cluster& on, const std::vector<to
                                          std::chrono::milliseconds wait) {
   PESSOA_TRY(const auto reader, create_lone_consumer(on));
   return reader.internals()->find_readable(partitions, wait);
+}
+
+result<void> check_right_to_read(const cluster& on, const std::vector<topic_partition>& partitions) {
+  std::set<std::string> asked;
+  for (const auto& at : partitions)
+    if (asked.insert(at.topic).second)
+      PESSOA_CHECK(on.internals()->wait<bool>([at](engine& core) { return check_right_to_read(core, at); }));
+  return {};
 }
 
 struct scan::state {

@@ -33,6 +33,9 @@ struct readable_logs {
 result<readable_logs> find_readable_logs(const cluster& on, const std::vector<topic_partition>& partitions,
                                          std::chrono::milliseconds wait = {});
 
+// A reader whose ranges are empty fetches nothing, and so would not learn that it may not read. Error also: topic_denied.
+result<void> check_right_to_read(const cluster& on, const std::vector<topic_partition>& partitions);
+
 bool is_compacted(const topic_info& topic);
 
 enum class on_open_transaction {

@@ -34,6 +34,7 @@ pessoa_library(pessoa_protocol PLANTED
     group/pending_offsets.cpp
     group/group_member.cpp
     group/idle_groups.cpp
+    group/moved_offsets.cpp
     group/partition_shares.cpp
     group/reconciled_classic.cpp
     group/reconciled_members.cpp

@@ -34,8 +34,8 @@ std::optional<result<fetched>> try_to_read(const evicted_fetch& fetch, const arc
                                            object_reader& objects, block_loader& loader) {
   const auto from = fetch.command->from;
   if (const auto start = context.log.bounds.log_start; from < start)
-    return error{ec::offset_out_of_range, joined("offset ", from, " is outside ", to_string(context.key),
-                                                 ", which begins at ", start)};
+    return error{ec::offset_out_of_range,
+                 joined("offset ", from, " is outside the log, which begins at ", start)};
   if (const auto block = objects.cached(from)) {
     PESSOA_PROBE("fetch_served_from_bucket");
     auto out = read_from_block(fetch, *block);

@@ -104,9 +104,10 @@ std::optional<missed_deletions> deletion_watch::check(const topic_partition& at,
       // It needs the tombstones of the keys that it has, and like a new reader those of the keys that it reads again.
       began_at_ = std::min(safe_end, new_mark);
       inherited_end_ = 0;
+      move_->from = safe_end;
     }
-    // At offset 0, only the move tells that the reader has keys.
-    move_ = from == 0 ? std::optional{offset_move{safe_end, 0}} : std::nullopt;
+    // While the stored offset is 0, only the move tells that the reader has keys.
+    if (move_->to != 0) move_.reset();
   }
   if (marks->unclassified_end > std::max(safe_end, reported_.unclassified_end)) {
     reported_.unclassified_end = marks->unclassified_end;

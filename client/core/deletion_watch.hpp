@@ -57,6 +57,10 @@ public:
   void note_records() { has_records_ = true; }
   // Somebody else has moved the reader's offset. The reader keeps its keys, and so needs the tombstones from `from` on.
   void note_move(int64_t from, int64_t to);
+  // How far a reader at this position has really read.
+  [[nodiscard]] int64_t read_end(int64_t position) const {
+    return move_ && move_->to == position ? move_->from : position;
+  }
   // To be stored no later than the first position behind a record. None: no node has told its marks.
   [[nodiscard]] std::optional<int64_t> began_at() const { return began_at_; }
 
@@ -68,12 +72,7 @@ private:
   struct offset_move {
     int64_t from = 0, to = 0;
   };
-  std::optional<offset_move> move_; // until a fetch at its `to` has shown that nothing was missed
-
-  // The position up to which the reader has really read.
-  [[nodiscard]] int64_t read_end(int64_t position) const {
-    return move_ && move_->to == position ? move_->from : position;
-  }
+  std::optional<offset_move> move_; // it counts only for a fetch at its `to`
 };
 
 } // namespace pessoa::client

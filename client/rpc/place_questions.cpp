@@ -40,6 +40,30 @@ kj::Promise<void> ask_on(std::shared_ptr<search> s) {
   return ask_one(s).then([s] { return ask_on(s); });
 }
 
+// Returns the end of `epoch`, if that is below `position`.
+kj::Promise<result<std::optional<int64_t>>> ask_beyond_end(engine& core, const std::string& activity,
+                                                           const topic_partition& at, int64_t position,
+                                                           int32_t epoch) {
+  using outcome = result<std::optional<int64_t>>;
+  auto ask = [partition = at.partition, position, epoch](link& to,
+                                                         const known_topic& topic) -> kj::Promise<outcome> {
+    auto call = to.consumer().fetchRequest();
+    auto request = call.initRequest();
+    request.setDetectTruncation(true);
+    auto out = request.initPosition();
+    wire::write(topic.id, out.initTopic());
+    out.setPartition(partition);
+    out.setEpoch(epoch);
+    out.setOffset(INT64_MAX); // the refusal tells where the epoch ends
+    return call.send().then([position](capnp::Response<wire::Consumer::FetchResults>&& in) -> outcome {
+      if (auto why = error_of(in.getError()); why.code != ec::offset_out_of_range) return why;
+      const auto end = in.hasResult() ? in.getResult().getNextOffset() : position;
+      return end >= 0 && end < position ? std::optional{end} : std::nullopt;
+    });
+  };
+  return core.ask_leader<std::optional<int64_t>>(activity + to_string(at), link_role::consume, at, ask);
+}
+
 } // namespace
 
 kj::Promise<result<std::vector<place_found>>> find_places(engine& core, std::vector<place_question> asked) {
@@ -62,31 +86,21 @@ kj::Promise<result<std::vector<place_found>>> find_places(engine& core, std::vec
 
 kj::Promise<result<std::optional<int64_t>>> find_truncation(engine& core, const topic_partition& at,
                                                             int64_t position, int32_t epoch) {
-  using outcome = result<std::optional<int64_t>>;
   const auto* known = core.metadata().topic(at.topic);
   const auto index = static_cast<size_t>(at.partition);
   if (epoch < 0
       || (known != nullptr && index < known->info.partitions.size()
           && known->info.partitions[index].epoch == epoch))
-    return outcome{std::optional<int64_t>{}};
-  auto ask = [partition = at.partition, position, epoch](link& to,
-                                                         const known_topic& topic) -> kj::Promise<outcome> {
-    auto call = to.consumer().fetchRequest();
-    auto request = call.initRequest();
-    request.setDetectTruncation(true);
-    auto out = request.initPosition();
-    wire::write(topic.id, out.initTopic());
-    out.setPartition(partition);
-    out.setEpoch(epoch);
-    out.setOffset(INT64_MAX); // the refusal tells where the epoch ends
-    return call.send().then([position](capnp::Response<wire::Consumer::FetchResults>&& in) -> outcome {
-      if (auto why = error_of(in.getError()); why.code != ec::offset_out_of_range) return why;
-      const auto end = in.hasResult() ? in.getResult().getNextOffset() : position;
-      return end >= 0 && end < position ? std::optional{end} : std::nullopt;
-    });
-  };
-  return core.ask_leader<std::optional<int64_t>>("checking the position in " + to_string(at),
-                                                 link_role::consume, at, ask);
+    return result<std::optional<int64_t>>{std::optional<int64_t>{}};
+  return ask_beyond_end(core, "checking the position in ", at, position, epoch);
+}
+
+kj::Promise<result<bool>> check_right_to_read(engine& core, const topic_partition& at) {
+  return ask_beyond_end(core, "reading ", at, 0, -1)
+      .then([](const result<std::optional<int64_t>>& answer) -> result<bool> {
+        if (!answer) return answer.error();
+        return true;
+      });
 }
 
 } // namespace pessoa::client

@@ -21,4 +21,7 @@ kj::Promise<result<std::vector<place_found>>> find_places(engine& core, std::vec
 kj::Promise<result<std::optional<int64_t>>> find_truncation(engine& core, const topic_partition& at,
                                                             int64_t position, int32_t epoch);
 
+// Fails if the user may not read the topic, for which finding its offsets does not ask. It reads no records.
+kj::Promise<result<bool>> check_right_to_read(engine& core, const topic_partition& at);
+
 } // namespace pessoa::client

@@ -42,6 +42,11 @@ void cluster_access::wait() {
 }
 
 std::optional<std::string> cluster_access::take_trouble() {
+  if (!noted_troubles_.empty()) {
+    auto first = std::move(noted_troubles_.front());
+    noted_troubles_.erase(noted_troubles_.begin());
+    return first;
+  }
   if (now() < check_trouble_at_) return std::nullopt;
   check_trouble_at_ = now() + trouble_check_interval;
   const auto troubles = consumer_->troubles();

@@ -110,6 +110,8 @@ public:
   std::optional<std::string> take_trouble();
   // The last of those reasons, for as long as fetches get nothing; otherwise empty.
   [[nodiscard]] const std::string& lasting_trouble() const { return told_trouble_; }
+  // Another reason for take_trouble().
+  void note_trouble(std::string reason) { noted_troubles_.push_back(std::move(reason)); }
 
 private:
   friend class partition_reader;
@@ -122,6 +124,7 @@ private:
   duration wait_max_{};
   instant check_trouble_at_{};
   std::string seen_trouble_, told_trouble_;
+  std::vector<std::string> noted_troubles_;
 };
 
 // Reads the committed records of one partition. One reader for a partition at a time.

@@ -4,12 +4,15 @@
 #include "client/rpc/admin_calls.hpp"
 #include "client/rpc/place_questions.hpp"
 #include "client/scan.hpp"
+#include "schema/base/joined.hpp"
 
 namespace pessoa::client {
 
 namespace {
 
 constexpr duration topic_pause = std::chrono::milliseconds{20};
+// The transactions of workers end sooner.
+constexpr duration transaction_check_interval = std::chrono::seconds{2};
 
 } // namespace
 
@@ -35,6 +38,30 @@ routine<ensured_topic> ensure_topic(cluster_access& cluster, new_topic wanted) {
   }
 }
 
+routine<void> watch_open_transactions(cluster_access& cluster, std::map<topic_partition, int64_t> ends) {
+  std::map<topic_partition, int64_t> told; // last stable offsets
+  while (!ends.empty() && cluster.config().read_committed) {
+    PESSOA_AWAIT_CHECK(cluster.sleep(transaction_check_interval));
+    std::vector<place_question> questions;
+    questions.reserve(ends.size());
+    for (const auto& [at, end] : ends)
+      questions.push_back({at, at_end{}, true});
+    // The reader reports errors.
+    PESSOA_AWAIT(const auto found, cluster.call<std::vector<place_found>>(
+                                       [questions](engine& core) { return find_places(core, questions); }));
+    for (size_t i = 0; found && i < questions.size(); ++i) {
+      const auto& at = questions[i].at;
+      const auto stable = (*found)[i].offset.value_or(0);
+      if (stable >= ends.at(at))
+        ends.erase(at);
+      else if (std::exchange(told.try_emplace(at, -1).first->second, stable) != stable)
+        cluster.note_trouble(joined("an open transaction holds back ", to_string(at), " from offset ", stable,
+                                    " on; 'pessoa txn list --open' shows it"));
+    }
+  }
+  co_return result<void>{};
+}
+
 routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t partition,
                          std::optional<int64_t> end, record_visitor visit) {
   const topic_partition at{topic.info.name, partition};
@@ -47,7 +74,8 @@ routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t par
   scan_plan plan;
   plan.set(at, {0, *end});
   partition_reader reader{cluster, at, topic.id, -1};
-  while (!plan.is_done()) {
+  for (auto watching = watch_open_transactions(cluster, {std::pair{at, *end}}); !plan.is_done();) {
+    watching.poll();
     PESSOA_CO_TRY(auto slice, reader.read());
     const bool is_idle = slice.records.empty();
     const auto within = plan.cut(std::move(slice.records));

@@ -16,6 +16,9 @@ struct ensured_topic {
 // An existing topic is left as it is.
 routine<ensured_topic> ensure_topic(cluster_access& cluster, new_topic wanted);
 
+// To be polled beside a reader that has to reach these ends. It notes each open transaction before them as a trouble.
+routine<void> watch_open_transactions(cluster_access& cluster, std::map<topic_partition, int64_t> ends);
+
 using record_visitor = std::function<result<void>(const received&)>;
 // Visits the records below `end`, by default the high watermark.
 routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t partition,

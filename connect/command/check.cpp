@@ -18,15 +18,15 @@ void add_problem(check_report& report, const result<void>& outcome) {
   if (!outcome) report.problems.push_back(outcome.error());
 }
 
-void print_report(cli::console& term, const check_report& report) {
+void print_report(cli::console& term, const check_report& report, const config_file& config) {
   std::set<std::string> printed;
   for (const auto& problem : report.problems) {
     if (!printed.insert(problem.message).second) continue;
     term.line("  problem: " + problem.message);
-    if (!problem.hint.empty()) term.line("    " + problem.hint);
+    if (!problem.hint.empty()) term.line("    " + config.with_path(problem.hint));
   }
   for (const auto& note : report.notes)
-    if (printed.insert(note).second) term.line("  note: " + note);
+    if (printed.insert(note).second) term.line("  note: " + config.with_path(note));
   if (!report.statements.empty()) term.line("  run in the database, as a superuser or the owner:");
   for (const auto& statement : report.statements)
     if (printed.insert(statement).second) term.line("    " + statement + ';');
@@ -69,7 +69,7 @@ public:
     if (cluster_ != nullptr) check_schemas(of, *instance, committed, report);
     report.problems.insert(report.problems.end(), in_cluster.problems.begin(), in_cluster.problems.end());
     report.notes.insert(report.notes.end(), in_cluster.notes.begin(), in_cluster.notes.end());
-    print_report(term, report);
+    print_report(term, report, config_);
     return report.problems.empty();
   }
 

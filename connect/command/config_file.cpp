@@ -286,6 +286,27 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
 
 } // namespace
 
+std::string config_file::with_path(std::string text) const {
+  constexpr std::string_view placeholder = "FILE";
+  if (path.empty()) return text;
+  const auto word = quoted_for_shell(path);
+  for (const auto* verb : {"reset", "snapshot", "acknowledge"}) {
+    const auto command = joined("pessoa connect ", verb, ' '), wanted = joined(command, placeholder, ' ');
+    for (auto at = text.find(wanted); at != std::string::npos; at = text.find(wanted, at + 1)) {
+      const auto name_at = at + wanted.size();
+      const auto name = text.substr(name_at, text.find_first_of(" ;,'\n", name_at) - name_at);
+      if (std::ranges::count(connectors, name, &definition::name) > 0)
+        text.replace(at + command.size(), placeholder.size(), word);
+    }
+  }
+  return text;
+}
+
+error config_file::with_path(error why) const {
+  why.hint = with_path(std::move(why.hint));
+  return why;
+}
+
 result<config_file> load_config(const std::string& path, const registry& types,
                                 const conversion_reader& read_conversion) {
   PESSOA_TRY(const auto text, read_text(path));
@@ -294,6 +315,9 @@ result<config_file> load_config(const std::string& path, const registry& types,
     return mistake_at(path, parsed.error().source(), "not TOML: " + std::string{parsed.error().description()},
                       "strings need straight quotes; those with backslashes need 'single' ones");
   config_file out;
+  std::error_code failure;
+  if (!path.starts_with("/dev/") && std::filesystem::is_regular_file(path, failure))
+    out.path = std::filesystem::absolute(path, failure).string();
   for (const auto& [key, node] : parsed.table())
     if (key != "source" && key != "sink")
       PESSOA_CHECK(add_worker_setting(path, std::string{key.str()}, node, out));

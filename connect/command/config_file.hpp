@@ -16,6 +16,11 @@ struct config_file {
   std::vector<std::string> warnings;
   std::map<std::string, std::string>
       table_warnings; // by sink; for one that turns out to read a compacted topic
+  std::string path;   // absolute; empty if it cannot be read again
+
+  // Connectors write FILE into the commands that they advise. This puts the path there, for those that the file has.
+  [[nodiscard]] std::string with_path(std::string text) const;
+  [[nodiscard]] error with_path(error why) const;
 };
 
 // Reads the settings for schemas. A program that has none leaves their names to its connectors.

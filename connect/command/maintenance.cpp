@@ -37,6 +37,9 @@ int reset_connector(cli::console& term, const command_options& o, const config_f
   term.say("forgot the positions of " + o.name);
   for (const auto& note : *done)
     term.say(note);
+  if (!(*chosen)->is_source() && !known->state.positions.empty())
+    term.say("if the sink applies deletions, empty its destination before the next run: "
+             "it would keep the keys whose tombstones compaction has removed");
   return cli::exit_ok;
 }
 

@@ -43,7 +43,7 @@ public:
         const auto of = std::make_shared<definition>(with_positions(*each, committed_positions(cluster_)));
         if (of->make_conversion) of->conversion = of->make_conversion(cluster_);
         if (of->make_repeat_filter) of->passes_repeat = of->make_repeat_filter(cluster_);
-        work(of, share);
+        work(of, share, config);
       });
   }
 
@@ -71,13 +71,21 @@ private:
     term_.warn(warning->second);
   }
 
-  void work(const std::shared_ptr<const definition>& of, size_t memory_bytes) {
-    const auto log = [this, name = of->name](const std::string& line) {
+  void work(const std::shared_ptr<const definition>& of, size_t memory_bytes, const config_file& config) {
+    const auto with_path = [&config](std::string text) { return config.with_path(std::move(text)); };
+    const auto log = [this, with_path, name = of->name](const std::string& line) {
       const std::lock_guard lock{mutex_};
-      term_.say(name + ": " + line);
+      term_.say(name + ": " + with_path(line));
     };
     call_thread calls;
-    worker running{home_.core, calls, {of, home_.config, log, memory_bytes, ends_}};
+    worker running{home_.core,
+                   calls,
+                   {.of = of,
+                    .client = home_.config,
+                    .log = log,
+                    .memory_bytes = memory_bytes,
+                    .ends_when_caught_up = ends_,
+                    .with_path = with_path}};
     const std::stop_callback wake_on_stop{stop_.get_token(), running.waker()};
     std::optional<result<void>> ended;
     bool is_stopping = false;
@@ -145,7 +153,7 @@ int run_connectors(cli::console& term, const command_options& o, const config_fi
   workers.run({all.begin(), second}, config);
   if (!workers.stopped()) workers.run({second, all.end()}, config);
   const auto& failure = workers.failure();
-  if (failure) cli::fail(term, *failure);
+  if (failure) cli::fail(term, config.with_path(*failure));
   return failure ? cli::exit_failed : cli::exit_ok;
 }
 

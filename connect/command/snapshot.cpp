@@ -41,7 +41,7 @@ int request_snapshot(cli::console& term, const command_options& o, const config_
   const auto state_topic = cluster->topic(state_topic_of(o.name));
   auto stored = state_topic ? check_state_topic(*state_topic, known->state, **chosen) : state_topic.error();
   if (stored) stored = store_request(*cluster, o.name, *request, o.all_rows);
-  if (!stored) return cli::fail_at_runtime(term, stored.error());
+  if (!stored) return cli::fail_at_runtime(term, config.with_path(stored.error()));
   term.say("requested a new snapshot of " + (o.tables.empty() ? "all tables" : cli::join(o.tables, ", ")));
   term.say(known->group.members.empty() ? "no worker is running: the next one takes it"
                                         : "the running worker takes it; see pessoa connect status " + o.name);

@@ -25,6 +25,7 @@ struct worker_options {
   bool ends_when_caught_up = false;
   std::chrono::milliseconds commit_interval{100};
   client::backoff_policy backoff{std::chrono::milliseconds{100}, std::chrono::seconds{30}};
+  std::function<std::string(std::string)> with_path = std::identity{}; // completes the commands in a remedy
 };
 
 // Since the worker's start. Records count when they are stored.

@@ -9,7 +9,7 @@ namespace pessoa::connect {
 
 routine<void> judge_missed_deletions(context& shared, std::shared_ptr<sink> destination,
                                      std::shared_ptr<const sink_partition> partition,
-                                     client::missed_deletions missed, int64_t written_end) {
+                                     client::missed_deletions missed) {
   const std::function<result<std::string>()> ask = [destination, partition] {
     return destination->how_to_empty(*partition);
   };
@@ -31,8 +31,7 @@ routine<void> judge_missed_deletions(context& shared, std::shared_ptr<sink> dest
   }
   co_return blocked(message,
                     joined(remedy, "; to go on with those keys instead: pessoa group seek ",
-                           shared.cluster.config().group, " --topic ", missed.at.topic, " --partition ",
-                           missed.at.partition, " --to ", written_end,
+                           shared.cluster.config().group, " --accept-missed-deletions",
                            "; keep the topic's delete.retention.ms above the sink's longest outage"));
 }
 

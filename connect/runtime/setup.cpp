@@ -39,7 +39,7 @@ routine<stored_state> read_state_in(context& shared, client::known_topic topic) 
   while (!reading.poll())
     PESSOA_AWAIT_CHECK(shared.cluster.yield(client::buffer_pause));
   PESSOA_CO_CHECK(reading.take());
-  stored.positions.clear();
+  if (shared.of().is_source()) stored.positions.clear(); // they may be uncommitted
   co_return stored;
 }
 

@@ -1,6 +1,7 @@
 #include "connect/runtime/sink_runner.hpp"
 
 #include "client/rpc/place_questions.hpp"
+#include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "connect/runtime/appending_sink.hpp"
 #include "connect/runtime/comparing_sink.hpp"
@@ -158,6 +159,7 @@ struct sink_runner::session {
   int64_t mirrored_end = 0; // the records below it came before any promotion
   client::deletion_watch deletions = client::deletion_watch::resume(std::nullopt); // as it is committed
   std::optional<client::missed_deletions> missed;
+  std::string mark_key; // in the state topic
   bool at_end = false;
   int64_t from = 0, next = 0; // the offsets that are gathered
   std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
@@ -180,7 +182,9 @@ routine<void> sink_runner::serve() {
     const bool flushes = is_due(at);
     if (flushes) PESSOA_AWAIT_CHECK(flush(at));
     if (at.at_end && at.from == at.next) attempts_.succeeded();
-    if (!attempts_.failing()) attempts_.status.state = "running";
+    // A sink that was moved to the end is not done before a fetch has told what it has missed.
+    const bool is_checked = at.at_end || at.deletions.read_end(at.next) >= at.next;
+    if (!attempts_.failing() && is_checked) attempts_.status.state = "running";
     attempts_.status.gauges["lag"] = std::max<int64_t>(0, at.reader->end() - at.from);
     if (closing() && at.from == at.next) co_return result<void>{};
     const duration until_due = at.since ? *at.since + share_->limits.wait - cluster.now() : duration::max();
@@ -193,6 +197,7 @@ routine<void> sink_runner::serve() {
 routine<void> sink_runner::open(session& at) {
   PESSOA_AWAIT_TRY(auto topic, find_topic(context_.cluster, at_.topic));
   at.topic = topic.id;
+  at.mark_key = joined(deletion_mark_prefix, topic.info.id, '/', at_.partition);
   PESSOA_AWAIT_TRY(const auto group_offset, find_group_offset(at));
   at.partition = std::make_shared<sink_partition>(
       sink_partition{as_sinks_know(std::move(topic.info)), at_.partition, group_offset});
@@ -211,6 +216,7 @@ routine<void> sink_runner::open(session& at) {
   PESSOA_CO_TRY(const auto stored, opened);
   at.from = at.next = stored.value_or(group_offset);
   PESSOA_AWAIT_CHECK(check_position(at, stored.has_value()));
+  if (at.from < group_offset) at.deletions.note_move(group_offset, at.from); // the destination was set back
   if (at.from != group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
   at.reader.emplace(context_.cluster, at_, at.topic, at.from, at.epoch, at.deletions);
   co_return result<void>{};
@@ -234,9 +240,10 @@ routine<void> sink_runner::check_position(session& at, bool is_stored) {
   const auto seek = joined("stop the sink and run: pessoa group seek ", context_.cluster.config().group,
                            " --topic ", at_.topic, " --partition ", at_.partition, " --to ");
   const auto* reason =
-      has_epoch ? ", but the partition has lost its newest records since, and others take their offsets"
-                : ", but its group does not know that, as after a reset or a return to older disks, so other "
-                  "records may have them now";
+      has_epoch
+          ? ", but the partition has lost its newest records since, and others take their offsets"
+          : ", but its group does not know that, as after a reset, a return to older disks or a crash of an "
+            "earlier release, and the leader has changed, so other records may have them now";
   const auto message = joined("the sink has passed ", range, reason);
   if (!is_stored) co_return blocked(message, joined("to write those too, ", seek, *first));
   co_return blocked(message,
@@ -362,6 +369,8 @@ routine<int64_t> sink_runner::find_group_offset(session& at) {
   if (!offsets.empty() && offsets.front().offset >= 0) {
     at.epoch = offsets.front().epoch;
     at.deletions = client::deletion_watch::from_metadata(offsets.front().metadata);
+    if (!at.deletions.began_at() && !offsets.front().metadata.starts_with(client::deletions_accepted))
+      recover_mark(at, offsets.front().offset, offsets.front().offset == 0);
     co_return offsets.front().offset;
   }
   PESSOA_AWAIT_TRY(const auto places,
@@ -369,8 +378,27 @@ routine<int64_t> sink_runner::find_group_offset(session& at) {
                      return client::find_places(core, {{partition, client::at_start{}}});
                    }));
   const auto start = places.front().offset.value_or(0);
+  recover_mark(at, start, true);
   PESSOA_AWAIT_CHECK(commit(at, start));
   co_return start;
+}
+
+// A group's offsets can expire or be deleted while the destination keeps its keys. So the state topic has a copy of the mark.
+routine<void> sink_runner::save_mark(session& at) {
+  auto mark = client::deletion_watch::resume(at.deletions.began_at()).to_metadata();
+  if (mark.empty() || !client::is_compacted(at.partition->topic) || share_->marks[at.mark_key] == mark)
+    co_return result<void>{};
+  const std::vector<client::record> records(1, position_record(0, at.mark_key, mark));
+  PESSOA_AWAIT_CHECK(context_.writer.write(context_.state_topic.info.name, records));
+  share_->marks[at.mark_key] = std::move(mark);
+  co_return result<void>{};
+}
+
+void sink_runner::recover_mark(session& at, int64_t offset, bool is_at_start) const {
+  const auto saved = share_->marks.find(at.mark_key);
+  if (saved == share_->marks.end()) return;
+  at.deletions = client::deletion_watch::from_metadata(saved->second);
+  if (is_at_start) at.deletions.note_move(1, offset); // it is only known to have read a record
 }
 
 // An offset alone does not tell: a new sink commits the start of each partition before it opens.
@@ -441,8 +469,8 @@ result<bool> sink_runner::gather(session& at) {
 // The mark is committed before the first write that depends on it.
 routine<void> sink_runner::check_deletions(session& at) {
   if (const auto missed = std::exchange(at.missed, std::nullopt))
-    PESSOA_AWAIT_CHECK(judge_missed_deletions(context_, share_->destination, at.partition, *missed, at.from));
-  if (const auto now = at.reader->deletions(); now.began_at() != at.deletions.began_at()) {
+    PESSOA_AWAIT_CHECK(judge_missed_deletions(context_, share_->destination, at.partition, *missed));
+  if (const auto now = at.reader->deletions(); now.to_metadata() != at.deletions.to_metadata()) {
     at.deletions = now;
     PESSOA_AWAIT_CHECK(commit(at, at.from));
   }
@@ -471,6 +499,7 @@ routine<void> sink_runner::flush(session& at) {
     at.epoch = epoch; // before the write, for check_position() after a crash
     PESSOA_AWAIT_CHECK(commit(at, at.from));
   }
+  PESSOA_AWAIT_CHECK(save_mark(at));
   auto& gathered = *at.gathered;
   const bool has_repeats =
       std::ranges::any_of(gathered.entries, [](const auto& each) { return is_repeated_row(*each.record); });

@@ -12,6 +12,7 @@ struct sink_share {
   std::map<const task*, size_t> gathering;         // bytes that wait for their batch to fill
   size_t buffered_bytes = 0;                       // those, and the batches in flight
   std::map<client::topic_partition, int64_t> ends; // with -e: where to stop
+  positions marks;                                 // as the state topic has them
 };
 
 class sink_runner final : public task {
@@ -26,6 +27,8 @@ private:
   routine<void> serve() override;
   routine<void> open(session& at);
   routine<int64_t> find_group_offset(session& at);
+  routine<void> save_mark(session& at);
+  void recover_mark(session& at, int64_t offset, bool is_at_start) const;
   routine<void> check_position(session& at, bool is_stored);
   routine<std::optional<int64_t>> find_truncation(int64_t position, int32_t epoch);
   routine<int32_t> infer_epoch(session& at);

@@ -22,6 +22,9 @@ inline constexpr const char* setup_task = "setup";
 // The key of the worker's own request for a snapshot, followed by the name of a topic that has lost records.
 inline constexpr std::string_view loss_prefix = "request/lost/";
 
+// The key of a sink's mark for missed deletions, followed by a topic's id and a partition. It is stored like a position.
+inline constexpr std::string_view deletion_mark_prefix = "began/";
+
 // Of one task of a source, to one topic.
 struct last_writes {
   std::string topic_id;

@@ -16,7 +16,11 @@ duration attempts::failed(const error& why) {
   blockage_ = needs_a_person(why) ? std::optional{why} : std::nullopt;
   const auto* state = blockage_ ? "blocked" : "retrying";
   const bool is_new = status.state != state || (blockage_ && status.error != why.message);
-  status = {state,        false, why.message, blockage_ ? why.hint : "", cluster.core()->wall().value(),
+  status = {state,
+            false,
+            why.message,
+            blockage_ ? context_.options.with_path(why.hint) : "",
+            cluster.core()->wall().value(),
             status.gauges};
   const bool is_told_at_exit = blockage_ && context_.options.ends_when_caught_up;
   if (!is_told_at_exit && (is_new || cluster.now() - logged_at_ >= std::chrono::minutes{1})) {

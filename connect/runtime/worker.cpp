@@ -109,6 +109,7 @@ routine<void> worker::set_up() {
     std::optional<error> failure;
     if (stored) {
       state_end_at_start_ = stored->last_offset;
+      sink_->marks = stored->positions;
       PESSOA_AWAIT(auto ends, find_input_ends(context_));
       if (ends) sink_->ends = std::move(*ends);
       if (!ends) failure = ends.error();
@@ -174,7 +175,8 @@ routine<void> worker::watch() {
   if (stored) PESSOA_CO_CHECK(check_same_settings(*stored, context_.of()));
   while (!context_.options.ends_when_caught_up)
     PESSOA_AWAIT_CHECK(cluster_.yield());
-  for (;;) {
+  for (auto transactions = client::watch_open_transactions(cluster_, sink_->ends);;) {
+    transactions.poll();
     for (const auto& [at, each] : tasks_)
       if (const auto why = each->progress().blockage()) {
         PESSOA_AWAIT([[maybe_unused]] const auto told, publish());
@@ -193,6 +195,12 @@ routine<void> worker::watch() {
 routine<bool> worker::all_caught_up() {
   const auto& of = context_.of();
   if (!of.is_source()) {
+    // Before the offsets are read, because a task that opens can set its offset back.
+    const auto is_running = [](const auto& entry) {
+      return entry.second->progress().status.state == "running";
+    };
+    if (!std::ranges::all_of(tasks_, is_running)) co_return false;
+    const auto task_count = tasks_.size();
     std::vector<client::topic_partition> inputs;
     for (const auto& [at, end] : sink_->ends)
       inputs.push_back(at);
@@ -201,11 +209,8 @@ routine<bool> worker::all_caught_up() {
                                                return stable_offsets(core, group, inputs);
                                              }));
     const auto is_done = [this](const auto& stored) { return stored.offset >= sink_->ends.at(stored.at); };
-    const auto is_running = [](const auto& entry) {
-      return entry.second->progress().status.state == "running";
-    };
     co_return static_cast<size_t>(std::ranges::count_if(offsets, is_done)) == inputs.size()
-        && std::ranges::all_of(tasks_, is_running);
+        && tasks_.size() == task_count&& std::ranges::all_of(tasks_, is_running);
   }
   std::set<std::string> done;
   for (const auto& [at, each] : tasks_) {

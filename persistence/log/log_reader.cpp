@@ -117,7 +117,8 @@ result<log_reader::location> log_reader::locate(offset from) {
   {
     mutex_lock lock{log_.mutex};
     if (from < log_.state.local_start() || from > log_.log_end)
-      return error{ec::offset_out_of_range, wanted() + " is not in "
+      return error{ec::offset_out_of_range, "offset " + std::to_string(from.value())
+                                                + " is outside the log, which goes from "
                                                 + std::to_string(log_.state.local_start().value()) + " to "
                                                 + std::to_string(log_.log_end.value())};
     if (auto index = log_.segments.index_of(from))

@@ -1,5 +1,6 @@
 #include "protocol/group/consumer_group.hpp"
 
+#include "protocol/group/moved_offsets.hpp"
 #include "schema/base/assert.hpp"
 
 #include <algorithm>
@@ -183,6 +184,8 @@ void consumer_group::commit(request_id id, const commit_offsets& asked, const co
     if (out.offsets.back() != group_error::none) continue;
     offset_committed record{header_.group, offset.partition, offset.next,
                             offset.epoch,  offset.metadata,  at.wall};
+    if (asked.generation < 0)
+      record.metadata = metadata_after_move(offsets_.find(std::vector{offset.partition}).front(), offset);
     offsets_.store(record);
     pending_.supersede(offset.partition, records);
     records.emplace_back(std::move(record));

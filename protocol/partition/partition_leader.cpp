@@ -245,8 +245,8 @@ void partition_leader::answer(effects& out, const waiting_produce& item) {
 }
 
 error partition_leader::out_of_range(offset from) const {
-  return {ec::offset_out_of_range, joined("offset ", from, " is outside ", to_string(key_),
-                                          ", which goes from ", log_start_, " to ", high_watermark_)};
+  return {ec::offset_out_of_range, joined("offset ", from, " is outside the log, which goes from ",
+                                          log_start_, " to ", high_watermark_)};
 }
 
 error partition_leader::not_serving() const {

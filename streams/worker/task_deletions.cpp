@@ -31,7 +31,7 @@ result<void> task_runner::on_missed_deletions(const session& at, size_t input,
   return fatal(
       with_remedy(ec::offset_out_of_range, message,
                   joined(remedy, "; to go on with those keys instead: pessoa group seek ", application,
-                         " --topic ", spec.topic, " --partition ", partition_, " --to ", place.second,
+                         " --accept-missed-deletions",
                          "; keep the topic's delete.retention.ms above the application's longest outage")));
 }
 

@@ -25,14 +25,6 @@ bool has_line(const std::string& lines, const std::string& line) {
   return ('\n' + lines + '\n').find('\n' + line + '\n') != std::string::npos;
 }
 
-std::string quoted_for_shell(const std::string& word) {
-  if (word.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.") == std::string::npos) return word;
-  std::string out = "'";
-  for (const char c : word)
-    out += c == '\'' ? std::string{"'\\''"} : std::string{c};
-  return out + '\'';
-}
-
 std::string command_for(const std::string& connector, const captured_table& table) {
   return snapshot_command(connector) + " --table " + quoted_for_shell(table.given);
 }

@@ -96,7 +96,10 @@ void add_group(command root, invocation& inv) {
   auto seek = add("seek", "Reset the offsets of a group without members", seek_group);
   seek.footer(std::string{offset_help} + "Example: pessoa group seek billing --to @-1h --dry-run");
   add_group_id(seek, o->id);
-  seek.add_parsed("--to", o->to, parse_place_now, "The new offset, for every selected partition").required();
+  seek.add_parsed("--to", o->to, parse_place_now, "The new offset, for every selected partition");
+  seek.add_flag("--accept-missed-deletions", o->accepts_missed_deletions,
+                "Instead of --to: keep the offsets, and let a sink or stream application go on with keys "
+                "whose deletion it has missed");
   seek.add_texts("--topic", o->topics, "Only this topic; may be repeated (all that the group has read)");
   add_partitions(seek, o->partitions);
   seek.add_flag("--dry-run", o->dry_run, "Only show what would change");

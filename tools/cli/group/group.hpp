@@ -8,6 +8,7 @@
 #include "tools/common/reports/seek_plan.hpp"
 #include "tools/common/reports/state_json.hpp"
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,7 +18,8 @@ struct group_options {
   connection_options connection;
   std::string id;
   bool as_json = false, yes = false, watch = false, dry_run = false;
-  place to;
+  bool accepts_missed_deletions = false;
+  std::optional<place> to;
   std::vector<int64_t> partitions;
   std::vector<std::string> topics;
 };

@@ -1,4 +1,5 @@
 // pessoa group seek GROUP --to PLACE: lets a group without members go on somewhere else.
+#include "client/accepted_deletions.hpp"
 #include "tools/cli/group/group.hpp"
 #include "tools/common/program/table.hpp"
 
@@ -24,16 +25,21 @@ std::map<client::topic_partition, int64_t> new_offsets(const seek_plan& plan) {
 }
 
 int seek_group(console& term, const group_options& o) {
+  if (o.to.has_value() == o.accepts_missed_deletions)
+    return term.usage(o.to ? "--to cannot be used with --accept-missed-deletions, which keeps the offsets"
+                           : "--to is required",
+                      "pessoa group seek");
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
   client::admin admin{*cluster};
   auto group = admin.describe_group(o.id);
   // A group may be given its place before it begins.
-  bool is_new = !group && group.error().code == ec::not_found && !o.topics.empty();
+  bool is_new = !group && group.error().code == ec::not_found && o.to && !o.topics.empty();
   if (is_new) group = client::group_description{};
   if (!group) {
     auto why = group.error();
-    if (why.code == ec::not_found) why.hint = "name its topics with --topic, to say where a new group begins";
+    if (why.code == ec::not_found && o.to)
+      why.hint = "name its topics with --topic, to say where a new group begins";
     return fail(term, why);
   }
   if (group->group.protocol_type == "share")
@@ -47,16 +53,25 @@ int seek_group(console& term, const group_options& o) {
                        "stop them first, or their commits would overwrite the new offsets");
   }
   auto planned = plan_seek(
-      *cluster, *group, {o.to, o.topics, o.partitions}, [&term](const std::string& text) { term.warn(text); },
-      [] { return false; });
+      *cluster, *group, {o.to.value_or(place{}), o.topics, o.partitions},
+      [&term](const std::string& text) { term.warn(text); }, [] { return false; });
   if (!planned) return fail(term, planned.error());
+  std::vector<client::topic_partition> kept;
+  if (!o.to) {
+    std::erase_if(*planned, [](const auto& each) { return !each.second.before; });
+    for (auto& [at, change] : *planned) {
+      change.after = change.before.value_or(0);
+      kept.push_back(at);
+    }
+  }
   if (planned->empty())
     return term.refuse(exit_failed, "consumer group " + o.id + " has no committed offsets",
                        "name one with --topic");
   if (!o.dry_run) {
     announce(term, *cluster);
-    if (auto done = admin.seek_group(o.id, new_offsets(*planned)); !done)
-      return refuse_change(term, o, done.error());
+    const auto done = o.to ? admin.seek_group(o.id, new_offsets(*planned))
+                           : client::accept_missed_deletions(*cluster, o.id, kept);
+    if (!done) return refuse_change(term, o, done.error());
   }
   show_seek_plan(term, *planned, o.as_json);
   return exit_ok;

@@ -1,6 +1,7 @@
 // pessoa consume TOPIC... -g GROUP: prints the records of the partitions that the group gives to this member.
 //
 // An offset is committed only when the reader of stdout has taken its record (tools/cli/records/output_queue.hpp).
+#include "client/core/scan_plan.hpp"
 #include "tools/cli/records/assignment_wait.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/output_queue.hpp"
@@ -37,8 +38,9 @@ public:
     if (o_.stop_at_end) {
       auto all = partitions_of(topics_);
       PESSOA_TRY(const auto logs, find_readable_logs(cluster_, all, open_transaction_wait));
+      PESSOA_CHECK(check_right_to_read(cluster_, all));
       for (size_t i = 0; i < all.size(); ++i)
-        ends_[all[i]] = logs.ranges[i].end;
+        plan_.set(all[i], {client::scan::log_start, logs.ranges[i].end});
       early_end_ = describe_early_end(cluster_, logs.blocked);
     } else if (!o_.uncommitted) {
       transactions_.emplace(term_, cluster_, o_.topics, o_.partitions);
@@ -103,6 +105,7 @@ private:
   client::result<void> poll() {
     PESSOA_TRY(auto batch, consumer_.poll(std::chrono::seconds{1}));
     idle_seconds_ = batch.empty() ? idle_seconds_ + 1 : 0;
+    if (o_.stop_at_end) batch = cut_at_ends(std::move(batch));
     enqueue(batch);
     if (idle_seconds_ > 1) report_troubles(); // in the first second connections are made
     if (idle_seconds_ > 0 && consumer_.assignment().empty())
@@ -138,13 +141,11 @@ private:
       const bool is_ready = index++ < ready.size();
       at.topic = record.topic;
       at.partition = record.partition;
-      bool beyond = is_beyond(at, record.offset);
-      if (is_ready && !beyond && !enough() && outcome_.ok() && print(record, text)) continue;
-      if (rewound.insert(at).second) {
-        // Both fail only for a partition that is not assigned.
-        (void)consumer_.seek(at, record.offset);
-        if (beyond) (void)consumer_.pause({at});
-      }
+      if (is_ready && !enough() && outcome_.ok() && print(record, text)) continue;
+      if (!rewound.insert(at).second) continue;
+      // Both fail only for a partition that is not assigned.
+      (void)consumer_.seek(at, record.offset);
+      (void)consumer_.resume({at});
     }
   }
 
@@ -158,22 +159,25 @@ private:
   }
 
   // With -e: records written after the start are left to the other members.
-  [[nodiscard]] bool is_beyond(const client::topic_partition& at, int64_t offset) const {
-    if (!o_.stop_at_end) return false;
-    auto end = ends_.find(at);
-    return end == ends_.end() || offset >= end->second;
+  client::records cut_at_ends(client::records batch) {
+    auto cut = plan_.cut(std::move(batch));
+    for (const auto& [at, offset] : cut.beyond) {
+      // Both fail only for a partition that is not assigned.
+      (void)consumer_.seek(at, offset);
+      (void)consumer_.pause({at});
+    }
+    return std::move(cut.kept);
   }
 
   [[nodiscard]] bool is_at_end() {
     if (!consumer_.in_group()) return false;
-    auto mine = consumer_.assignment();
+    const auto mine = consumer_.assignment();
     if (mine.empty()) return unneeded_;
-    for (auto& at : mine) {
-      auto end = ends_.find(at);
-      auto position = consumer_.position(at);
-      if (end != ends_.end() && (!position || *position < end->second)) return false;
-    }
-    return true;
+    return std::ranges::all_of(mine, [this](const client::topic_partition& at) {
+      plan_.reopen(at); // a partition can come back from another member
+      if (const auto position = consumer_.position(at)) plan_.advance(at, *position);
+      return !plan_.unread().contains(at);
+    });
   }
 
   // A member that follows its topics goes on when a deleted one is created again.
@@ -239,10 +243,10 @@ private:
   consume_printer printer_;
   output_queue output_;
   assignment_wait wait_;
-  std::map<client::topic_partition, int64_t> ends_; // with -e
-  std::string early_end_;                           // likewise: the warning of an open transaction
-  std::optional<transaction_watch> transactions_;   // without -e
-  client::result<void> outcome_;                    // an error after a record that the format cannot show
+  client::scan_plan plan_;                        // with -e
+  std::string early_end_;                         // likewise: the warning of an open transaction
+  std::optional<transaction_watch> transactions_; // without -e
+  client::result<void> outcome_;                  // an error after a record that the format cannot show
   int idle_seconds_ = 0, unread_timeouts_ = 0;
   bool unneeded_ = false; // the group has assigned all partitions to other members
   bool revoked_ = false;  // since the topics were checked

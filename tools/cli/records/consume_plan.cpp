@@ -57,6 +57,7 @@ client::result<consume_plan> plan_consume(const client::cluster& cluster, const 
   }
   PESSOA_TRY(const auto logs, find_readable_logs(cluster, partitions,
                                                  has_end ? open_transaction_wait : std::chrono::seconds{0}));
+  if (has_end) PESSOA_CHECK(check_right_to_read(cluster, partitions));
   PESSOA_TRY(const auto begins,
              offsets_of_place(cluster, o.range.from, partitions, logs.ranges, is_cancelled));
   std::vector<int64_t> ends(partitions.size(), client::scan::no_end);
