@@ -28,7 +28,7 @@ if(PESSOA_FUZZ)
   set(only_what_is_linked EXCLUDE_FROM_ALL)
 endif()
 foreach(folder schema protocol persistence actors api kafka node client streams sql registry tools/common backup mirror query
-        tools/dev tools/cli connect tools/console simulations testkit python)
+        tools/dev tools/cli connect tools/status tools/console simulations testkit python)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder} ${only_what_is_linked})
   endif()

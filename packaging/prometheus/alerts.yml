@@ -209,3 +209,21 @@ groups:
         annotations:
           summary: "A mirror is unhealthy, or has left out a selected topic"
           description: "'pessoa mirror status' gives the reasons."
+
+      # These series come from /api/v1/status/metrics of a console, in a job named "pessoa-status". Without the severity, so that
+      # the alert outlasts a change between a failure and a part that could not be examined.
+      - alert: PessoaNeedsAttention
+        expr: sum without (severity) (pessoa_status_findings{severity!="warning"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Something has failed, or cannot be examined: {{ $labels.part }}"
+          description: "'pessoa status' names it, with the command to run next."
+
+      - alert: PessoaStatusScrapeFailed
+        expr: up{job="pessoa-status"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The console {{ $labels.instance }} gives no status report"
+          description: "Start 'pessoa console', or check the login of the scrape. Failed connectors and queries raise no alert meanwhile."

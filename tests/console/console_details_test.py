@@ -141,7 +141,7 @@ class Details(ConsoleWorld):
             self.browser.see(name, "td")
         partitions = sum(topic["partitions"] for topic in self.api.get("topics?internal=true")["topics"])
         self.browser.visit("overview")
-        self.browser.see("The connector loader is blocked", ".notice")
+        self.browser.see("connector loader is blocked", ".findings")
         self.browser.see(f"5 partitions, and {partitions - 5} internal", ".stat")
         self.browser.see(f"of {partitions} partitions", ".stat")
         self.assert_fits_a_phone("connectors", "in.jsonl")

@@ -316,3 +316,25 @@ tests:
           - {labels: '{alertname="PessoaBucketLacksRecords"}', value: 2}
           - {labels: '{alertname="PessoaBucketFailing"}', value: 2}
           - {labels: '{alertname="PessoaBucketUploadsLate"}', value: 1}
+
+  - name: warnings of the status report, and a failure that passes, fire nothing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pessoa-status", instance="c"}', values: 1 0 1+0x20}
+      - {series: 'pessoa_status_findings{instance="c", part="groups", severity="warning"}', values: 7+0x20}
+      - {series: 'pessoa_status_findings{instance="c", part="connectors", severity="failed"}', values: 0 1 1 0+0x20}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+
+  - name: a query is failed or unknown by turns, and another console does not answer
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pessoa-status", instance="d"}', values: 0+0x7}
+      - {series: 'pessoa_status_findings{instance="c", part="queries", severity="failed"}', values: 1 0 1 0 1 0 1 0}
+      - {series: 'pessoa_status_findings{instance="c", part="queries", severity="unknown"}', values: 0 1 0 1 0 1 0 1}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="PessoaNeedsAttention"}', value: 1}
+          - {labels: '{alertname="PessoaStatusScrapeFailed"}', value: 1}

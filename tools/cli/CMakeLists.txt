@@ -82,7 +82,8 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     version.cpp
     view_check.cpp
     schema/schema_trust.cpp
-  LINK pessoa_cli_backup pessoa_cli_mirror pessoa_cli_reports pessoa_cli_schemas pessoa_cli_dev pessoa_node)
+    status.cpp
+  LINK pessoa_cli_backup pessoa_cli_mirror pessoa_cli_reports pessoa_cli_schemas pessoa_cli_dev pessoa_cli_status pessoa_node)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)

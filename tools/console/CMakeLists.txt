@@ -45,7 +45,8 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/subject_routes.cpp
     api/topic_routes.cpp
     api/usage_routes.cpp
-  LINK pessoa_console_http pessoa_console_pages pessoa_cli_query pessoa_cli_schemas pessoa_cli_stream_reports pessoa_connect_status pessoa_registry)
+    api/status_routes.cpp
+  LINK pessoa_console_http pessoa_console_pages pessoa_cli_query pessoa_cli_schemas pessoa_cli_stream_reports pessoa_cli_status pessoa_connect_status pessoa_registry)
 
 pessoa_library(pessoa_console_registry PRECOMPILED pessoa_cli_headers
   SOURCES

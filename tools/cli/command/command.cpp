@@ -3,6 +3,7 @@
 #include "mirror/mirror.hpp"
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/schema/schema.hpp"
+#include "tools/cli/status.hpp"
 
 #include <algorithm>
 
@@ -13,6 +14,7 @@ void add_commands(command root, invocation& inv) {
   add_simulate(root, inv);
   add_start(root, inv);
   add_dev(root, inv);
+  add_status(root, inv);
   add_topic(root, inv);
   add_produce(root, inv);
   add_consume(root, inv);

@@ -1,5 +1,6 @@
 // pessoa group describe GROUP: its members, offsets and lag. With -w as it changes.
 #include "tools/cli/group/group.hpp"
+#include "tools/cli/queue/queue.hpp"
 #include "tools/common/program/interrupt.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/reports/group_progress.hpp"
@@ -18,8 +19,8 @@ std::string or_unknown(const std::optional<int64_t>& number) {
 }
 
 std::string as_text(const client::group_description& group, const std::vector<partition_progress>& offsets) {
-  std::string out = "id     " + group.group.id + "\nstate  " + group.group.state + "\nepoch  "
-                    + std::to_string(group.epoch) + "\n";
+  std::string out = "id     " + without_control_characters(group.group.id) + "\nstate  " + group.group.state
+                    + "\nepoch  " + std::to_string(group.epoch) + "\n";
   std::map<client::topic_partition, std::string> owners;
   for (auto& member : group.members)
     for (auto& part : member.assignment)

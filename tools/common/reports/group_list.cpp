@@ -144,6 +144,8 @@ private:
     row.counts = queue.counts();
     row.hidden_topics = queue.hidden_topics;
     row.lag = row.counts->unfinished();
+    const auto letters = queue.config.find("errors.deadletterqueue.topic.name");
+    row.has_dead_letter_topic = letters != queue.config.end() && !letters->second.empty();
     for (const auto& topic : queue.topics())
       find_logs(topic, row);
     const auto level = queue.config.find("share.isolation.level");
@@ -162,6 +164,23 @@ private:
   std::map<std::string, shared_backlogs>
       backlogs_; // by isolation level; empty: that of the cluster's settings
 };
+
+std::vector<group_row> count_rows(const client::cluster& cluster, client::group_survey survey,
+                                  const group_list_options& options) {
+  if (!options.is_worth_counting) return group_rows{survey}.count(cluster, options.counting_time);
+  auto rows = group_rows{survey}.count(cluster, {});
+  std::vector<size_t> chosen;
+  auto all = std::exchange(survey.groups, {});
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (!options.is_worth_counting(rows[i])) continue;
+    chosen.push_back(i);
+    survey.groups.push_back(std::move(all[i]));
+  }
+  auto counted = group_rows{survey}.count(cluster, options.counting_time);
+  for (size_t i = 0; i < chosen.size(); ++i)
+    rows[chosen[i]] = std::move(counted[i]);
+  return rows;
+}
 
 // "group 'a'", or "group 'a' and 2 more"
 std::string first_and_others(const std::vector<const group_row*>& rows, const std::string& noun) {
@@ -185,9 +204,10 @@ client::result<group_list> gather_groups(const client::cluster& cluster, const g
   const auto is_wanted = [only_queues = options.only_queues](const client::group_info& group) {
     return only_queues ? group.protocol_type == "share" : !is_mirror_group(group.id);
   };
-  PESSOA_TRY(const auto survey, client::survey_groups(cluster, is_wanted, options.patience));
-  return group_list{group_rows{survey}.count(cluster, options.counting_time), survey.unlisted,
-                    survey.is_filtered};
+  PESSOA_TRY(auto survey, client::survey_groups(cluster, is_wanted, options.patience));
+  group_list out{{}, survey.unlisted, survey.is_filtered};
+  out.rows = count_rows(cluster, std::move(survey), options);
+  return out;
 }
 
 std::vector<std::string> describe_gaps(const group_list& list, const std::string& noun) {

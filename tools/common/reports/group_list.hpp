@@ -6,6 +6,7 @@
 #include "tools/common/program/json.hpp"
 
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +22,7 @@ struct group_row {
   int32_t hidden_topics = 0; // the user may not describe them, and the numbers leave them out
   std::optional<client::queue_counts> counts = {}; // of a queue that was described
   std::optional<client::error> problem = {};       // why a number is missing
+  bool has_dead_letter_topic = false;              // of a queue
 };
 
 struct group_list {
@@ -34,6 +36,8 @@ struct group_list_options {
   std::chrono::milliseconds patience = std::chrono::seconds{5}; // with a node that answers nothing
   // After this time, no further records are read to make a lag exact. 0: every lag is counted by offsets.
   std::chrono::milliseconds counting_time = std::chrono::seconds{1};
+  // If it is set, records are read only for these rows. It gets each with its lag by offsets.
+  std::function<bool(const group_row&)> is_worth_counting = {};
 };
 
 // Errors: those of cluster::topic().

@@ -58,6 +58,7 @@ router::router(console_settings settings, session_store& sessions, const std::sh
     : settings_(std::move(settings)), sessions_(sessions) {
   routes_.push_back({"GET", "routes", [this](const call&) { return list_routes(); }, {}, false});
   add_session_routes(routes_, sessions_, settings_, dev);
+  add_status_routes(routes_);
   add_cluster_routes(routes_);
   add_topic_routes(routes_);
   add_usage_routes(routes_);

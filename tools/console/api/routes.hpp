@@ -60,6 +60,7 @@ void add_read_route(route_table& routes);
 // `dev` is null unless the console has the routes of a development cluster.
 void add_session_routes(route_table& routes, session_store& sessions, const console_settings& settings,
                         const std::shared_ptr<dev_commands>& dev);
+void add_status_routes(route_table& routes);
 void add_subject_routes(route_table& routes);
 void add_topic_routes(route_table& routes);
 void add_usage_routes(route_table& routes);

@@ -92,6 +92,20 @@ client::error login_needed(std::string why) {
 
 } // namespace
 
+std::vector<client::topic_info> as_topic_infos(const std::vector<topic_row>& rows) {
+  std::vector<client::topic_info> out;
+  for (const auto& row : rows) {
+    auto& topic = out.emplace_back();
+    topic.name = row.name;
+    topic.id = row.id;
+    topic.mirror = row.is_mirror;
+    topic.restoring = row.is_restoring;
+    for (size_t i = 0; row.is_mirror && i < row.partitions; ++i)
+      topic.partitions.emplace_back().index = static_cast<int32_t>(i);
+  }
+  return out;
+}
+
 client::result<topic_rows> session::topics() {
   const std::lock_guard lock{topics_mutex_};
   if (topics_ && steady::now() < topics_expire_at_) return topics_;

@@ -21,6 +21,9 @@ struct topic_row {
 };
 using topic_rows = std::shared_ptr<const std::vector<topic_row>>;
 
+// They lack settings and replicas, and only mirrors have their partitions.
+std::vector<client::topic_info> as_topic_infos(const std::vector<topic_row>& rows);
+
 // Thread-safe.
 class session {
 public:

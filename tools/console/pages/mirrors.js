@@ -5,7 +5,7 @@ import {BY_OFFSETS, clockTime, count, dateTime, plural, seconds, sum} from './fo
 import {pager, skipOf} from './topics.js';
 import {badge, card, commandLine, empty, heading, link, live, notice, stat, stats, table} from './widgets.js';
 
-const PAGE_SIZE = 50, NAMED_TOPICS_MAX = 5;
+const PAGE_SIZE = 50;
 
 // The gravest first.
 const TONES = {stopped: 'bad', stale: 'bad', incomplete: 'warn', copying: 'good'};
@@ -111,11 +111,4 @@ export async function mirrorNotice(topic, signal) {
   return notice(all && all.troubled ? TONES[all.state] : '', ['This topic is a ', link(path`mirrors/${topic}`, 'mirror'), all?.source && ` of ${all.source}`],
     "It can be read, but takes records only after 'pessoa mirror promote'.",
     all ? `It is ${all.state}${lag}${all.reason && `: ${all.reason}`}.` : message ? `Its state is unknown: ${message}` : []);
-}
-
-// For the overview: the cluster is healthy without its mirrors, but its user wants to know.
-export function mirrorTroubles({partitions = [], leftOut = []}) {
-  const troubled = summarizeTopics(partitions).filter(each => each.troubled);
-  return [troubled.length > 0 && notice('warn', [link('mirrors', plural(troubled.length, 'mirrored topic')), ` need${troubled.length > 1 ? '' : 's'} attention`],
-    troubled.slice(0, NAMED_TOPICS_MAX).map(({topic, state, reason}) => `${topic} is ${state}${reason && `: ${reason}`}`)), leftOutNotice({leftOut})];
 }

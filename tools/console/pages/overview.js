@@ -1,10 +1,10 @@
-// Health, nodes, and the rate of writes.
+// The status report, nodes, and the rate of writes.
 import {get, path} from './api.js';
 import {h, update} from './dom.js';
 import {bytes, count, plural, sum} from './format.js';
 import {lineChart} from './line_chart.js';
-import {mirrorTroubles} from './mirrors.js';
-import {badge, card, commandLine, heading, link, live, notice, stat, stats, table} from './widgets.js';
+import {statusCard} from './status.js';
+import {badge, card, commandLine, heading, link, live, stat, stats, table} from './widgets.js';
 
 // By topic, highest first. Only topics that are in both samples count.
 function ratesBetween(before, after) {
@@ -16,21 +16,7 @@ function ratesBetween(before, after) {
 // A user may be allowed to see topics, but not the health of the cluster.
 function unlessDenied(error) {
   if (error.status !== 403) throw error;
-  return {denial: error.message};
-}
-
-function healthNotice(health) {
-  if (health.denial) return notice('', 'The health of the cluster is hidden', health.denial);
-  if (!health.healthy) return notice('bad', 'The cluster is unhealthy', health.reasons, health.notes);
-  return notice('good', 'The cluster is healthy', 'It has a controller, and every partition has a leader and all its replicas in sync.', health.notes);
-}
-
-// The cluster is healthy without its connectors, but its user wants to know.
-function connectorNotices(connectors) {
-  return connectors.flatMap(({name, tasks}) => {
-    const task = tasks.find(each => each.state === 'blocked') ?? tasks.find(each => each.state === 'retrying');
-    return task ? notice('warn', ['The connector ', link('connectors', name), ` is ${task.state}`], task.lastError?.message ?? []) : [];
-  });
+  return {};
 }
 
 const bytesOn = (disk, node) => disk && (disk.nodes.find(each => each.id === node.id)?.bytes ?? 0);
@@ -57,10 +43,8 @@ function busiestTopics(rates) {
 export function overviewPage({signal}) {
   const chart = lineChart('throughput', 'Records per second', signal);
   const identity = h('span', '\u00a0'), coverage = h('small'), nodes = h('div');
-  let sample, rates, disk;
-  const connectors = live(signal, async () =>
-    connectorNotices((await get('connectors', {}, signal).catch(unlessDenied)).connectors ?? []), 10000);
-  const mirrors = live(signal, async () => mirrorTroubles(await get('mirrors', {}, signal).catch(unlessDenied)), 10000);
+  let sample, rates, disk, reasons;
+  const status = live(signal, async () => statusCard(await get('status', {}, signal)), 5000);
   // It asks every partition, and so less often than the rest.
   const diskNote = live(signal, async () => {
     disk = await get('disk', {}, signal);
@@ -68,7 +52,7 @@ export function overviewPage({signal}) {
       'Free space is in the metric ', h('code', 'pessoa_storage_disk_free_bytes'), '. ',
       disk.unmeasuredPartitions > 0 && h('b', `The sums lack ${plural(disk.unmeasuredPartitions, 'partition')}.`));
   }, 15000);
-  for (const box of [connectors, mirrors, diskNote]) box.classList.add('optional');
+  diskNote.classList.add('optional');
   const busiest = live(signal, async () => {
     const next = {...await get('throughput', {}, signal), time: performance.now()};
     if (sample) chart.add(sum((rates = ratesBetween(sample, next)).map(topic => topic.rate)));
@@ -81,16 +65,19 @@ export function overviewPage({signal}) {
     const up = cluster.nodes.filter(node => node.state === 'up').length;
     update(identity, 'Cluster ', h('code', cluster.clusterId));
     update(nodes, card('Nodes', cluster.stale && badge('stale view', 'warn'), nodeTable(cluster, disk)));
-    return [healthNotice(health), stats(
+    // Health is cheap to ask for, so its changes bring the next report forward.
+    if (reasons !== undefined && reasons !== health.reasons?.length) status.refresh();
+    reasons = health.reasons?.length;
+    return stats(
       stat('Nodes up', `${up} of ${cluster.nodes.length}`, cluster.stale ? 'no controller' : `node ${cluster.controller} is the controller`,
         up < cluster.nodes.length ? 'bad' : ''),
       stat('Topics', count(sample?.topics), sample && `${plural(sample.partitions, 'partition')}, and ${count(sample.internalPartitions)} internal`),
       stat('Records per second', count(rates && sum(rates.map(topic => topic.rate))), 'written'),
       stat('Under-replicated', count(health.underReplicated),
         `${sample ? `of ${plural(sample.partitions + sample.internalPartitions, 'partition')}; ` : ''}${count(health.leaderless)} without a leader`,
-        health.leaderless ? 'bad' : health.underReplicated ? 'warn' : ''))];
+        health.leaderless ? 'bad' : health.underReplicated ? 'warn' : ''));
   }, 1000);
-  return [heading('Overview', identity), connectors, mirrors, summary,
+  return [heading('Overview', identity), status, summary,
     h('div.columns', card('Records per second', coverage, chart), card('Busiest topics', null, busiest)),
-    nodes, diskNote, commandLine('pessoa cluster health && pessoa cluster info')];
+    nodes, diskNote, commandLine('pessoa status; pessoa cluster info')];
 }

@@ -1,0 +1,10 @@
+// pessoa status
+#pragma once
+
+#include "tools/common/program/command.hpp"
+
+namespace pessoa::cli {
+
+void add_status(command root, invocation& inv);
+
+} // namespace pessoa::cli

@@ -1,0 +1,96 @@
+// The findings about the nodes and the bucket.
+#include "schema/base/joined.hpp"
+#include "tools/common/reports/bucket_json.hpp"
+#include "tools/status/connection_race.hpp"
+#include "tools/status/examination.hpp"
+
+#include <algorithm>
+#include <future>
+#include <optional>
+#include <utility>
+
+namespace pessoa::cli {
+
+namespace {
+
+// Health shows a node that hangs only after the controller has fenced it, so each node is asked directly. By node.
+std::map<int32_t, std::string> find_silent_nodes(const examination& exam, const client::cluster_info& info) {
+  const auto connected = exam.cluster.node();
+  const auto deadline = std::chrono::steady_clock::now() + 2 * exam.patience();
+  std::vector<std::optional<client::error>> failures(info.nodes.size());
+  for_each_in_parallel(info.nodes.size(), [&](size_t index) {
+    const auto& node = info.nodes[index];
+    if (node.state != "up" || node.id == connected || node.rpc.empty()) return;
+    if (const auto answer = connect_until(exam.cluster.settings(), node.rpc, deadline); !answer)
+      failures[index] = answer.error();
+  });
+  std::map<int32_t, std::string> out;
+  for (size_t i = 0; i < failures.size(); ++i)
+    if (failures[i] && is_silence(*failures[i])) out[info.nodes[i].id] = failures[i]->message;
+  return out;
+}
+
+// Every user may see this much, and it needs only one node.
+std::vector<std::string> reasons_in(const client::cluster_info& info) {
+  std::vector<std::string> out;
+  if (info.controller < 0) out.emplace_back("the node that answered has no controller");
+  for (const auto& node : info.nodes)
+    if (node.state != "up" && (node.voter || node.replicas > 0))
+      out.push_back(joined("node ", node.id, " is ", node.state));
+  return out;
+}
+
+} // namespace
+
+part_findings examine_cluster(const examination& exam) {
+  const command_words show_nodes{"cluster", "info"}, show_health{"cluster", "health"};
+  auto asked = std::async(std::launch::async, [&exam] { return exam.cluster.health(); });
+  const auto info = exam.cluster.info();
+  auto silent = info ? find_silent_nodes(exam, *info) : std::map<int32_t, std::string>{};
+  const auto health = asked.get();
+  part_findings out;
+  const auto add = [&](status_severity severity, const std::string& text, const command_words& next) {
+    out.findings.push_back(exam.finding(severity, status_part::cluster, text, next));
+  };
+  if (health)
+    for (const auto node : health->nodes_down)
+      silent.erase(node);
+  for (const auto& [node, why] : silent)
+    add(status_severity::failed, joined("node ", node, " does not answer: ", why), show_nodes);
+  if (!health) {
+    for (const auto& reason : info ? reasons_in(*info) : std::vector<std::string>{})
+      add(status_severity::failed, reason, show_nodes);
+    out.findings.push_back(
+        exam.unexamined(status_part::cluster, "the health of the cluster", health.error(), show_health));
+    return out;
+  }
+  if (!info)
+    out.findings.push_back(exam.unexamined(status_part::cluster, "the nodes", info.error(), show_nodes));
+  for (const auto& reason : health->reasons)
+    add(status_severity::failed, reason, health->nodes_down.empty() ? show_health : show_nodes);
+  for (const auto& note : health->notes)
+    add(status_severity::warning, note, show_health);
+  return out;
+}
+
+part_findings examine_bucket(const examination& exam) {
+  auto status = client::bucket_admin{exam.cluster}.status();
+  // A node of an earlier release has no bucket.
+  if (!status && status.error().code == ec::unsupported_version) return {};
+  if (!status) return {{exam.unexamined(status_part::bucket, "the bucket", status.error(), {"bucket"})}};
+  const auto nodes = std::erase_if(status->nodes, [](const auto& node) { return node.error.has_value(); });
+  const auto partitions =
+      std::erase_if(status->partitions, [](const auto& each) { return each.state == "unknown"; });
+  part_findings out;
+  for (const auto& problem : bucket_problems(*status))
+    out.findings.push_back(exam.finding(status_severity::failed, status_part::bucket, problem, {"bucket"}));
+  if (nodes + partitions > 0)
+    out.findings.push_back(exam.finding(status_severity::unknown, status_part::bucket,
+                                        joined("the bucket's status lacks the reports of ",
+                                               counted_things(static_cast<int64_t>(nodes), "node"), " and ",
+                                               counted_things(static_cast<int64_t>(partitions), "partition")),
+                                        {"bucket"}));
+  return out;
+}
+
+} // namespace pessoa::cli

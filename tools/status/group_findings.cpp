@@ -1,0 +1,103 @@
+// The findings about consumer groups and queues.
+#include "tools/status/examination.hpp"
+
+#include <set>
+#include <utility>
+
+namespace pessoa::cli {
+
+namespace {
+
+bool lags_without_members(const group_row& row) { return row.members == 0 && row.lag > 0; }
+
+std::string lag_in(const group_row& row, std::string_view thing) {
+  return (row.is_lag_exact ? "" : "up to ") + counted_things(*row.lag, thing);
+}
+
+void judge_queue(const examination& exam, const group_row& row, part_findings& into) {
+  const auto& id = row.group.id;
+  const status_subject queue{status_part::queues, "queue", id, {"queue", "describe"}};
+  const auto dead = row.counts ? row.counts->dead : 0;
+  if (dead > 0 && row.has_dead_letter_topic)
+    into.findings.push_back(exam.finding(status_severity::failed,
+                                         {status_part::queues, "queue", id, {"queue", "dead"}},
+                                         "has " + counted_things(dead, "dead job"), dead));
+  else if (dead > 0) // nothing can retry them, so the count never falls
+    into.findings.push_back(exam.finding(
+        status_severity::warning, queue,
+        "has dropped " + counted_things(dead, "dead job") + ", because it has no dead-letter topic", dead));
+  if (const auto dying = row.counts ? row.counts->dying : 0; dying > 0)
+    into.findings.push_back(exam.finding(status_severity::failed, queue,
+                                         "has " + counted_things(dying, "dead job") + " without a letter yet",
+                                         dying));
+  if (row.members == 0)
+    into.findings.push_back(
+        exam.finding(status_severity::warning, queue,
+                     row.lag > 0 ? "has no workers, and " + lag_in(row, "waiting job") : "has no workers",
+                     row.lag.value_or(0)));
+}
+
+status_finding about_all_groups(status_finding finding) {
+  finding.unseen = {status_part::queues};
+  return finding;
+}
+
+} // namespace
+
+client::result<group_list> list_groups_and_queues(const examination& exam) {
+  // A small lag may consist of transaction markers alone. Reading a large one would only make its number exact.
+  constexpr int64_t counted_lag_max = 1000;
+  const auto patience = exam.patience();
+  return gather_groups(
+      exam.cluster,
+      {.patience = patience, .counting_time = patience / 2, .is_worth_counting = [](const group_row& row) {
+         return lags_without_members(row) && row.lag <= counted_lag_max;
+       }});
+}
+
+part_findings judge_groups_and_queues(const examination& exam, const client::result<group_list>& list,
+                                      const part_findings& others) {
+  const command_words list_groups{"group", "list"};
+  if (!list)
+    return {{about_all_groups(
+        exam.unexamined(status_part::groups, "groups and queues", list.error(), list_groups))}};
+  std::set<std::pair<status_part, std::string>> reported;
+  for (const auto& finding : others.findings)
+    if (finding.name) reported.emplace(finding.part, *finding.name);
+  part_findings out;
+  unexamined_subjects groups, queues;
+  const client::error hidden_topics{ec::topic_denied, "the lag leaves out topics that you may not describe"};
+  for (const auto& row : list->rows) {
+    const auto& id = row.group.id;
+    const bool is_queue = row.group.protocol_type == "share";
+    const auto subject = is_queue ? status_subject{status_part::queues, "queue", id, {"queue", "describe"}}
+                                  : status_subject{status_part::groups, "group", id, {"group", "describe"}};
+    // With not_found, a queue has no position yet.
+    if (row.problem && row.problem->code != ec::not_found)
+      (is_queue ? queues : groups).add(subject, *row.problem);
+    else if (row.hidden_topics > 0)
+      (is_queue ? queues : groups).add(subject, hidden_topics);
+    if (is_queue) judge_queue(exam, row, out);
+    if (is_queue || !lags_without_members(row)) continue;
+    const auto behind = ", and is " + lag_in(row, "record") + " behind";
+    const auto owner = others.group_owners.find(id);
+    if (owner == others.group_owners.end())
+      out.findings.push_back(
+          exam.finding(status_severity::warning, subject, "has no members" + behind, *row.lag));
+    else if (!reported.contains({owner->second.part, owner->second.name}))
+      out.findings.push_back(
+          exam.finding(status_severity::warning, owner->second, "has no workers" + behind, *row.lag));
+  }
+  groups.report(exam, list_groups, out);
+  queues.report(exam, {"queue", "list"}, out);
+  if (!list->unlisted.empty())
+    out.findings.push_back(about_all_groups(
+        exam.unexamined(status_part::groups, "some groups and queues", list->unlisted.front(), list_groups)));
+  if (list->is_filtered)
+    out.findings.push_back(about_all_groups(
+        exam.hidden(status_part::groups,
+                    "you may not describe the cluster, so groups and queues of others may be missing")));
+  return out;
+}
+
+} // namespace pessoa::cli

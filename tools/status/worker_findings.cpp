@@ -1,0 +1,151 @@
+// The findings about programs that report to the cluster: mirrors, connectors and queries.
+#include "connect/command/description.hpp"
+#include "schema/base/joined.hpp"
+#include "tools/common/reports/application_conditions.hpp"
+#include "tools/common/reports/mirror_status.hpp"
+#include "tools/status/examination.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+namespace pessoa::cli {
+
+namespace {
+
+struct trouble {
+  status_severity severity;
+  std::string predicate;
+};
+
+std::string mirror_trouble_text(const mirrored_partition& worst, int64_t count) {
+  const auto reason =
+      worst.verdict.reason.empty() ? "no mirror has reported for a minute" : worst.verdict.reason;
+  return joined("the mirror of ", worst.at.topic, " is ", shown_state(worst.verdict),
+                count > 1 ? " in " + counted_things(count, "partition") : "", ": ", reason);
+}
+
+// The stored status of a task stays when the task is gone, as after a change of a sink's topics.
+bool is_present_task(const connect::description& of, const std::string& task) {
+  if (task == connect::setup_task) return true;
+  for (int32_t number = 0; number < of.source_tasks; ++number)
+    if (task == std::to_string(number)) return true;
+  if (of.group.members.empty()) // a sink's tasks are named TOPIC-PARTITION
+    return std::count(of.state.topics.begin(), of.state.topics.end(), task.substr(0, task.rfind('-'))) > 0;
+  for (const auto& member : of.group.members)
+    for (const auto& at : member.assignment)
+      if (task == client::to_string(at)) return true;
+  return false;
+}
+
+std::optional<trouble> connector_trouble(const connect::description& of) {
+  const bool has_workers = !of.group.members.empty();
+  for (const std::string_view state : {"blocked", "retrying"})
+    for (const auto& [task, reported] : of.state.tasks) {
+      if (reported.status.state != state || !is_present_task(of, task)) continue;
+      // A worker joins the group only after its setup.
+      if (has_workers || task == connect::setup_task)
+        return trouble{status_severity::failed, joined("is ", state, ": ", reported.status.error)};
+      return trouble{status_severity::failed,
+                     joined("has no workers, and was ", state, " when they ended: ", reported.status.error)};
+    }
+  // A sink without workers shows by its lag, which the cluster does not know for a source.
+  if (!has_workers && of.source_tasks > 0) return trouble{status_severity::warning, "has no workers"};
+  return std::nullopt;
+}
+
+std::optional<trouble> query_trouble(const streams::application_status& status) {
+  const auto cause =
+      status.last_error && !status.last_error->is_past ? ": " + status.last_error->message : "";
+  switch (status.condition) {
+  case streams::condition::failed:
+    return trouble{status_severity::failed, "has failed" + cause};
+  case streams::condition::stalled:
+    return trouble{status_severity::failed, "is stalled" + cause};
+  case streams::condition::lost:
+    return trouble{status_severity::failed, "has lost its workers, which were killed or cut off"};
+  case streams::condition::restarting:
+    return trouble{status_severity::warning, "is restarting after an error" + cause};
+  default:
+    return std::nullopt;
+  }
+}
+
+} // namespace
+
+part_findings examine_mirrors(const examination& exam, const std::vector<client::topic_info>& topics) {
+  const command_words show_all{"mirror", "status"};
+  const auto status = read_mirror_status(exam.cluster, topics);
+  if (!status) return {{exam.unexamined(status_part::mirrors, "the mirrors", status.error(), show_all)}};
+  std::map<std::string, std::vector<const mirrored_partition*>> troubled;
+  for (const auto& partition : status->partitions)
+    if (!partition.verdict.is_healthy()) troubled[partition.at.topic].push_back(&partition);
+  part_findings out;
+  for (const auto& [topic, partitions] : troubled) {
+    const auto* worst =
+        *std::max_element(partitions.begin(), partitions.end(),
+                          [](const auto* a, const auto* b) { return a->verdict.state < b->verdict.state; });
+    const auto count = std::count_if(partitions.begin(), partitions.end(), [worst](const auto* each) {
+      return each->verdict.state == worst->verdict.state;
+    });
+    out.findings.push_back(exam.finding(status_severity::failed, status_part::mirrors,
+                                        mirror_trouble_text(*worst, count),
+                                        {"mirror", "status", "--topic", topic}));
+    out.findings.back().name = topic;
+  }
+  for (const auto& text : status->left_out)
+    out.findings.push_back(exam.finding(status_severity::failed, status_part::mirrors,
+                                        "a mirror leaves something out: " + text, show_all));
+  return out;
+}
+
+part_findings examine_connectors(const examination& exam, const std::vector<client::topic_info>& topics) {
+  const auto prefix = connect::state_topic_of("");
+  std::set<std::string> sorted;
+  for (const auto& topic : topics)
+    if (topic.name.starts_with(prefix)) sorted.insert(topic.name.substr(prefix.size()));
+  const std::vector<std::string> names{sorted.begin(), sorted.end()};
+  std::vector<client::result<std::optional<trouble>>> verdicts(names.size(), std::optional<trouble>{});
+  for_each_in_parallel(names.size(), [&](size_t index) {
+    if (const auto described = connect::describe_connector(exam.cluster, names[index]))
+      verdicts[index] = connector_trouble(*described);
+    else
+      verdicts[index] = described.error();
+  });
+  part_findings out;
+  unexamined_subjects unexamined;
+  for (size_t i = 0; i < names.size(); ++i) {
+    const status_subject connector{status_part::connectors, "connector", names[i], {"connect", "status"}};
+    if (const auto& verdict = verdicts[i]) {
+      out.group_owners.emplace(connect::state_topic_of(names[i]), connector);
+      if (*verdict)
+        out.findings.push_back(exam.finding((*verdict)->severity, connector, (*verdict)->predicate));
+    } else if (verdict.error().code != ec::invalid_config && verdict.error().code != ec::not_found) {
+      // Those two errors mean that a user has given another topic such a name.
+      unexamined.add(connector, verdict.error());
+    }
+  }
+  unexamined.report(exam, {"connect", "status"}, out);
+  return out;
+}
+
+part_findings examine_queries(const examination& exam, const std::vector<client::topic_info>& topics) {
+  const command_words show_all{"streams", "list"};
+  const auto all = gather_application_conditions(exam.cluster, topics, exam.patience());
+  if (!all) return {{exam.unexamined(status_part::queries, "the queries", all.error(), show_all)}};
+  part_findings out;
+  unexamined_subjects unexamined;
+  for (const auto& each : *all) {
+    const status_subject query{status_part::queries, "query", each.application, {"streams", "describe"}};
+    out.group_owners.emplace(each.application, query);
+    if (const auto found = query_trouble(each.status))
+      out.findings.push_back(exam.finding(found->severity, query, found->predicate));
+    else if (each.status.condition == streams::condition::unknown || !each.status.problem.empty())
+      unexamined.add(query, {each.is_denied ? ec::denied : ec::timed_out, each.status.problem});
+  }
+  unexamined.report(exam, show_all, out);
+  return out;
+}
+
+} // namespace pessoa::cli
