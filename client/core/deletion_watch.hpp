@@ -34,7 +34,7 @@ struct missed_deletions {
 [[nodiscard]] std::string to_string(const missed_deletions& missed);
 
 // The metadata of an offset whose reader is to go on with the keys that it has, whatever it has missed so far.
-inline constexpr std::string_view deletions_accepted = "pessoa accepted";
+inline constexpr std::string_view deletions_accepted = "pessoa began=accepted";
 
 class deletion_watch {
 public:

@@ -9,7 +9,7 @@ namespace pessoa::protocol {
 std::string metadata_after_move(const fetched_offset& before, const offset_to_commit& wanted) {
   constexpr std::string_view moved_label = " moved=", destination_label = " to=";
   const auto& old = before.metadata;
-  const bool has_mark = old.starts_with("pessoa began=") || old.starts_with("pessoa accepted");
+  const bool has_mark = old.starts_with("pessoa began=");
   if (!has_mark || (!wanted.metadata.empty() && wanted.metadata != "pessoa")) return wanted.metadata;
   if (before.next == wanted.next) return old;
   // If the worker has not left the place of an earlier move, the origin of that move stays.
