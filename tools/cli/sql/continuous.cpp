@@ -1,5 +1,6 @@
 #include "tools/cli/sql/continuous.hpp"
 
+#include "client/rpc/feature_probe.hpp"
 #include "client/scan.hpp"
 #include "query/table_topology.hpp"
 #include "query/topology.hpp"
@@ -44,7 +45,7 @@ void warn_of_compacted_target(const client::cluster& cluster, const std::string&
 client::result<bool> can_revise(const client::cluster& cluster, const sql::plan& plan, console& term) {
   if (!plan.revises_results()) return false;
   if (plan.grouping) return true;
-  PESSOA_TRY(const bool is_allowed, streams::allows_stored_rows(cluster));
+  PESSOA_TRY(const bool is_allowed, client::has_feature_level_4(cluster));
   if (!is_allowed)
     term.warn(
         "a change of a joined table does not revise earlier results, because that needs feature level 4; "
