@@ -63,6 +63,7 @@ pessoa_library(pessoa_client PLANTED
     rpc/parallel_questions.cpp
     letter_reader.cpp
     dead_jobs.cpp
+    rpc/feature_probe.cpp
   LINK pessoa_wire)
 foreach(variant IN ITEMS pessoa_client pessoa_client_planted)
   target_include_directories(${variant} PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

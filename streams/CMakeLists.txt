@@ -48,6 +48,16 @@ pessoa_library(pessoa_streams PLANTED
     worker/reports_topic.cpp
     worker/start_failure.cpp
     worker/task_report.cpp
+    core/group_operator.cpp
+    core/join_changes.cpp
+    core/row_format.cpp
+    core/row_operator.cpp
+    core/row_refresh.cpp
+    core/row_reread.cpp
+    core/task_tables.cpp
+    table_graph.cpp
+    worker/table_topics.cpp
+    worker/task_rereads.cpp
   LINK pessoa_streams_status pessoa_client_worker pessoa_persistence nlohmann_json::nlohmann_json)
 target_include_directories(pessoa_streams PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 pessoa_has_coroutines(pessoa_streams pessoa_streams_planted)

@@ -121,7 +121,12 @@ std::string to_prometheus(const metrics& values, std::string_view application) {
       {"running_tasks", values.running_tasks, "Tasks that have restored their state."},
       {"lag", values.lag,
        "Input records that the running tasks have not processed yet, up to the oldest open transaction: at "
-       "most; counted by offsets."},
+       "most; counted by offsets. Rows of tables that await a refresh count too."},
+      {"withdrawn_results_total", values.withdrawn_results,
+       "Times that the result of a table's group could no longer be computed."},
+      {"bad_rows_total", values.bad_rows, "Times that a stored row of a table has turned bad."},
+      {"missing_results", values.missing_results, "Groups of the running tasks whose result is withdrawn."},
+      {"missing_rows", values.missing_rows, "Rows of the running tasks that are left out as bad."},
   };
   const auto label = format_metric_label("application", application);
   std::string out;

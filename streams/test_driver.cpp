@@ -2,6 +2,7 @@
 
 #include "pessoa/streams/topology.hpp"
 #include "schema/base/murmur2.hpp"
+#include "streams/core/key_sample.hpp"
 #include "streams/core/task.hpp"
 
 namespace pessoa::streams {
@@ -110,9 +111,11 @@ public:
                           given.on_bad_record,
                           given.close_when_idle};
       wanted.wait_after_idle = given.wait_after_idle;
+      wanted.keys = keys_;
       each.running = or_throw(task::open(std::move(wanted), state));
     }
     failure_.reset();
+    count_tables();
   }
 
   memory_partition& find_input(const std::string& topic, int32_t partition) {
@@ -139,7 +142,7 @@ public:
       bool worked = false;
       for (auto& each : tasks_)
         worked = step(each) || worked;
-      if (!worked) return;
+      if (!worked) return count_tables();
     }
     throw stopped{with_remedy(ec::invalid_argument, "the topology does not come to rest",
                               "do not write results back to their input for ever")};
@@ -213,8 +216,20 @@ private:
                           {.steps = 10'000, .uncommitted_bytes = memory + 1, .cache_bytes = memory});
     const bool commits = (steps || each.running->intact()) && each.running->has_changes();
     if (commits) commit(each);
+    for (const auto& [subject, message] : each.running->take_warnings())
+      if (options_.settings.log && logged_.insert(subject).second) options_.settings.log(message);
     if (!steps) throw stopped{*(failure_ = steps.error())};
     return commits || *steps > 0;
+  }
+
+  void count_tables() {
+    totals.lag = totals.missing_rows = totals.missing_results = 0;
+    for (const auto& each : tasks_) {
+      const auto status = each.running->tables();
+      totals.lag += status.backlog;
+      totals.missing_rows += status.missing_rows;
+      totals.missing_results += status.missing_results;
+    }
   }
 
   void commit(memory_task& each) {
@@ -246,6 +261,8 @@ private:
   std::map<std::string, std::vector<memory_partition>> inputs_;
   std::map<std::string, std::vector<client::record>> outputs_;
   std::vector<memory_task> tasks_;
+  std::shared_ptr<key_sample> keys_ = std::make_shared<key_sample>();
+  std::set<std::string> logged_; // subjects
   instant now_{};
   std::optional<error> failure_; // until restart()
 };

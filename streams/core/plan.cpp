@@ -76,6 +76,38 @@ result<std::string> define(const repartition_node& node) {
   return joined("repartition; codec version ", node.version);
 }
 
+// The names that stem from one table depend on each other: a group must get every change since the rows were empty. So
+// their definitions name each other, and none can be added or renamed alone.
+std::string define_rows(const graph& in, size_t index) {
+  auto out = joined("rows of a table; codec version ", std::get<row_node>(in.nodes[index].kind).version);
+  for (const auto reader : in.readers_of(index)) {
+    const auto* repartition = std::get_if<repartition_node>(&in.nodes[reader].kind);
+    if (repartition == nullptr) continue;
+    std::set<std::string> aggregates;
+    for (const auto group : in.readers_of(reader + 1))
+      aggregates.insert(std::get<group_node>(in.nodes[group].kind).name);
+    out += "; grouped by " + repartition->name + " for";
+    for (const auto& name : aggregates)
+      out += " " + name;
+  }
+  return out;
+}
+
+template <class Named>
+result<std::string> define_node(const graph& in, size_t index, const Named& kind) {
+  const auto input = in.nodes[index].inputs.front().node;
+  if constexpr (std::is_same_v<Named, row_node>) {
+    return define_rows(in, index);
+  } else if constexpr (std::is_same_v<Named, group_node>) {
+    return joined("aggregate of the groups ", std::get<source_node>(in.nodes[input].kind).repartition,
+                  "; codec version ", kind.type.version);
+  } else {
+    if (const auto* rows = std::get_if<row_node>(&in.nodes[input].kind))
+      return "groups of the table " + rows->name;
+    return define(kind);
+  }
+}
+
 bool needs_event_time(const node& of) {
   if (const auto* aggregate = std::get_if<aggregate_node>(&of.kind))
     return aggregate->windows != aggregate_node::shape::unwindowed;
@@ -175,7 +207,7 @@ private:
     if (out_.graph.forgotten.contains(kind.name))
       return refuse_topology("the name " + pessoa::quoted(kind.name) + " is both used and forgotten",
                              "give the operator a new name, and forget the old one");
-    PESSOA_TRY(auto definition, define(kind));
+    PESSOA_TRY(auto definition, define_node(out_.graph, index, kind));
     if (const auto tag = out_.graph.tags.find(kind.name); tag != out_.graph.tags.end())
       definition += "; " + tag->second;
     constexpr bool repartitions = std::is_same_v<Named, repartition_node>;
@@ -188,6 +220,23 @@ private:
     if (repartitions)
       out_.stages[stage_of_[index]].outputs.push_back(out_.graph.repartition_topic(kind.name));
     if (repartitions && has_changelog) out_.marked.insert(kind.name);
+    out_.names.back().stems_from_rows =
+        std::is_same_v<Named, row_node> || std::is_same_v<Named, group_node>
+        || std::holds_alternative<row_node>(nodes_[nodes_[index].inputs.front().node].kind);
+    if constexpr (std::is_same_v<Named, row_node>) PESSOA_CHECK(add_rows(index, kind));
+    return {};
+  }
+
+  result<void> add_rows(size_t index, const row_node& rows) {
+    const auto readers = out_.graph.readers_of(index);
+    if (readers.empty())
+      return refuse_topology("nothing uses the table " + pessoa::quoted(rows.name),
+                             "follow read_table() with group_by() and an aggregate");
+    auto& into = out_.stages[stage_of_[index]];
+    into.has_rows = true;
+    if (const auto* sink = std::get_if<sink_node>(&nodes_[readers.front()].kind))
+      into.row_output = sink->topic;
+    out_.names.back().is_recorded = !into.row_output;
     return {};
   }
 

@@ -4,6 +4,7 @@
 #include "schema/base/varint.hpp"
 #include "schema/topic_config.hpp"
 #include "streams/core/failure.hpp"
+#include "streams/core/number_bytes.hpp"
 
 #include <algorithm>
 
@@ -16,20 +17,6 @@ constexpr size_t load_entries_max = 256, load_bytes_max = 1 << 20;
 
 uint32_t memory_of(size_t key_bytes, size_t value_bytes) {
   return static_cast<uint32_t>(entry_overhead + key_bytes + 2 * value_bytes);
-}
-
-void append_varlong(std::string& out, int64_t number) {
-  uint8_t bytes[varlong_bytes_max];
-  out.append(as_text(byte_view{bytes, write_varlong(bytes, number)}));
-}
-
-int64_t take_varlong(std::string_view& in) {
-  const auto bytes = as_bytes(in);
-  int64_t number = 0;
-  const auto* next = read_varlong(bytes.data(), bytes.data() + bytes.size(), number);
-  if (next == nullptr) throw std::invalid_argument{"a number is cut off"};
-  in.remove_prefix(static_cast<size_t>(next - bytes.data()));
-  return number;
 }
 
 } // namespace
@@ -59,8 +46,8 @@ store::entries::iterator store::load(std::string_view key, std::string_view byte
   loaded.digest = committed_.digest(key, bytes);
   loaded.memory = memory_of(key.size(), bytes.size());
   try {
-    loaded.time = take_varlong(bytes);
-    loaded.extra = take_varlong(bytes);
+    loaded.time = take_number(bytes);
+    loaded.extra = take_number(bytes);
     if (!bytes.empty()) loaded.value = types_.at(key.at(0)).decode(bytes.substr(1));
   } catch (const std::exception& e) {
     throw task_failure{with_remedy(
@@ -217,8 +204,8 @@ void store::drop(entries::iterator at) {
 
 void store::encode(const entries::value_type& item, std::string& out) const {
   out.clear();
-  append_varlong(out, item.second.time);
-  append_varlong(out, item.second.extra);
+  append_number(out, item.second.time);
+  append_number(out, item.second.extra);
   if (!item.second.value) return;
   out += '=';
   types_.at(item.first.front()).encode(item.second.value.get(), out);

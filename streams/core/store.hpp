@@ -160,4 +160,12 @@ inline void begin_key(std::string& key, char space, std::string_view record_key)
 }
 inline constexpr size_t key_prefix_bytes = 3;
 
+// The least key above all that begin with the prefix. Requires: the prefix begins with a key space.
+inline std::string end_of_prefix(std::string prefix) {
+  while (prefix.back() == '\xff')
+    prefix.pop_back();
+  prefix.back() = static_cast<char>(static_cast<uint8_t>(prefix.back()) + 1);
+  return prefix;
+}
+
 } // namespace pessoa::streams

@@ -81,6 +81,18 @@ std::unique_ptr<stream_operator> task::make_operator(size_t node, time_origins& 
     return make_table_join(context_, *of, *stores.at(of->table));
   auto& state = *stores.at(node);
   if (const auto* of = std::get_if<table_node>(&kind)) return make_table(context_, *of, state);
+  if (const auto* of = std::get_if<row_node>(&kind)) {
+    auto rows = std::make_unique<row_operator>(context_, *of, state);
+    rows_ = rows.get();
+    return rows;
+  }
+  if (const auto* of = std::get_if<group_node>(&kind)) {
+    auto groups = std::make_unique<group_operator>(context_, *of, state);
+    const auto source = context_.options.of->graph.nodes[node].inputs.front().node;
+    for (size_t i = 0; i < inputs_.size(); ++i)
+      if (context_.stage().inputs[i].node == source) groups_.emplace_back(i, groups.get());
+    return groups;
+  }
 
   std::unique_ptr<timed_operator> timed;
   if (const auto* join = std::get_if<stream_join_node>(&kind))
@@ -102,18 +114,24 @@ std::unique_ptr<stream_operator> task::make_operator(size_t node, time_origins& 
 result<size_t> task::run(timestamp wall, const limits& limit) {
   size_t steps = 0;
   PESSOA_CHECK(guarded([&] {
-    while (steps < limit.steps && uncommitted_bytes() < limit.uncommitted_bytes) {
+    if (rows_ != nullptr) steps = run_rows(wall, limit);
+    while (rows_ == nullptr && steps < limit.steps && uncommitted_bytes() < limit.uncommitted_bytes) {
       size_t budget = closings_per_step;
       const bool closed = close_due(budget);
       steps += closings_per_step - budget;
       if (!closed) continue;
       if (!step(wall)) break;
       ++steps;
+      if (!groups_.empty()) trim_between_steps(limit.cache_bytes);
     }
     for (auto& each : stores_)
       each.trim(limit.cache_bytes / stores_.size());
   }));
   return steps;
+}
+
+result<void> task::compare_with(const client::records& results, size_t cache_bytes) {
+  return guarded([&] { take_results(results, cache_bytes); });
 }
 
 bool task::close_due(size_t& budget) {
@@ -156,7 +174,11 @@ bool task::has_changes() const {
 
 result<commit_batch> task::prepare_commit() {
   commit_batch batch;
+  for (size_t i = 0; i < inputs_.size(); ++i)
+    committed_positions_[i] = inputs_[i].position();
+  batch.positions = committed_positions_;
   PESSOA_CHECK(guarded([&] {
+    save_positions(batch.positions);
     for (const auto& each : operators_)
       each->prepare_commit();
     for (size_t i = 0; i < stores_.size(); ++i) {
@@ -166,9 +188,6 @@ result<commit_batch> task::prepare_commit() {
     }
   }));
   batch.changelog_begins.push_back(context_.out.size());
-  for (size_t i = 0; i < inputs_.size(); ++i)
-    committed_positions_[i] = inputs_[i].position();
-  batch.positions = committed_positions_;
   batch.records = std::exchange(context_.out, {});
   batch.counts = std::exchange(context_.counts, {});
   context_.state_bytes = 0;

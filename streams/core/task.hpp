@@ -2,6 +2,8 @@
 // committed_state.
 #pragma once
 
+#include "streams/core/group_operator.hpp"
+#include "streams/core/row_operator.hpp"
 #include "streams/core/task_input.hpp"
 
 #include <deque>
@@ -15,6 +17,12 @@ struct commit_batch {
   std::vector<size_t> changelog_begins;
   std::vector<std::optional<int64_t>> positions; // of each input
   record_counts counts;
+};
+
+// Of the tables in a task, now.
+struct table_status {
+  uint64_t backlog = 0; // refreshes that are due
+  uint64_t missing_rows = 0, missing_results = 0;
 };
 
 class task {
@@ -42,6 +50,17 @@ public:
   [[nodiscard]] bool has_changes() const;
   // Before the next run(), either the batch is committed and its changes are in the committed state, or the task is dropped.
   result<commit_batch> prepare_commit();
+  // For the log, by subject.
+  std::map<std::string, std::string> take_warnings() { return std::exchange(context_.warnings, {}); }
+
+  // -- tables ---
+  // Null unless the stage reads a table's rows.
+  [[nodiscard]] row_operator* rows() const { return rows_; }
+  // Passes records of the output topic to rows().
+  result<void> compare_with(const client::records& results, size_t cache_bytes);
+  // Where the reader of an input begins, given the group's offset.
+  [[nodiscard]] int64_t corrected_offset(size_t input, int64_t group_offset) const;
+  [[nodiscard]] table_status tables() const;
 
 private:
   explicit task(task_options options) : context_(std::move(options)) {}
@@ -51,6 +70,11 @@ private:
                                                  const std::map<size_t, store*>& stores);
   bool close_due(size_t& budget);
   bool step(timestamp wall);
+  void trim_between_steps(size_t cache_bytes);
+  size_t run_rows(timestamp wall, const limits& limit);
+  bool step_rows(timestamp wall);
+  void take_results(const client::records& results, size_t cache_bytes);
+  void save_positions(std::vector<std::optional<int64_t>>& positions);
   template <class Work>
   result<void> guarded(Work work);
 
@@ -58,6 +82,8 @@ private:
   std::deque<store> stores_;
   std::vector<std::unique_ptr<stream_operator>> operators_; // each behind its inputs
   std::vector<timed_operator*> timed_;                      // likewise
+  row_operator* rows_ = nullptr;
+  std::vector<std::pair<size_t, group_operator*>> groups_; // each with the number of its input
   std::deque<task_input> inputs_;
   std::vector<std::optional<int64_t>> committed_positions_;
   bool intact_ = true; // no record is half processed

@@ -13,13 +13,16 @@ namespace {
 
 constexpr size_t reason_bytes_max = 300;
 
-// A decoder's message may quote the record.
+} // namespace
+
 std::string printable(std::string text) {
   if (text.size() > reason_bytes_max) text.replace(reason_bytes_max, text.npos, "...");
   std::ranges::replace_if(
       text, [](unsigned char c) { return c < ' ' || c > '~'; }, '?');
   return text;
 }
+
+namespace {
 
 void add_source_topics(const plan& of, const stage_input& input, std::set<std::string>& topics) {
   if (!input.written_by) {
@@ -52,6 +55,8 @@ void record_counts::add_to(metrics& totals) const {
   totals.late_records += late.count;
   totals.null_records += nulls.count;
   totals.bad_records += bad.count;
+  totals.withdrawn_results += withdrawn_results;
+  totals.bad_rows += bad_rows;
 }
 
 std::string task_context::describe(origin record) const {

@@ -11,6 +11,8 @@ namespace pessoa::streams {
 
 inline constexpr std::chrono::milliseconds default_idle_after = std::chrono::seconds{10};
 
+class key_sample;
+
 struct task_options {
   std::shared_ptr<const plan> of;
   size_t stage = 0;
@@ -22,8 +24,13 @@ struct task_options {
   // An empty input is waited for unless it was at its end at most this long before the other's record arrived.
   std::chrono::milliseconds end_validity{0};
   std::chrono::milliseconds wait_after_idle{0};
-  bool sends_provenance = true; // false: a worker that would not remove it may read the repartitions
+  bool sends_provenance = true;          // false: a worker that would not remove it may read the repartitions
+  std::function<void()> wake = {};       // any thread calls it when joined tables have changed
+  std::shared_ptr<key_sample> keys = {}; // of all tasks of the worker; may be null
 };
+
+// For messages. A decoder's message may quote the record.
+std::string printable(std::string text);
 
 // The records of one commit, by what became of them.
 struct record_counts {
@@ -36,6 +43,8 @@ struct record_counts {
   std::string last_bad_reason;
   int64_t last_late_time = 0;  // its record's timestamp, which in a repartition is its event time
   std::string last_late_place; // of its input record, if it has come through a repartition with that
+  uint64_t withdrawn_results = 0, bad_rows = 0;
+  std::string last_withdrawal, last_bad_row;
 
   void add_to(metrics& totals) const;
 };
@@ -74,9 +83,10 @@ public:
   const client::received* original = nullptr; // of `present`; null while windows close
   outbox out;
   record_counts counts;
-  size_t state_bytes = 0;   // changed since the last commit, by estimate
-  bool finishing = false;   // no record can come any more
-  size_t carried_bytes = 0; // of the record in hand, in its results for repartitions
+  std::map<std::string, std::string> warnings; // for the log: the latest of each subject
+  size_t state_bytes = 0;                      // changed since the last commit, by estimate
+  bool finishing = false;                      // no record can come any more
+  size_t carried_bytes = 0;                    // of the record in hand, in its results for repartitions
 
 private:
   [[nodiscard]] bool is_counted(const record_counts::skipped& kind) const {

@@ -25,6 +25,7 @@ void task_input::feed(client::records records, std::optional<int64_t> position,
   fed_at_ = context_.now = now;
   if (!context_.woken_at) context_.woken_at = now;
   at_end_as_of_ = at_end_as_of;
+  has_reached_end_ = at_end_as_of.has_value();
   if (at_end_as_of && !quiet_since_) quiet_since_ = now;
 }
 
@@ -114,6 +115,21 @@ void task_input::process_next() {
                  0);
   }
   head_.reset();
+  ++next_;
+}
+
+// A row counts whatever its timestamp is.
+element task_input::next_row(timestamp wall) {
+  take_in_hand();
+  const auto& record = records_[next_];
+  const auto time = record.timestamp_ms > wall.value() + future_ms_max ? wall.value() : record.timestamp_ms;
+  return {record.key, nullptr, std::max<int64_t>(time, 0), record.headers};
+}
+
+void task_input::finish_row(int64_t time) {
+  ++context_.counts.read;
+  time_ = std::max(time_, time);
+  quiet_since_.reset();
   ++next_;
 }
 

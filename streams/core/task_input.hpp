@@ -36,6 +36,13 @@ public:
   [[nodiscard]] bool was_at_end_for(const task_input& other) const;
   [[nodiscard]] bool feeds_table() const { return spec_.feeds_table; }
 
+  // -- instead of decode_next() and process_next(), for a row operator ---
+  // Takes the next record in hand, and returns it without a value. Requires: !empty().
+  element next_row(timestamp wall);
+  void finish_row(int64_t time);
+  // The last feed had all that the partition had committed.
+  [[nodiscard]] bool has_reached_end() const { return has_reached_end_; }
+
   [[nodiscard]] progress current() const override;
   [[nodiscard]] bool behind_marks() const override { return marks_.has_value(); }
 
@@ -62,6 +69,7 @@ private:
   std::optional<instant> at_end_as_of_;
   instant confirmed_as_of_ = instant::max();
   std::optional<instant> quiet_since_;
+  bool has_reached_end_ = false;
 };
 
 } // namespace pessoa::streams

@@ -35,6 +35,7 @@ std::optional<std::string> find_gap(const result<partition_reader::slice>& slice
 
 routine<void> task_runner::open(session& at) {
   const auto& group = worker_.of->application();
+  if (stage_.has_rows) PESSOA_AWAIT_CHECK(ensure_row_changelog());
   PESSOA_AWAIT_CHECK(at.writer.fence());
   PESSOA_AWAIT_TRY(const auto offsets, read_offsets(worker_.cluster, group, stage_, partition_));
   PESSOA_AWAIT_CHECK(find_changelog_ends(at));
@@ -49,7 +50,9 @@ routine<void> task_runner::open(session& at) {
     PESSOA_AWAIT_CHECK(restore(store, at.writer.receipt(store)));
   report_.open(offsets);
   const auto started = start(at, offsets);
-  co_return started ? started : fatal(started.error());
+  if (!started) co_return fatal(started.error());
+  if (stage_.has_rows) PESSOA_AWAIT_CHECK(resume_rows(at));
+  co_return result<void>{};
 }
 
 // A deposed leader could tell an old high watermark, and the state would lack commits. The offset of a write cannot be old.
@@ -130,7 +133,35 @@ routine<void> task_runner::restore(size_t store, client::write_receipt opening) 
 
 result<void> task_runner::start(session& at, const std::vector<client::group_position>& offsets) {
   const auto& application = worker_.of->application();
-  if (std::ranges::none_of(offsets, [](const auto& stored) { return stored.offset >= 0; })
+  std::vector<committed_state*> state;
+  for (auto& table : tables_)
+    state.push_back(&table);
+  // An answer may have waited at the node for a whole fetch, and so may the next.
+  const auto end_validity =
+      std::chrono::duration_cast<std::chrono::milliseconds>(3 * worker_.cluster.config().fetch_wait);
+  PESSOA_TRY(at.core, task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
+                                  worker_.options.on_bad_record, worker_.options.close_when_idle,
+                                  worker_.idle_after, end_validity, worker_.options.wait_after_idle,
+                                  worker_.layout.allows_provenance, worker_.cluster.waker(), worker_.keys},
+                                 state));
+  for (const auto& input : stage_.inputs) {
+    const client::topic_partition from{input.topic, partition_};
+    const auto stored = std::ranges::find(offsets, from, &client::group_position::at);
+    auto position = stored == offsets.end() ? client::group_position{} : *stored;
+    if (const auto own = at.core->corrected_offset(at.readers.size(), position.offset);
+        own != position.offset) {
+      worker_.options.log(
+          joined(to_string(from), " goes on from offset ", own,
+                 " instead of the group's, because its groups have every change before that"));
+      position = {};
+      position.offset = own;
+    }
+    at.committed.push_back(position.offset);
+    at.readers.emplace_back(worker_.cluster, from, worker_.layout.topics.at(input.topic).id, position.offset,
+                            position.epoch, client::deletion_watch::from_metadata(position.metadata));
+  }
+  // The operators of tables store their positions.
+  if (!stage_.has_rows && std::ranges::none_of(at.committed, [](int64_t offset) { return offset >= 0; })
       && !std::ranges::all_of(tables_, &local_state::empty))
     return with_remedy(ec::offset_out_of_range,
                        joined("topic ", stage_.inputs.front().topic, ", partition ", partition_,
@@ -138,25 +169,6 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
                               "the offsets have expired or were deleted, or the topic is new"),
                        "say where to go on with pessoa group seek " + application
                            + ", or start over with: pessoa streams reset " + application + " --yes");
-  std::vector<committed_state*> state;
-  for (auto& table : tables_)
-    state.push_back(&table);
-  // An answer may have waited at the node for a whole fetch, and so may the next.
-  const auto end_validity =
-      std::chrono::duration_cast<std::chrono::milliseconds>(3 * worker_.cluster.config().fetch_wait);
-  PESSOA_TRY(at.core,
-             task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
-                         worker_.options.on_bad_record, worker_.options.close_when_idle, worker_.idle_after,
-                         end_validity, worker_.options.wait_after_idle, worker_.layout.allows_provenance},
-                        state));
-  for (const auto& input : stage_.inputs) {
-    const client::topic_partition from{input.topic, partition_};
-    const auto stored = std::ranges::find(offsets, from, &client::group_position::at);
-    const auto position = stored == offsets.end() ? client::group_position{} : *stored;
-    at.committed.push_back(position.offset);
-    at.readers.emplace_back(worker_.cluster, from, worker_.layout.topics.at(input.topic).id, position.offset,
-                            position.epoch, client::deletion_watch::from_metadata(position.metadata));
-  }
   return {};
 }
 

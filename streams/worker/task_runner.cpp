@@ -82,9 +82,12 @@ routine<void> task_runner::serve() {
   PESSOA_AWAIT_CHECK(open(at));
   running_ = true;
   for (auto commit_due = cluster.now();;) {
+    if (stage_.has_rows && at.core->rows()->awaits_output()) PESSOA_AWAIT_CHECK(compare_with_output(at));
     const auto limit = limits();
     PESSOA_CO_CHECK(feed(at));
     const auto steps = at.core->run(cluster.core()->wall(), limit);
+    for (const auto& [subject, message] : at.core->take_warnings())
+      worker_.log_sparingly(subject, message);
     if (!steps && !at.core->intact()) co_return fatal(steps.error());
     const bool ends = closing_ || !steps;
     const bool is_due =
@@ -122,18 +125,21 @@ task::limits task_runner::limits() const {
 }
 
 result<void> task_runner::feed(session& at) {
-  lag_ = 0;
+  table_status_ = at.core->tables();
+  lag_ = table_status_.backlog;
   for (size_t i = 0; i < at.readers.size(); ++i) {
     auto& input = at.core->input(i);
     if (input.empty()) {
       auto slice = at.readers[i].read();
       if (!slice) return on_read_error(at, i, slice.error());
+      if (slice->missed && stage_.has_rows) return reread_after(at, *slice->missed);
       if (slice->missed) PESSOA_CHECK(on_missed_deletions(at, i, *slice->missed));
       input.feed(std::move(slice->records), slice->position, slice->at_end_as_of, worker_.cluster.now());
       if (slice->at_end_as_of) confirm_end(at, i, slice->position.value_or(0));
     }
-    lag_ += static_cast<uint64_t>(
-        std::max<int64_t>(0, at.readers[i].end() - std::max(at.committed[i], input.position().value_or(0))));
+    // The group's offset may be ahead of a reread.
+    const auto done = std::max(stage_.has_rows ? 0 : at.committed[i], input.position().value_or(0));
+    lag_ += static_cast<uint64_t>(std::max<int64_t>(0, at.readers[i].end() - done));
   }
   return {};
 }
@@ -176,9 +182,10 @@ routine<void> task_runner::commit(session& at) {
   client::transaction_offsets offsets{worker_.of->application(), worker_.group.member_id(), {}};
   for (size_t i = 0; i < at.readers.size(); ++i)
     if (const auto& reader = at.readers[i]; batch->positions[i])
-      offsets.positions.push_back({reader.at(), worker_.layout.topics.at(reader.at().topic).id,
-                                   *batch->positions[i], false, reader.epoch(*batch->positions[i]),
-                                   reader.deletions().to_metadata()});
+      offsets.positions.push_back(
+          {reader.at(), worker_.layout.topics.at(reader.at().topic).id, *batch->positions[i], false,
+           batch->positions[i] == at.core->input(i).position() ? reader.epoch(*batch->positions[i]) : -1,
+           reader.deletions().to_metadata()});
   const auto describe = [&at](origin record) { return at.core->context().describe(record); };
   metrics counted;
   batch->counts.add_to(counted);
@@ -230,6 +237,8 @@ result<void> task_runner::apply_to_tables(const commit_batch& batch, const std::
 void task_runner::report(const session& at, const record_counts& counts) {
   auto& totals = worker_.totals;
   counts.add_to(totals);
+  if (counts.withdrawn_results > 0) worker_.last_withdrawal = counts.last_withdrawal;
+  if (!counts.last_bad_row.empty()) worker_.last_bad_row = counts.last_bad_row;
   auto tell = [&](const record_counts::skipped& kind, const std::string& subject, uint64_t total,
                   const std::string& reason = {}) {
     if (kind.count == 0) return;

@@ -6,6 +6,7 @@
 // other recovery.
 #pragma once
 
+#include "streams/core/key_sample.hpp"
 #include "streams/worker/end_probe.hpp"
 #include "streams/worker/local_state.hpp"
 #include "streams/worker/task_report.hpp"
@@ -28,6 +29,9 @@ struct worker_context {
   size_t tasks = 0, stores = 0; // that it owns, and that share its memory
   metrics totals = {};
   std::map<std::string, instant> logged_at = {};
+  std::string last_withdrawal = {}, last_bad_row = {}; // reasons
+  std::shared_ptr<key_sample> keys = std::make_shared<key_sample>();
+  bool is_reading_output = false; // a task compares its rows with the output topic
 
   // At most once a minute for each subject.
   void log_sparingly(const std::string& subject, const std::string& message);
@@ -45,6 +49,7 @@ public:
   [[nodiscard]] bool closing() const { return closing_; }
   [[nodiscard]] bool running() const { return running_; }
   [[nodiscard]] uint64_t lag() const { return lag_; }
+  [[nodiscard]] const table_status& tables() const { return table_status_; }
 
 private:
   // Everything that a failure drops.
@@ -71,6 +76,12 @@ private:
   void confirm_end(session& at, size_t input, int64_t position);
   result<void> on_read_error(session& at, size_t input, const error& why);
   result<void> on_missed_deletions(const session& at, size_t input, const client::missed_deletions& missed);
+  routine<void> ensure_row_changelog();
+  routine<void> resume_rows(session& at);
+  routine<void> check_earlier_deletions(session& at);
+  result<void> reread_after(const session& at, const client::missed_deletions& missed);
+  routine<void> compare_with_output(session& at);
+  routine<void> read_results(session& at, client::known_topic output, int32_t partition);
   routine<void> commit(session& at);
   result<void> take_receipts(const session& at, const commit_batch& batch);
   result<void> apply_to_tables(const commit_batch& batch, const std::vector<int64_t>& ends);
@@ -90,6 +101,9 @@ private:
   uint32_t failures_ = 0; // since the last commit
   uint64_t lag_ = 0;
   std::optional<std::pair<size_t, int64_t>> out_of_range_at_, missed_deletions_at_;
+  table_status table_status_;
+  std::optional<int64_t> reread_from_; // the group's offset when the rows missed deletions
+  uint32_t missed_deletion_rereads_ = 0;
   instant deleted_at_{};
   std::vector<int64_t> deleted_below_;
   routine<void> life_;

@@ -6,6 +6,7 @@
 #include "client/worker/record_writer.hpp"
 #include "streams/core/statement_tag.hpp"
 #include "streams/worker/restored_topics.hpp"
+#include "streams/worker/table_topics.hpp"
 #include "streams/worker/topology_record.hpp"
 
 namespace pessoa::streams {
@@ -33,6 +34,7 @@ public:
       : cluster_(cluster), plan_(of), options_(options) {}
 
   routine<topic_layout> run() {
+    if (has_tables()) PESSOA_AWAIT_CHECK(check_table_support(cluster_));
     PESSOA_AWAIT_TRY(const auto partitions, find_inputs());
     PESSOA_CO_TRY(layout_.task_counts, count_tasks(plan_, partitions));
     const auto record_topic = topology_topic(plan_.application());
@@ -57,6 +59,7 @@ public:
         PESSOA_AWAIT_CHECK(ensure_internal(part, plan_.graph.repartition_topic(part.name), false));
       if (part.has_changelog)
         PESSOA_AWAIT_CHECK(ensure_internal(part, changelog_topic(plan_.application(), part.name), true));
+      if (!part.is_recorded) wanted_.names.erase(part.name);
     }
     if (!recorded_.names.empty()) PESSOA_CO_CHECK(check_restored_together(home.topic.info));
     PESSOA_AWAIT_CHECK(ensure_outputs(home.topic.info));
@@ -64,10 +67,22 @@ public:
     client::record_writer writer{cluster_};
     PESSOA_AWAIT_CHECK(writer.write(record_topic, recorded_.changes_to(wanted_)));
     report_new_names();
+    for (const auto& [name, topic] : layout_.topics)
+      if (is_table(name)) warn_of_retention(topic.info, options_);
     co_return layout_;
   }
 
 private:
+  [[nodiscard]] bool has_tables() const {
+    return std::any_of(plan_.stages.begin(), plan_.stages.end(),
+                       [](const stage& each) { return each.has_rows; });
+  }
+  [[nodiscard]] bool is_table(const std::string& topic) const {
+    return std::any_of(plan_.stages.begin(), plan_.stages.end(), [&](const stage& each) {
+      return each.has_rows && each.inputs.front().topic == topic;
+    });
+  }
+
   [[nodiscard]] client::new_topic internal_topic(std::string name, int32_t partitions, bool compacted) const {
     return {std::move(name), partitions, options_.replicas, internal_settings(compacted)};
   }
@@ -137,6 +152,7 @@ private:
                             "give this one a name of its own (--name in SQL), or stop them first; one that "
                             "was killed counts until "
                             "its session has expired");
+    if (has_tables()) co_return result<void>{}; // each task says that it rereads
     options_.log(plan_.application()
                  + " has run with another statement or other flags before, and goes on from those offsets; "
                    "to read the input from its start, choose a new name (--name in SQL)");
@@ -167,7 +183,8 @@ private:
   routine<void> warn_of_restored_offsets() {
     std::vector<client::topic_partition> restored;
     for (const auto& [name, topic] : layout_.topics)
-      for (int32_t i = 0; topic.info.restore_source != 0 && i < std::ssize(topic.info.partitions); ++i)
+      for (int32_t i = 0;
+           topic.info.restore_source != 0 && !is_table(name) && i < std::ssize(topic.info.partitions); ++i)
         restored.push_back({name, i});
     if (restored.empty()) co_return result<void>{};
     auto reading = cluster_.call<std::vector<client::group_position>>(
@@ -186,7 +203,11 @@ private:
 
   routine<void> ensure_internal(const named_part& part, std::string name, bool compacted) {
     const auto partitions = layout_.task_counts[part.stage];
-    PESSOA_AWAIT_TRY(const auto found, ensure_topic(cluster_, internal_topic(name, partitions, compacted)));
+    PESSOA_AWAIT_TRY(auto found, ensure_topic(cluster_, internal_topic(name, partitions, compacted)));
+    if (const auto& owner = plan_.stages[part.stage];
+        owner.has_rows && std::ssize(found.topic.info.partitions) < partitions) {
+      PESSOA_AWAIT_TRY(found.topic, grow_changelog(cluster_, owner, partitions, options_));
+    }
     const auto& info = found.topic.info;
     auto& ids = wanted_.names[part.name].topic_ids;
     if (const auto before = recorded_.names.find(part.name); before != recorded_.names.end())
@@ -296,7 +317,7 @@ private:
   void report_new_names() const {
     if (recorded_.stages.empty()) return;
     for (const auto& [name, wanted] : wanted_.names)
-      if (!recorded_.names.contains(name))
+      if (!recorded_.names.contains(name) && !plan_.find(name)->stems_from_rows)
         options_.log(name + " is new and starts empty: it does not see input that was processed before");
   }
 

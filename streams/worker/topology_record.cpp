@@ -34,6 +34,7 @@ topology_record topology_record::of(const plan& from, const std::vector<int32_t>
   if (const auto tag = from.graph.tags.find(statement_tag); tag != from.graph.tags.end())
     out.statement = tag->second;
   for (const auto& part : from.names) {
+    if (!part.is_recorded) continue;
     // As it will be read back, also if a tag is not UTF-8.
     const auto definition =
         json::parse(json(part.definition).dump(-1, ' ', false, json::error_handler_t::replace));
@@ -109,6 +110,10 @@ result<void> topology_record::check_successor(const topology_record& next, const
   std::string differences;
   for (const auto& [name, recorded] : names) {
     const auto wanted = next.names.find(name);
+    const bool has_grown = wanted != next.names.end() && of.stages[of.find(name)->stage].has_rows
+                           && wanted->second.definition == recorded.definition
+                           && wanted->second.partitions > recorded.partitions;
+    if (has_grown) continue;
     const auto now = wanted == next.names.end() ? "gone" : wanted->second.describe();
     if (now != recorded.describe() && !of.graph.forgotten.contains(name))
       differences += joined("\n  ", name, " was: ", recorded.describe(), "\n  ", name, " is:  ", now);

@@ -27,7 +27,8 @@ client::client_config config_for_tasks(const worker_options& options) {
   // A commit's records are all there at once, and a flush follows.
   config.linger = 5ms;
   config.batch_bytes = 256 << 10;
-  config.request_bytes_max = std::max(config.request_bytes_max, 2 * state_bytes_max);
+  // A row's change has its old and its new contribution, and a key.
+  config.request_bytes_max = std::max(config.request_bytes_max, 2 * state_bytes_max + 4 * key_bytes_max);
   config.buffer_bytes = config.request_bytes_max + (64 << 10);
   return config;
 }
@@ -174,7 +175,8 @@ result<void> worker::take_up(const std::vector<client::group_position>& partitio
       const auto& inputs = stages[i].inputs;
       if (std::ranges::find(inputs, topic, &stage_input::topic) == inputs.end()) continue;
       auto& count = context_.layout.task_counts[i];
-      if (partition >= count && (inputs.size() > 1 || !stages[i].stores.empty() || inputs.front().written_by))
+      if (partition >= count && !stages[i].has_rows
+          && (inputs.size() > 1 || !stages[i].stores.empty() || inputs.front().written_by))
         return application_error(ec::invalid_config,
                                  joined("topic ", topic, " has got the new partition ", partition,
                                         ", so its keys no longer meet their state"),
@@ -237,6 +239,8 @@ metrics worker::current_metrics() const {
   for (const auto& [id, each] : tasks_) {
     out.running_tasks += each.running() ? 1 : 0;
     out.lag += each.running() ? each.lag() : 0;
+    out.missing_results += each.running() ? each.tables().missing_results : 0;
+    out.missing_rows += each.running() ? each.tables().missing_rows : 0;
   }
   return out;
 }

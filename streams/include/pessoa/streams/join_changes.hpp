@@ -8,11 +8,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
+#include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 namespace pessoa::streams::detail {
@@ -40,6 +42,10 @@ public:
   // Before a table is emptied. When it returns, no function of the row_node runs until a later round has begun and ended,
   // and then all tasks sweep. Requires: the caller holds no lock that those functions or the gate take.
   void begin_reload();
+  // The rows of the joined tables that are left out as bad now. The task of partition 0 adds them to its own.
+  void set_missing_rows(uint64_t count, std::string last_reason);
+  [[nodiscard]] uint64_t missing_rows() const;
+  [[nodiscard]] std::string last_missing_reason() const;
 
   // -- for one task ---
 
@@ -56,7 +62,7 @@ public:
     // Whether all rows need a refresh, from the first on. If so, the queue is emptied.
     bool take_sweep();
     std::optional<uint64_t> take_key();
-    // The queued keys, and one more for a wait or a sweep that is not taken yet.
+    // At least the number of queued keys; 1 for a wait, or for a sweep that is not taken yet.
     [[nodiscard]] size_t backlog() const;
 
   private:
@@ -65,16 +71,23 @@ public:
     std::function<void()> wake_;
     uint64_t awaited_round_ = 0;
     bool needs_sweep_ = true;
-    std::set<uint64_t> keys_;
-    uint64_t last_taken_ = 0; // keys are taken in a cycle, so that none waits for ever
+    uint64_t next_number_ = 0; // in the queue
   };
 
 private:
+  void drop_oldest();
+
   std::function<void()> on_round_wanted_;
   std::mutex tables_in_use_;
   mutable std::mutex mutex_; // for all that follows, and the subscriptions' members
   std::vector<subscription*> subscriptions_;
   uint64_t begun_round_ = 0, ended_round_ = 0;
+  // All tasks share one queue of digests, each at its own place. A key that changes again moves to the back.
+  std::map<uint64_t, uint64_t> queue_;             // by number
+  std::unordered_map<uint64_t, uint64_t> numbers_; // by digest
+  uint64_t next_number_ = 0;
+  uint64_t missing_rows_ = 0;
+  std::string last_missing_reason_;
 };
 
 } // namespace pessoa::streams::detail

@@ -26,8 +26,9 @@ struct event_time {
 inline event_time at(std::chrono::milliseconds since_1970) { return {since_1970.count()}; }
 
 struct driver_options {
-  int32_t partitions = 1;              // of every input
-  streams::settings settings = {};     // only the policy, the memory and those on idleness have an effect
+  int32_t partitions = 1; // of every input
+  streams::settings settings =
+      {}; // only the policy, the memory, the log and those on idleness have an effect
   std::optional<int64_t> wall_ms = {}; // the wall clock at the start; none: no record is too far ahead
 };
 
