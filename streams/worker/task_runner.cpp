@@ -189,6 +189,8 @@ routine<void> task_runner::commit(session& at) {
   const auto describe = [&at](origin record) { return at.core->context().describe(record); };
   metrics counted;
   batch->counts.add_to(counted);
+  counted.missing_rows = at.core->tables().missing_rows;
+  counted.missing_results = at.core->tables().missing_results;
   report_.begin_commit(counted, offsets.positions);
   PESSOA_AWAIT(const auto ends, at.writer.commit(*batch, offsets, describe));
   if (!ends) {

@@ -7,6 +7,8 @@ pessoa_test(streams
     local_state_test.cpp
     operators_test.cpp
     restart_test.cpp
+    table_joins_test.cpp
+    tables_test.cpp
   LINK pessoa_streams pessoa_sim_disk)
 
 # The library on real nodes, through the examples as users build them (tests/client has the fixture).

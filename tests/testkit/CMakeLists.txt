@@ -8,6 +8,7 @@ pessoa_test(testkit
     programs_test.cpp
     queues_test.cpp
     reported_cases.cpp
+    tables_test.cpp
     ${listener}
   LINK pessoa_testkit_shared)
 pessoa_compile_alone(${listener})

@@ -1,0 +1,240 @@
+// Applications over tables recover on real nodes: from kills, moved offsets, changed statements and missed deletions.
+#include "streams/core/statement_tag.hpp"
+#include "tests/streams/orders_fixture.hpp"
+#include "tests/testkit/programs.hpp"
+
+#include <random>
+
+namespace pessoa::testkit::programs {
+
+namespace {
+
+using streams::test::latest_values;
+
+struct shop_fixture {
+  streams::test::customers table{{{"ana", "PT"}, {"rui", "ES"}}};
+  latest_values orders;
+  std::string log;
+  streams::metrics latest;
+  int reports = 0, workers = 0;
+  world w;
+
+  explicit shop_fixture(int32_t partitions = 2, const world_options& options = {.nodes = 1}) : w(options) {
+    w.create_topic("orders", partitions,
+                   {{"cleanup.policy", "compact"},
+                    {"delete.retention.ms", "20000"},
+                    {"max.compaction.lag.ms", "5000"},
+                    {"segment.ms", "5000"}});
+  }
+
+  void write(const std::vector<record>& records) {
+    auto writer = client::producer::create(w.cluster()).value();
+    for (const auto& each : records)
+      writer.send("orders", each);
+    writer.flush(2min).value();
+    streams::test::apply_records(orders, records);
+  }
+
+  task start(const streams::topology& app, const program_options& options = {}) {
+    const auto body = [this, app](const std::stop_token& stop) {
+      streams::settings settings{.on_bad_record = streams::bad_record_policy::skip};
+      settings.log = [this](const std::string& line) { log += line + "\n"; };
+      settings.on_metrics = [this](const streams::metrics& now) { latest = now, ++reports; };
+      return streams::run(app, connect_to(w), settings, stop);
+    };
+    return w.spawn("worker" + std::to_string(++workers), body, options);
+  }
+
+  // For one worker.
+  void await_quiet() {
+    int seen = reports, quiet = 0;
+    const auto is_quiet = [&] {
+      if (std::exchange(seen, reports) != reports)
+        quiet = latest.tasks > 0 && latest.running_tasks == latest.tasks && latest.lag == 0 ? quiet + 1 : 0;
+      return quiet == 3;
+    };
+    INFO(log);
+    REQUIRE(w.run_until(is_quiet, 2min));
+  }
+
+  void stop(const task& worker) {
+    worker.request_stop();
+    REQUIRE(w.run_until([&] { return worker.ended(); }, 20s));
+  }
+
+  void run_to_end(const streams::topology& app) {
+    log.clear();
+    const auto worker = start(app);
+    await_quiet();
+    stop(worker);
+  }
+
+  latest_values output() {
+    latest_values out;
+    streams::test::apply_records(out, w.read("out"));
+    return out;
+  }
+  [[nodiscard]] latest_values expected(bool has_groups) const {
+    return streams::test::select_from(orders, table, has_groups);
+  }
+  [[nodiscard]] streams::topology query(bool has_groups) const {
+    return has_groups ? streams::test::totals_by_land(table) : streams::test::orders_with_land(table);
+  }
+
+  // As releases did before they stored rows.
+  [[nodiscard]] streams::topology join_without_rows() const {
+    streams::topology app{"app"};
+    app.read<std::string, std::optional<std::string>>("orders", {.is_table = true})
+        .map([this](const std::optional<std::string>& order) -> std::optional<std::string> {
+          if (!order) return std::nullopt;
+          return table.lands.at(order->substr(0, 3)) + order->substr(3);
+        })
+        .write("out");
+    return app;
+  }
+
+  void await_compaction_of(const std::string& key) {
+    const auto has_key = [&] {
+      const auto all = w.read("orders");
+      return std::any_of(all.begin(), all.end(), [&](const record& each) { return each.key == key; });
+    };
+    for (int i = 0; i < 60 && has_key(); ++i) {
+      write({{.key = "filler", .value = "ana:" + std::to_string(100 + i)}});
+      w.run_for(6s);
+    }
+    REQUIRE_FALSE(has_key());
+  }
+};
+
+} // namespace
+
+TEST_CASE("tables on nodes: the output equals a plain computation after kills of workers and a node") {
+  const auto seed = GENERATE(from_range(seeds(2)));
+  const bool has_groups = GENERATE(true, false);
+  shop_fixture shop{3, {.seed = seed}};
+  std::mt19937_64 random{shop.w.seed()};
+  const auto pick = [&random](uint64_t count) { return std::to_string(random() % count); };
+  shop.start(shop.query(has_groups), {.restart = 1s});
+  const auto second = shop.start(shop.query(has_groups), {.restart = 1s});
+  shop.w.at(4s, kill(program("worker1")));
+  shop.w.at(8s, kill(coordinator("app")), 3s);
+  shop.w.at(16s, power(program("worker2")));
+  for (int i = 0; i < 80; ++i) {
+    record order{.key = pick(25), .value = pick(5) + ":" + pick(12)};
+    if (random() % 5 == 0) order.value.reset();
+    shop.write({order});
+    if (random() % 4 == 0) shop.table.move(pick(5), random() % 8 == 0 ? "?" : "land" + pick(3));
+    shop.w.run_for(250ms);
+  }
+  shop.stop(second);
+  shop.w.run_for(15s);
+  shop.await_quiet();
+  CHECK(shop.output() == shop.expected(has_groups));
+  CHECK_THAT(shop.log, !Contains("is read again"));
+}
+
+TEST_CASE("tables on nodes: moved or deleted offsets neither repeat nor skip a change") {
+  shop_fixture shop{1};
+  const client::admin admin{shop.w.cluster()};
+  shop.write(
+      {{.key = "1", .value = "ana:5"}, {.key = "2", .value = "ana:7"}, {.key = "3", .value = "nonsense"}});
+  shop.run_to_end(shop.query(true));
+  CHECK(shop.latest.bad_records == 1);
+  shop.write({{.key = "1", .value = "rui:6"}, {.key = "2", .value = "ana:8"}});
+  const int64_t offset = GENERATE(-1, 0, 4);
+  if (offset < 0)
+    admin.delete_group("app").value();
+  else
+    admin.seek_group("app", {{{"orders", 0}, offset}, {{"app.groups.repartition", 0}, 0}}).value();
+  shop.run_to_end(shop.query(true));
+  CHECK(shop.output() == latest_values{{"ES", "6/6"}, {"PT", "8/8"}});
+  CHECK_THAT(shop.log, Contains("is read again, because its rows are those up to offset 3"));
+  CHECK(shop.latest.bad_records == (offset < 0 ? 1U : 0U));
+  CHECK(shop.latest.bad_rows == 0);
+  CHECK(shop.latest.missing_rows == 1);
+}
+
+TEST_CASE("tables on nodes: a changed statement applies to all rows and groups") {
+  shop_fixture shop;
+  const auto statement = [&](int64_t least, const std::string& key_prefix) {
+    auto app = streams::test::over_orders(streams::test::joined_orders(shop.table, true, least),
+                                          streams::test::sum_and_least(key_prefix));
+    app.tag(streams::statement_tag, key_prefix);
+    return app;
+  };
+  shop.write(
+      {{.key = "1", .value = "ana:5"}, {.key = "2", .value = "ana:7"}, {.key = "3", .value = "rui:9"}});
+  shop.run_to_end(statement(0, "a-"));
+  shop.run_to_end(statement(6, "b-"));
+  CHECK(shop.output() == latest_values{{"b-ES", "9/9"}, {"b-PT", "7/7"}});
+  CHECK_THAT(shop.log, Contains("because the statement has changed"));
+  const auto written = shop.w.read("out").size();
+  shop.run_to_end(statement(6, "b-"));
+  CHECK(shop.w.read("out").size() == written);
+}
+
+TEST_CASE("tables on nodes: a row whose tombstone was compacted away is retracted") {
+  shop_fixture shop{1};
+  const bool has_groups = GENERATE(true, false);
+  shop.write({{.key = "1", .value = "ana:5"}, {.key = "2", .value = "rui:7"}});
+  shop.run_to_end(shop.query(has_groups));
+  shop.write({{.key = "2"}});
+  shop.await_compaction_of("2");
+  shop.run_to_end(shop.query(has_groups));
+  CHECK(shop.output() == shop.expected(has_groups));
+  CHECK_THAT(shop.log, Contains("because it has missed deletions"));
+}
+
+TEST_CASE("tables on nodes: a join that stored no rows goes on, and writes only the results that differ") {
+  shop_fixture shop;
+  for (int i = 0; i < 20; ++i)
+    shop.write({{.key = std::to_string(i), .value = (i == 0 ? "rui:" : "ana:") + std::to_string(i)}});
+  shop.run_to_end(shop.join_without_rows());
+  shop.table.lands["rui"] = "FR";
+  shop.write({{.key = "1"}, {.key = "2", .value = "ana:50"}});
+  shop.run_to_end(shop.query(false));
+  CHECK(shop.output() == shop.expected(false));
+  CHECK(shop.w.read("out").size() == 23);
+
+  // An earlier worker has the partitions once more.
+  shop.write({{.key = "3", .value = "rui:51"}, {.key = "4"}});
+  shop.run_to_end(shop.join_without_rows());
+  shop.run_to_end(shop.query(false));
+  CHECK(shop.output() == shop.expected(false));
+  CHECK(shop.w.read("out").size() == 25);
+}
+
+TEST_CASE("tables on nodes: a join that stored no rows and has missed deletions still stops") {
+  shop_fixture shop{1};
+  shop.write({{.key = "1", .value = "ana:5"}, {.key = "2", .value = "rui:7"}});
+  shop.run_to_end(shop.join_without_rows());
+  shop.write({{.key = "2"}});
+  shop.await_compaction_of("2");
+  result<void> ended;
+  const auto worker =
+      shop.w.spawn("new", [&] { ended = streams::run(shop.query(false), connect_to(shop.w)); });
+  REQUIRE(shop.w.run_until([&] { return worker.ended(); }, 1min));
+  REQUIRE_FALSE(ended.ok());
+  CHECK_THAT(ended.error().message, Contains("may keep deleted keys"));
+}
+
+TEST_CASE("tables on nodes: the changelog of the rows gains partitions with the input") {
+  shop_fixture shop{1};
+  const client::admin admin{shop.w.cluster()};
+  shop.write({{.key = "1", .value = "ana:5"}});
+  const auto worker = shop.start(shop.query(true));
+  shop.await_quiet();
+  admin.alter_topic({"orders", 2, {}}).value();
+  shop.write({{.key = "2", .value = "ana:6", .partition = 1}});
+  CHECK(shop.w.run_until([&] { return shop.output() == shop.expected(true); }, 1min));
+  CHECK_THAT(shop.log, Contains("topic orders has gained partitions") && !Contains("retention deletes"));
+  shop.stop(worker);
+
+  admin.alter_topic({"orders", 3, {{"cleanup.policy", "compact,delete"}}}).value();
+  shop.write({{.key = "3", .value = "ana:7", .partition = 2}});
+  shop.run_to_end(shop.query(true));
+  CHECK(shop.output() == latest_values{{"PT", "18/5"}});
+  CHECK_THAT(shop.log, Contains("retention deletes old rows of topic orders"));
+}
+
+} // namespace pessoa::testkit::programs
