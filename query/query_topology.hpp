@@ -13,7 +13,7 @@ namespace pessoa::cli {
 inline constexpr const char* current_rules_suffix = "; rules 2";
 
 // The names of stored state.
-inline constexpr const char *rows_name = "rows", *groups_name = "groups", *totals_name = "totals";
+inline constexpr const char *groups_name = "groups", *totals_name = "totals";
 
 class query_topology {
 public:

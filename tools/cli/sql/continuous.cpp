@@ -220,7 +220,7 @@ client::result<void> recall_earlier_runs(const client::cluster& cluster, const s
   const auto application = application_of(options, target);
   PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application, term));
   options.is_new = earlier.stages.empty();
-  options.has_table_groups = earlier.names.contains(rows_name);
+  options.has_groups = earlier.names.contains(totals_name);
   if (options.is_new || earlier.statement.ends_with(current_rules_suffix)) return {};
   term.say(
       application
@@ -255,7 +255,7 @@ int run_continuous(const client::cluster& cluster, const planned_query& query, c
                       "pessoa sql");
   for (const auto& each : query.plan->warnings)
     term.warn(each);
-  if (target && (options.is_new || (query.plan->revises_results() && !options.has_table_groups)))
+  if (target && (options.is_new || (query.plan->revises_results() && !options.has_groups)))
     if (const auto checked = check_earlier_results(cluster, *query.plan, *target, schemas, term); !checked)
       return fail_at_runtime(term, checked.error());
   continuous_run run{cluster, query, schemas, options, term};
