@@ -39,6 +39,8 @@ constexpr size_t probes_max = 256;
 constexpr uint64_t seeds_a_cluster = 10; // a seed of a cluster takes as long as ten of one node
 // The other default seeds draw a focused scenario: those have the faults that `mixed` leaves out, and are much quicker.
 constexpr uint32_t mixed_seeds_percent = 50;
+// Of the focused seeds. The scenarios of tables have a draw of their own, which leaves the other seeds their scenarios.
+constexpr uint32_t table_seeds_percent = 4;
 
 // The shared state of a batch's processes.
 struct board {
@@ -201,8 +203,13 @@ bool draws_mixed(const batch_options& options, uint64_t seed) {
 scenario scenario_of(const batch_options& options, uint64_t seed) {
   if (options.what) return concrete_scenario(*options.what, seed);
   if (draws_mixed(options, seed)) return concrete_scenario(find_scenario("mixed").value(), seed);
-  static const auto alone = scenarios_where([](auto& known) { return known.nodes == 1; });
-  static const auto together = scenarios_where([](auto& known) { return known.nodes > 1; });
+  static const auto alone =
+      scenarios_where([](auto& known) { return known.nodes == 1 && known.table_workers == 0; });
+  static const auto together =
+      scenarios_where([](auto& known) { return known.nodes > 1 && known.table_workers == 0; });
+  static const auto tables = scenarios_where([](auto& known) { return known.table_workers > 0; });
+  if (seeded_random own{seed ^ 0x7461626c6573}; own.below(100) < table_seeds_percent)
+    return concrete_scenario(*tables[own.below(tables.size())], seed);
   seeded_random random{seed ^ 0x5ca1ab1e};
   auto& one = *alone[random.below(alone.size())];
   return concrete_scenario(

@@ -32,6 +32,7 @@
 #include "simulations/workload/mirror_client.hpp"
 #include "simulations/workload/queue_history.hpp"
 #include "simulations/workload/stream_application.hpp"
+#include "simulations/workload/table_application.hpp"
 #include "simulations/workload/time_searcher.hpp"
 #include "simulations/workload/transaction_history.hpp"
 
@@ -96,6 +97,10 @@ const named_list& checkers() {
         {stream_application::exact, stream_application::exact_about},
         {stream_application::complete, stream_application::complete_about},
         {stream_application::keep_running, stream_application::keep_running_about},
+        {table_application::exact, table_application::exact_about},
+        {table_application::paired, table_application::paired_about},
+        {table_application::steady, table_application::steady_about},
+        {table_application::keep_running, table_application::keep_running_about},
         {state_check, state_check_about},
         {output_check, output_check_about},
         {memory_systems::exact, memory_systems::exact_about},

@@ -176,6 +176,7 @@ const named_list& probes() {
       {"power_cut_in_write", "the power failed during a disk operation"},
       {"recovery_interrupted", "a restarted node ended before it was ready"},
       {"start_failed", "a start gave up"},
+      {"table_deletion_missed", "a reread retracted a row whose tombstone no task had read"},
   };
   return all;
 }

@@ -47,6 +47,10 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     streams_.emplace(world_, worker_settings, what_.stream_workers, what_.partitions);
     std::ranges::copy(stream_application::topics(), std::back_inserter(to_create_));
   }
+  if (what_.table_workers > 0) {
+    tables_.emplace(world_, worker_settings, what_.table_workers, what_.partitions, what_.seconds * second);
+    std::ranges::copy(table_application::topics(), std::back_inserter(to_create_));
+  }
   if (what_.queue_workers > 0) to_create_.insert(to_create_.end(), {job_topic, letter_topic});
   if (!what_.has_transactions()) return;
   to_create_.insert(to_create_.end(), {kept_topic, compacted_transactions_topic, trimmed_topic});
@@ -114,6 +118,7 @@ void clients::create_topic(size_t index) {
   queue_clients::adjust_topic(topic.name, topic.config);
   if (auto own = streams_ ? stream_application::topic_settings(topic.name) : std::nullopt)
     topic.config = *own;
+  if (auto own = tables_ ? table_application::topic_settings(topic.name) : std::nullopt) topic.config = *own;
   if (connectors_ && topic.name == connect_application::topic())
     topic.config = connect_application::topic_settings();
   auto& in = *processes_.front();
@@ -236,6 +241,7 @@ void clients::work() {
     in.connect([this] { mirrors_->start(); });
   }
   if (streams_) streams_->start();
+  if (tables_) tables_->start();
   if (connectors_) connectors_->start();
   if (what_.queue_workers > 0)
     queue_.emplace(world_, history_, add("queue writer"),
@@ -288,6 +294,7 @@ std::set<std::string> clients::features() const {
   if (mirrors_ && mirrors_->has_completed()) out.insert("mirrors");
   if (group_ && group_->has_committed()) out.insert("groups");
   if (streams_ && streams_->committed_records() > 0) out.insert("streams");
+  if (tables_ && tables_->committed_records() > 0) out.insert("tables");
   if (connectors_ && connectors_->committed_records() > 0) out.insert("connectors");
   if (queue_ && queue_->has_accepted()) out.insert("queues");
   if (administrator_ && administrator_->has_removed()) out.insert("delete_records");
@@ -306,6 +313,7 @@ void clients::stop() {
   if (backups_) backups_->stop();
   if (mirrors_) mirrors_->stop();
   if (streams_) streams_->stop();
+  if (tables_) tables_->stop();
   if (connectors_) connectors_->stop();
   if (queue_) queue_->stop();
 }
@@ -315,6 +323,7 @@ std::optional<std::string> clients::open() const {
   if (backups_ && !backups_->finished()) return "no backup has completed since the faults";
   if (auto mirror = mirrors_ ? mirrors_->open() : std::nullopt) return mirror;
   if (auto application = streams_ ? streams_->open() : std::nullopt) return application;
+  if (auto query = tables_ ? tables_->open() : std::nullopt) return query;
   if (auto moving = connectors_ ? connectors_->open() : std::nullopt) return moving;
   if (auto undrained = queue_ ? queue_->open() : std::nullopt) return undrained;
   size_t records = foreign_->open();
@@ -331,6 +340,7 @@ std::optional<std::string> clients::open() const {
 void clients::end() {
   if (group_) group_->end();
   if (streams_) streams_->end();
+  if (tables_) tables_->end();
   if (connectors_) connectors_->end();
   for (auto& one : compacted_)
     one->end();

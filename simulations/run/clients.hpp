@@ -14,6 +14,7 @@
 #include "simulations/workload/queue_clients.hpp"
 #include "simulations/workload/reader.hpp"
 #include "simulations/workload/stream_application.hpp"
+#include "simulations/workload/table_application.hpp"
 #include "simulations/workload/time_searcher.hpp"
 #include "simulations/workload/transaction_clients.hpp"
 #include "simulations/workload/writer.hpp"
@@ -57,7 +58,7 @@ public:
   [[nodiscard]] std::optional<std::string> open() const;
   [[nodiscard]] uint64_t committed_records() const {
     return (transactions_ ? transactions_->committed_records() : 0)
-           + (streams_ ? streams_->committed_records() : 0)
+           + (streams_ ? streams_->committed_records() : 0) + (tables_ ? tables_->committed_records() : 0)
            + (connectors_ ? connectors_->committed_records() : 0) + queued_records_;
   }
   // All clients have gone.
@@ -99,6 +100,7 @@ private:
   std::optional<backup_client> backups_;
   std::optional<mirror_client> mirrors_;
   std::optional<stream_application> streams_;
+  std::optional<table_application> tables_;
   std::optional<connect_application> connectors_;
   std::optional<queue_clients> queue_;
   uint64_t queued_records_ = 0; // acknowledged to the queue's writer, once it has gone

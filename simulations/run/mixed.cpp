@@ -64,6 +64,7 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
   into.hostile = draws.count("hostile", 10);
   into.compacted_topics = draws.count("compacted_topics", 30);
   into.stream_workers = draws.count("stream_workers", 15, 2);
+  into.table_workers = draws.count("table_application", 7, 2);
   into.connect_workers = draws.count("connect_workers", 15, 2);
   into.queue_workers = draws.count("queue_workers", 33, 2);
   into.mirrors = draws.count("mirrors", 20);

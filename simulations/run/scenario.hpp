@@ -71,6 +71,7 @@ struct scenario {
   int32_t backups = 0;         // a client that backs up their topics
   int32_t mirrors = 0;         // a client that fills, reads and promotes mirrors
   int32_t stream_workers = 0;  // of one application, with topics of its own
+  int32_t table_workers = 0;   // of one continuous query over tables, likewise
   int32_t connect_workers = 0; // each with a source and two sinks
   int32_t queue_workers = 0;   // of one queue, with a topic and a writer of its own
   // Data directories that are driven alone, one after the other; then there is nothing else of all this.

@@ -88,6 +88,14 @@ class Seeds(unittest.TestCase):
             self.assertEqual(lines(sim("--seed", str(seed)))[0]["trace"], trace, f"seed {seed}")
         self.assertEqual(len(set(batch.values())), 2)
 
+    def test_a_query_over_tables_rereads_after_missed_deletions(self):
+        for seed in range(1, 11):
+            run = sim("--scenario", "table_workers", "--seed", str(seed))
+            self.assertEqual(run.returncode, 0, run.stderr[-3000:])
+            if "table_deletion_missed" in lines(run)[0]["probes"]:
+                return
+        self.fail("no task has missed a deletion")
+
     @long_test
     def test_kept_seeds_hold(self):
         with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "kept_seeds.txt")) as file:
