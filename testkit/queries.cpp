@@ -9,19 +9,23 @@
 namespace pessoa::testkit {
 
 client::result<std::vector<client::record>> read_committed(const client::cluster& cluster,
-                                                           const std::string& topic) {
+                                                           const std::string& topic,
+                                                           std::vector<client::omission>& left_out) {
   PESSOA_TRY(const auto found, cluster.topic(topic));
   std::vector<client::topic_partition> partitions;
   partitions.reserve(found.partitions.size());
   for (const auto& each : found.partitions)
     partitions.push_back({topic, each.index});
-  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::fail, .settings = {}}));
+  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::fail,
+                                                       .compaction = client::on_compaction::read_past_if_slow,
+                                                       .settings = {}}));
   PESSOA_CHECK(reader.add_to_end(partitions, client::on_open_transaction::stop));
   std::vector<client::record> all;
   PESSOA_CHECK(reader.visit([&all](const client::topic_partition& at, const client::received& each) {
     all.emplace_back(each.to_record()).partition = at.partition;
     return true;
   }));
+  left_out = reader.take_omissions();
   std::ranges::stable_sort(all, {}, &client::record::partition);
   return all;
 }

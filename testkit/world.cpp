@@ -240,7 +240,12 @@ void world::create_topic(const std::string& name, int32_t partitions,
 
 std::vector<client::record> world::read(const std::string& topic) {
   state_->require_test_code("read()");
-  return state_->value_of(read_committed(cluster(), topic), "reading topic " + pessoa::quoted(topic));
+  std::vector<client::omission> left_out;
+  auto records =
+      state_->value_of(read_committed(cluster(), topic, left_out), "reading topic " + pessoa::quoted(topic));
+  for (const auto& each : left_out)
+    note("read() " + client::omission_message(each));
+  return records;
 }
 
 int64_t world::lag(const std::string& group) {

@@ -77,6 +77,8 @@ routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t par
   for (auto watching = watch_open_transactions(cluster, {std::pair{at, *end}}); !plan.is_done();) {
     watching.poll();
     PESSOA_CO_TRY(auto slice, reader.read());
+    if (slice.missed && slice.missed->is_certain) // the next attempt needs none of them
+      co_return error{ec::timed_out, to_string(*slice.missed)};
     const bool is_idle = slice.records.empty();
     const auto within = plan.cut(std::move(slice.records));
     for (const auto& record : within.kept)
@@ -89,6 +91,7 @@ routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t par
 
 result<void> read_partition(const cluster& from, const topic_partition& at, const record_visitor& visit) {
   PESSOA_TRY(auto reader, scan::open(from, {.deleted = on_deleted::fail,
+                                            .compaction = on_compaction::read_past_if_slow,
                                             .settings = {{"isolation.level", "read_uncommitted"}}}));
   PESSOA_CHECK(reader.add_to_end({at}, on_open_transaction::wait));
   return reader.for_each(visit);

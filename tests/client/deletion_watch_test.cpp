@@ -105,6 +105,42 @@ TEST_CASE("deletion watch: a new reader needs no tombstone whose values were gon
   CHECK(verdict(watch, 12, {71, 0, 90}) == "missed");
 }
 
+TEST_CASE("deletion watch: a reader that was moved needs the tombstones from its former position on",
+          "[client][consumer]") {
+  const std::string to = GENERATE("0", "5", "90");
+  const auto position = std::stoll(to);
+  const auto stored = "pessoa began=2 moved=10 to=" + to;
+  auto watch = deletion_watch::from_metadata(stored);
+  CHECK(verdict(watch, position, {11, 0, 50}) == "missed");
+  CHECK(verdict(watch, position + 1, {11, 0, 50}) == "nothing"); // the next fetch is under way
+  CHECK(watch.to_metadata() == stored);
+
+  watch = deletion_watch::from_metadata(stored);
+  CHECK(verdict(watch, position, {10, 0, 50}) == "nothing");
+  CHECK(verdict(watch, position + 1, {10, 0, 50}) == "nothing");
+  auto again = deletion_watch::from_metadata(watch.to_metadata());
+  CHECK(verdict(again, position, {11, 0, 50}) == (position < 11 ? "missed" : "nothing"));
+  auto later = deletion_watch::from_metadata(watch.to_metadata());
+  CHECK(verdict(later, 95, {95, 0, 95}) == "nothing");
+
+  auto copied = deletion_watch::from_metadata(deletion_watch::metadata_for_copy(stored, position, 11));
+  CHECK(verdict(copied, position, {}) == "missed");
+}
+
+TEST_CASE("deletion watch: a reader that goes back needs the tombstones of what it reads again",
+          "[client][consumer]") {
+  auto watch = deletion_watch::from_metadata("pessoa began=0 moved=40 to=0");
+  CHECK(verdict(watch, 0, {10, 0, 20}) == "nothing");
+  CHECK(verdict(watch, 5, {20, 0, 30}) == "nothing");
+  CHECK(verdict(watch, 9, {21, 0, 30}) == "missed");
+}
+
+TEST_CASE("deletion watch: a reader that was moved before its first record has missed nothing for certain",
+          "[client][consumer]") {
+  auto watch = deletion_watch::from_metadata("pessoa began=0 moved=0 to=30");
+  CHECK(verdict(watch, 30, {30, 0}) == "nothing");
+}
+
 TEST_CASE("deletion watch: foreign metadata has no mark, and a copy of the log inherits a miss",
           "[client][consumer]") {
   for (const std::string text :

@@ -132,7 +132,7 @@ class Safety(CaptureWorld):
         self.catch_up(self.source())
         self.await_free_slot()
         self.sql(f"SELECT pg_drop_replication_slot('{self.database}'); DELETE FROM t WHERE id = 1")
-        self.check_finds(self.source(), "pessoa connect snapshot FILE shop")
+        self.check_finds(self.source(), r"pessoa connect snapshot \S+toml shop")
         self.request_snapshot(self.source())
         self.catch_up(self.source())
         self.assertEqual(self.ids(), [2])

@@ -10,17 +10,19 @@ from unittest import mock
 
 import world
 from connect_servers import Postgres
-from connect_world import ConnectWorld
 from search_stand_in import SearchStandIn
+from sink_history import SinkHistory
 from tier import long_test
 from world import BINARY, PATIENCE
 
 FORGETFUL = ("-c", "cleanup.policy=compact", "-c", "segment.ms=100", "-c", "min.cleanable.dirty.ratio=0", "-c", "delete.retention.ms=1")
-MISSED = r"compaction has removed tombstones between offsets \d+ and \d+ of shop.t-0"
+MISSED = r"compaction has removed (tombstones between offsets \d+ and|a tombstone at offset) \d+ of shop.t-\d"
+ACCEPTANCE = r"pessoa group seek \S+ --accept-missed-deletions"
+SET_BACK = "UPDATE pessoa_offsets SET next_offset = 0"
 OLD_BINARY = os.environ.get("PESSOA_OLD_BIN")
 
 
-class ForgetfulTopic(ConnectWorld):
+class ForgetfulTopic(SinkHistory):
     def create(self, *flags):
         self.ok("topic", "create", "shop.t", "-p", "1", *FORGETFUL, *flags)
 
@@ -38,10 +40,17 @@ class ForgetfulTopic(ConnectWorld):
         self.delete(*ids)
         self.await_compaction(*ids)
 
-    def follow(self, said, pattern, **replaced):
+    def moves(self, group):
+        """Each way to change a group's offsets, with its name."""
+        def seek(place):
+            return place, lambda: self.ok("group", "seek", group, "--to", place)
+        return [seek("start"), seek("end"), ("Kafka's commit", lambda: self.set_position(group, "shop.t", 0)),
+                ("deletion", lambda: self.ok("group", "delete", group, "--yes"))]
+
+    def follow(self, said, pattern):
         """Runs the command that a remedy names."""
         words = shlex.split(re.search(pattern, said.decode() if isinstance(said, bytes) else said)[0])
-        self.ok(*(replaced.get(word, word) for word in words[1:]))
+        return self.ok(*words[1:])
 
 
 class PostgresSink(ForgetfulTopic):
@@ -80,8 +89,8 @@ class PostgresSink(ForgetfulTopic):
         said = self.is_blocked(self.sink, MISSED).err
         self.assertEqual(self.rows(), [1, 2, 3, 4, 5, 6])
         self.server.sql(self.database, re.search(r"'(TRUNCATE [^']*)'", said.decode())[1])
-        self.follow(said, r"pessoa connect reset .*?--yes", FILE=self.config(self.sink))
-        self.assertNotIn("tombstones", self.catch_up(self.sink))
+        self.assertIn(b"empty its destination", self.follow(said, r"pessoa connect reset .*?--yes").err)
+        self.assertNotIn("tombstone", self.catch_up(self.sink))
         self.assertEqual(self.rows(), self.rows(origin))
         self.assertEqual(self.rows(), [1, 3, 4, 6, 7])
 
@@ -112,18 +121,35 @@ class PostgresSink(ForgetfulTopic):
             return [struct.unpack_from("<qq", file.read_bytes(), 8) for file in files]
 
         self.until(lambda: any(end > 4 and tombstones_end == 4 for end, tombstones_end in marks()), "a later marker is removed")
-        self.assertNotIn("tombstones", self.catch_up(self.sink))
+        self.assertNotIn("tombstone", self.catch_up(self.sink))
         self.assertEqual(self.rows(), [1, 3, 4, 5, 6])
 
-    def test_a_sink_may_go_on_with_the_deleted_keys(self):
+    def test_one_command_lets_a_sink_go_on_with_the_deleted_keys_of_all_partitions(self):
+        def write(*records):
+            self.put_records("shop.t", *({"key": json.dumps({"id": n}), "value": value, "partition": n % 2} for n, value in records))
+
+        self.ok("topic", "create", "shop.t", "-p", "2", *FORGETFUL)
+        write(*((n, json.dumps({"id": n})) for n in (1, 2, 3, 4)))
+        self.catch_up(self.sink)
+        write((1, None), (2, None))
+        self.await_compaction(1, 2)
+        self.put(5)
+        said = self.is_blocked(self.sink, MISSED).err
+        self.follow(said, r"pessoa group seek [^;]*")
+        self.assertEqual(self.catch_up(self.sink).count("may have removed a tombstone at offset 2 of"), 2)
+        self.assertEqual(self.rows(), [1, 2, 3, 4, 5])
+
+    def test_no_move_of_the_offsets_hides_a_missed_deletion(self):
         self.create()
         self.put(1, 2, 3)
         self.catch_up(self.sink)
         self.delete_unseen(2)
         self.put(4)
-        self.follow(self.is_blocked(self.sink, MISSED).err, r"pessoa group seek .*?--to \d+")
-        self.assertIn("may have removed tombstones", self.catch_up(self.sink))
-        self.assertEqual(self.rows(), [1, 2, 3, 4])
+        for name, move in (*self.moves("connect.copy"), ("table", lambda: self.server.sql(self.database, SET_BACK))):
+            with self.subTest(name):
+                move()
+                self.is_blocked(self.sink, MISSED)
+        self.assertEqual(self.rows(), [1, 2, 3])
 
     def test_a_sink_that_began_after_the_deletions_goes_on_in_the_middle(self):
         self.create()
@@ -132,7 +158,7 @@ class PostgresSink(ForgetfulTopic):
         self.server.sql(self.database, "ALTER TABLE t ADD CONSTRAINT small CHECK (id < 3)")
         self.is_blocked(self.sink, "offset 2")
         self.server.sql(self.database, "ALTER TABLE t DROP CONSTRAINT small")
-        self.assertNotIn("tombstones", self.catch_up(self.sink))
+        self.assertNotIn("tombstone", self.catch_up(self.sink))
         self.assertEqual(self.rows(), [1, 2, 3])
 
     @long_test
@@ -177,7 +203,7 @@ class PostgresSink(ForgetfulTopic):
         self.delete_unseen(2)
         self.put(4)
         restart(BINARY)
-        self.assertRegex(self.catch_up(self.sink), "may have removed tombstones.*TRUNCATE")
+        self.assertRegex(self.catch_up(self.sink), "may have removed .*TRUNCATE")
         self.assertEqual(self.rows(), [1, 2, 3, 4])
 
 
@@ -202,9 +228,31 @@ class OtherReaders(ForgetfulTopic):
         self.catch_up(sink("first"))
         self.delete_unseen(2)
         said = self.is_blocked(sink("first"), MISSED + "(?s:.*)set index to the name of a new one").err
-        self.follow(said, r"pessoa connect reset .*?--yes", FILE=self.config(sink("second")))
+        self.follow(said, r"pessoa connect reset .*?--yes")
         self.catch_up(sink("second"))
         self.assertEqual(sorted(document["id"] for document in server.documents("second").values()), [1, 3])
+
+    def test_a_search_sink_may_be_moved_only_if_it_has_missed_nothing(self):
+        server = SearchStandIn(self.addCleanup)
+        sink = {"sink.search": {"type": "elasticsearch", "topics": ["shop.t"], "url": server.url, "index": "t"}}
+        self.create()
+        self.ok("topic", "alter", "shop.t", "-c", "cleanup.policy=delete")
+        self.put(1, 2, 3)
+        self.delete(3)
+        self.catch_up(sink)
+        self.ok("topic", "alter", "shop.t", "-c", "cleanup.policy=compact")
+        self.await_compaction(3)
+        self.ok("group", "seek", "connect.search", "--to", "start")
+        self.assertNotIn("tombstone", self.catch_up(sink))
+        self.delete_unseen(2)
+        for name, move in self.moves("connect.search"):
+            with self.subTest(name):
+                move()
+                said = self.is_blocked(sink, MISSED).err
+        self.follow(said, ACCEPTANCE)
+        self.put(4)
+        self.catch_up(sink)
+        self.assertEqual(sorted(document["id"] for document in server.documents("t").values()), [1, 2, 4])
 
     @long_test
     def test_local_state_is_rebuilt_only_if_it_has_missed_deletions(self):
@@ -224,7 +272,7 @@ class OtherReaders(ForgetfulTopic):
         self.assertNotIn("rebuilt", count("a", "x"))
         count("b", "y")  # it opens the task with a tombstone
         self.until(lambda: all(each["value"] is not None for each in self.records(changelog)), "the tombstones are removed")
-        self.assertIn("is rebuilt, because compaction has removed tombstones", count("a", "x"))
+        self.assertIn("is rebuilt, because compaction has removed", count("a", "x"))
         self.assertEqual([json.loads(value)["n"] for _, value in self.read("counts", 4)], [1, 2, 1, 3])
 
     def keys(self, topic):
@@ -250,10 +298,26 @@ class OtherReaders(ForgetfulTopic):
         self.assertEqual(self.keys("out"), [1, 2, 3])
         self.follow(worker.log(), r"pessoa streams reset \S+ --yes")
         self.ok("topic", "delete", "out", "--yes")
-        self.assertNotIn("tombstones", self.run_until(command, [1, 3, 4]))
+        self.assertNotIn("tombstone", self.run_until(command, [1, 3, 4]))
 
     def test_a_continuous_query_over_a_table_stops(self):
         self.stops_until_its_remedy_is_followed("sql", "INSERT INTO out SELECT id FROM shop.t")
+
+    def test_a_continuous_query_that_is_moved_stops_until_it_may_keep_the_keys(self):
+        command = [BINARY, "sql", "INSERT INTO out SELECT id FROM shop.t"]
+        self.create()
+        self.put(1, 2, 3)
+        self.run_until(command, [1, 2, 3])
+        self.delete_unseen(2)
+        self.put(4)
+        group, = (each["id"] for each in self.ok("group", "list", "--output", "json").json())
+        self.ok("group", "seek", group, "--to", "start")
+        worker = self.spawn(command)
+        self.until(lambda: worker.process.poll() is not None or 4 in self.keys("out"), "the query stops or goes on")
+        self.assertRegex(worker.log(), MISSED)
+        self.assertNotEqual(worker.process.wait(PATIENCE), 0)
+        self.follow(worker.log(), ACCEPTANCE)
+        self.run_until(command, [1, 2, 3, 4])
 
     @long_test
     def test_a_stream_application_that_copies_a_table_stops(self):
@@ -273,6 +337,26 @@ class OtherReaders(ForgetfulTopic):
         self.assertEqual([generation(), generation()], [1, 1])
         self.restore_elsewhere()
         self.assertEqual(self.keys("shop.t"), [1, 3])
+
+    def test_the_error_for_lost_records_names_the_topic_and_the_file(self):
+        sink = {"sink.files": {"type": "file", "topics": ["shop.t"], "directory": self.path("out")}}
+        self.ok("topic", "create", "shop.t", "-p", "1")
+        self.put(1)
+        self.catch_up(sink)
+        self.put(2, 3)
+        self.delete_records("shop.t", 2)
+        path = Path(self.config(sink)).rename(self.path("my connectors.toml"))
+        remedy = f"pessoa connect reset '{path}' files --yes"
+        said = self.run_command("connect", "run", str(path), "-e").err.decode()
+        with self.subTest("topic"):
+            self.assertIn("shop.t-0: offset 1 is outside the log, which goes from 2 to 3", said)
+        self.assertIn(remedy, said)
+        self.assertIn(remedy, self.run_command("connect", "check", str(path)).out.decode())
+        self.assertIn(remedy, self.tasks("files")[0]["lastError"]["remedy"])
+
+    def test_accepting_deletions_excludes_a_new_offset(self):
+        self.fails(2, "--to is required", "group", "seek", "g")
+        self.fails(2, "keeps the offsets", "group", "seek", "g", "--to", "end", "--accept-missed-deletions")
 
     def test_a_queue_worker_says_how_many_offsets_are_lost(self):
         self.ok("topic", "create", "jobs", "-p", "1")

@@ -58,7 +58,7 @@ class Files(ThreeNodes):
         self.send("kept")
         self.lose("logs", lambda: self.send("lost"))
         self.append("new")
-        self.is_blocked(self.source, f"(?s){self.loss}.*pessoa connect acknowledge FILE logs")
+        self.is_blocked(self.source, f"(?s){self.loss}.*pessoa connect acknowledge /.*toml logs")
         self.produce("logs", "abc")  # the log is as long as before
         self.is_blocked(self.source, self.loss)
         self.fails(4, "no source", "connect", "acknowledge", self.config(self.source), "other")

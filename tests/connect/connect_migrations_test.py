@@ -214,7 +214,7 @@ class Migrations(CaptureWorld):
         self.check_finds(self.source(), "was dropped, so changes are lost")
         self.sql(f"CREATE PUBLICATION {self.database} FOR TABLE t WITH (publish_via_partition_root = true)")
         if self.server.version < 18:
-            self.is_blocked(self.source(), "(?s)the log cannot be read.*pessoa connect snapshot FILE shop")
+            self.is_blocked(self.source(), "(?s)the log cannot be read.*pessoa connect snapshot /.*toml shop")
             self.request_snapshot(self.source())
         self.catch_up(self.source())
         self.assertEqual(self.ids(), [1, 2, 3])

@@ -4,6 +4,9 @@ PESSOA_OLD_CONNECT names pessoa-connect of 17c1c2f, and PESSOA_OLDER_CONNECT tha
 """
 import json
 import os
+import re
+import shutil
+import signal
 import unittest
 
 from capture_world import CaptureWorld
@@ -115,6 +118,38 @@ class Postgres(Upgrade, SinkHistory, CaptureWorld):
         worker.process.wait(PATIENCE)
         holder("SELECT pg_advisory_unlock(1)")
         self.until(lambda: len(self.copied()) == self.count, "the server has finished the commit")
+
+    def evidence(self):
+        """All that the cluster and the table of offsets know."""
+        offsets = self.ok("group", "describe", "connect.copy", "--output", "json").json()["offsets"]
+        return (self.values("shop.t"), self.epoch("shop.t"), [each["committed"] for each in offsets],
+                self.sql("SELECT next_offset FROM pessoa_offsets"))
+
+    def check_is_in_doubt(self):
+        """Both histories leave the same evidence, so the sink must not go on in either."""
+        self.assertEqual(self.evidence(), ([json.dumps({"id": number, "v": 0}) for number in range(6)], 1, [3], ["6"]))
+        return self.is_blocked(self.sink(), "has passed offsets 3 to 5 of shop.t-0, but its group does not know").err.decode()
+
+    def test_ed998e20_in_the_first_batch_of_a_leader_goes_on_when_it_is_confirmed(self):
+        self.write_with(OLDER)
+        self.change_leader()
+        self.kill_in_a_write(OLDER)
+        self.ok(*re.search(r"pessoa (group seek .* --to start)", self.check_is_in_doubt())[1].split())
+        self.upgrade()
+
+    def test_ed998e20_in_a_batch_that_the_log_has_lost_is_blocked(self):
+        self.write_with(OLDER)
+        self.node.process.send_signal(signal.SIGSTOP)
+        shutil.copytree(self.path("data"), self.path("older"))
+        self.node.process.send_signal(signal.SIGCONT)
+        self.produce("shop.t", [{"id": -number, "v": 0} for number in (1, 2, 3)])
+        self.count = 6
+        self.kill_before_the_answer(lambda: self.spawn([OLDER, "run", self.config(self.sink()), "-e"]))
+        self.node.end()
+        self.node = self.start(self.path("older"), "--listen", self.node.rpc, "--peer-listen", "127.0.0.1:0", new=False)
+        self.count = 3
+        self.add_records()
+        self.check_is_in_doubt()
 
 
 if __name__ == "__main__":

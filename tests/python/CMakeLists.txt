@@ -19,5 +19,5 @@ set_property(TEST python.queue_examples PROPERTY FIXTURES_REQUIRED built_example
 set_property(TEST python.queue_examples APPEND PROPERTY ENVIRONMENT PESSOA_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
 pessoa_starts(pessoa-streams python.read_to_end python.shop)
 pessoa_starts(pessoa-console python.read_to_end)
-pessoa_starts(pessoa-connect python.shop)
+pessoa_starts(pessoa-connect python.read_to_end python.shop)
 pessoa_limit_programs()

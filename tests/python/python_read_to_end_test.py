@@ -6,6 +6,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 import urllib.request
 from http.client import IncompleteRead
 from pathlib import Path
@@ -18,19 +19,23 @@ from tier import is_short_tier
 from world import BINARY, PATIENCE
 
 COUNT = 400  # records, so large that every reader needs several fetches
-HELD = b'"n":150,'
+HELD, LAST = b'"n":150,', b'"n":399,'
 KEPT_FROM = 350
 OWN_CLIENT = "the-test-itself"
 
 
 class Gate:
-    """A proxy before the node. While it is closed, it holds back each reader's answer that has the record HELD."""
+    """A proxy before the node. While it is closed, it holds back each reader's answer that has the record `held`.
+
+    While `awaits_last` is set, it lets a first reader pass, up to the record LAST.
+    """
 
     def __init__(self):
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.is_open, self.holds = threading.Event(), threading.Event()
         self.is_open.set()
+        self.held, self.awaits_last = HELD, False
 
     def serve(self, node):
         with contextlib.suppress(OSError):
@@ -49,7 +54,9 @@ class Gate:
                 seen = seen[-32:] + data
                 if OWN_CLIENT.encode() in seen:
                     is_own.set()
-                if HELD in seen and not is_own.is_set() and not self.is_open.is_set():
+                if self.awaits_last:
+                    self.awaits_last = is_own.is_set() or LAST not in seen
+                elif self.held in seen and not is_own.is_set() and not self.is_open.is_set():
                     self.holds.set()
                     self.is_open.wait(PATIENCE)
                 target.sendall(data)
@@ -70,6 +77,11 @@ def numbers_in(text):
     return [int(number) for number in re.findall(r'"n": ?(\d+)', text.replace('\\"', '"'))]
 
 
+def plain_record(number):
+    """Its key, and the members of its value besides the number and the padding."""
+    return str(number % 1000), {}
+
+
 class Scene:
     """A node behind a gate, with a console."""
 
@@ -82,7 +94,7 @@ class Scene:
         world.env.update(PESSOA_BOOTSTRAP=self.gate.address, PESSOA_CLIENT_SETTINGS=world.path("settings"))
         self.cluster = stack.enter_context(pessoa.connect(self.gate.address, settings={"client.id": OWN_CLIENT}))
         self.producer = self.cluster.producer(settings={"compression.type": "none"})
-        self.record_bytes = 1000
+        self.record_bytes, self.shape = 1000, plain_record
         self.log = Path(world.path("stderr"))
         console = stack.enter_context(subprocess.Popen([BINARY, "console", "--listen", "127.0.0.1:0"], env=world.env,
                                                        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True))
@@ -93,8 +105,9 @@ class Scene:
         """The key is the number modulo 1000. Without a producer, the records also look like dead letters of a deleted topic."""
         headers = [] if producer else [("__dlq.errors.group", topic.removesuffix(".dead")), ("__dlq.errors.topic", "gone")]
         for number in numbers:
-            value = json.dumps({"n": number, "pad": "x" * self.record_bytes}, separators=(",", ":"))
-            (producer or self.producer).send(topic, value, key=str(number % 1000), headers=headers, partition=0)
+            key, members = self.shape(number)
+            value = json.dumps({"n": number, **members, "pad": "x" * self.record_bytes}, separators=(",", ":"))
+            (producer or self.producer).send(topic, value, key=key, headers=headers, partition=0)
             if number % 25 == 24:  # a fetch returns whole batches
                 (producer or self.producer).flush()
         (producer or self.producer).flush()
@@ -174,11 +187,18 @@ def console_export(scene, topic):
             return Outcome(False, numbers_in(cut.partial.decode()), cut.partial.decode().splitlines()[-1])
 
 
+def foreign_schema(number):
+    names = {"subject": f"s{number % 1000}", "version": 1}
+    schema = json.dumps({"type": "fixed", "name": "f", "size": number + 1})
+    return json.dumps({"keytype": "SCHEMA", **names, "magic": 1}), {**names, "id": 10_000 + number, "schema": schema, "deleted": False}
+
+
 class Reader(NamedTuple):
     read: object
-    open_transaction: str  # "stops", "waits", or "passes" if it reads uncommitted records
+    open_transaction: str  # "stops", "waits", "fails", or "passes" if it reads uncommitted records
     deleted: str  # "fails", "skips", or "skips, then fails"
     is_table: bool = False
+    shape: object = plain_record
 
 
 READERS = {
@@ -190,6 +210,9 @@ READERS = {
     "preview": Reader(command("streams", "run", "try", "--from", "{topic}", "-e"), "stops", "skips, then fails"),
     "bench": Reader(command("bench", "consume", "--topic", "{topic}", "--output", "json", parse=field("records")), "stops", "skips"),
     "queue_retry": Reader(command("queue", "retry", "{queue}", "--output", "json", parse=field("foreign")), "passes", "skips"),
+    "schema_import": Reader(command("schema", "import", "--topic", "{topic}", "--dry-run", "--output", "json",
+                                    parse=lambda out: field("versions")(out) if out else 0),
+                            "fails", "fails", is_table=True, shape=foreign_schema),
     "console_page": Reader(console_page, "stops", "skips"),
     "console_export": Reader(console_export, "stops", "skips, then fails"),
     "until_end": Reader(python(BLOCKING), "stops", "skips"),
@@ -216,6 +239,7 @@ def topic(scene, name, request):
     else:
         admin.create_topic(name, 1)
     scene.record_bytes = 5000 if "console" in request.node.name else 1000  # the console fetches 1 MiB at a time
+    scene.shape = request.getfixturevalue("reader").shape if "reader" in request.fixturenames else plain_record
     scene.write(name, range(COUNT))
     scene.log.write_text("")
     return name
@@ -234,11 +258,12 @@ def read_beside(scene, reader, topic, action):
     return outcomes[0]
 
 
-def read_around(scene, reader, topic, event):
-    """The event happens when the reader has begun, and has yet to fetch the last 100 records."""
+def read_around(scene, reader, topic, event, held=HELD, awaits_last=False):
+    """The event happens when the reader has begun. By default it has yet to fetch the last 100 records."""
     def action():
         assert scene.gate.holds.wait(PATIENCE)
         event()
+    scene.gate.held, scene.gate.awaits_last = held, awaits_last
     scene.gate.holds.clear()
     scene.gate.is_open.clear()
     return read_beside(scene, reader, topic, action)
@@ -278,6 +303,9 @@ def test_an_open_transaction(scene, reader, topic, until):
             return check_has(read_beside(scene, reader, topic, commit_when_named), range(COUNT + 5))
         outcome = reader.read(scene, topic)
         producer.abort_transaction()
+    if reader.open_transaction == "fails":
+        assert not outcome.succeeded and "open transaction" in outcome.said, outcome.said
+        return
     check_has(outcome, range(COUNT))
     assert ("transaction" in outcome.said) == (reader.open_transaction == "stops")
 
@@ -286,7 +314,7 @@ def test_an_open_transaction(scene, reader, topic, until):
 def test_retention_that_overtakes_the_reader(scene, reader, topic):
     outcome = read_around(scene, reader, topic, lambda: scene.cluster.admin().delete_records((topic, 0), KEPT_FROM))
     if reader.deleted == "fails":
-        assert not outcome.succeeded and re.search(rf"{topic}.*offset", outcome.said), outcome.said
+        assert not outcome.succeeded and re.search(rf"{topic}.*(offset|lost records)", outcome.said), outcome.said
         return
     lost = sum(map(int, re.findall(r"(?:skipped|omitted) (\d+) offsets", outcome.said)))
     assert lost > 0 and outcome.count + lost == COUNT, (outcome.succeeded, outcome.count, outcome.said)
@@ -321,16 +349,41 @@ def test_records_that_arrive_meanwhile(scene, reader, topic):
     check_whole(outcome, range(COUNT + 50 if reader.read is console_page and outcome.count > COUNT else COUNT))
 
 
-@pytest.mark.parametrize("name_of_reader", ["consume_latest", "select_table"])
+each_table_reader = pytest.mark.parametrize("name_of_reader", ["consume_latest", "select_table"])
+
+
+def purge(scene, topic, until, offset):
+    scene.cluster.admin().alter_topic(topic, config={"delete.retention.ms": 1})
+    compact(scene, topic, until, offset)
+
+
+@each_table_reader
 def test_a_table_whose_unread_tombstone_is_removed_is_not_shown(scene, name_of_reader, topic, until):
     scene.producer.send(topic, None, key="0").result()
     scene.write(topic, [COUNT])
-
-    def purge():
-        scene.cluster.admin().alter_topic(topic, config={"delete.retention.ms": 1})
-        compact(scene, topic, until, COUNT)
-    outcome = read_around(scene, READERS[name_of_reader], topic, purge)
+    outcome = read_around(scene, READERS[name_of_reader], topic, lambda: purge(scene, topic, until, COUNT))
     assert not outcome.succeeded and "removed tombstones" in outcome.said, outcome.said
+
+
+@each_table_reader
+def test_a_routine_compaction_does_not_stop_a_reader_that_loads_a_table(scene, name_of_reader, topic, until):
+    """As above, but the deleted value was gone before the reader began."""
+    scene.producer.send(topic, None, key="0").result()
+    compact(scene, topic, until, 0)
+    scene.write(topic, [1001])
+    compact(scene, topic, until, 1)  # the leader has heard of the first round when a second one ends
+    outcome = read_around(scene, READERS[name_of_reader], topic, lambda: purge(scene, topic, until, COUNT))
+    check_whole(outcome, [*range(2, COUNT), 1001])
+
+
+@each_table_reader
+def test_a_removed_tombstone_beyond_the_end_does_not_stop_a_reader(scene, name_of_reader, topic, until):
+    def delete():
+        scene.producer.send(topic, None, key="0").result()
+        scene.write(topic, [1001])
+        purge(scene, topic, until, COUNT)
+    outcome = read_around(scene, READERS[name_of_reader], topic, delete, held=LAST)
+    check_whole(outcome, [0, *range(2, COUNT), 1001])  # the key 0 was there when the reader began
 
 
 def test_a_query_that_follows_says_how_many_offsets_it_lost(scene, topic):
@@ -357,3 +410,176 @@ def test_the_consoles_tail_says_how_many_offsets_it_lost(scene, topic):
                 said += json.loads(line).get("deleted", {}).get("message", "")
         return Outcome(True, numbers, said)
     test_retention_that_overtakes_the_reader(scene, Reader(tail, "waits", "skips"), topic)
+
+
+# -- Readers that show no records, but a conclusion from them ---
+
+EVENTS = ["markers", "open_transaction", "retention", "compaction", "arrival"]
+each_event = pytest.mark.parametrize("event", EVENTS)
+WATCHED = 320  # retention deletes this record before it is read, and compaction replaces it by 1320
+
+
+def meet(scene, event, read, topic, until, waits=False, is_second_pass=False):
+    """Returns the outcome of `read` under the event."""
+    reader = Reader(read, "", "")
+
+    def around(action):
+        return read_around(scene, reader, topic, action, awaits_last=is_second_pass)
+    if event == "retention":
+        return around(lambda: scene.cluster.admin().delete_records((topic, 0), KEPT_FROM))
+    if event == "compaction":
+        return around(lambda: (scene.write(topic, range(1300, 1350)), compact(scene, topic, until, 349)))
+    if event == "arrival":
+        return around(lambda: scene.write(topic, range(COUNT, COUNT + 50)))
+    with scene.cluster.producer(transactional_id=topic) as producer:
+        producer.begin_transaction()
+        scene.write(topic, range(500, 505), producer)
+        if event == "markers":
+            producer.abort_transaction()
+            until(lambda: scene.cluster.consumer().offsets((topic, 0)).end == COUNT + 6)
+            return read(scene, topic)
+        if waits:
+            return around(producer.commit_transaction)
+        outcome = read(scene, topic)
+        producer.abort_transaction()
+        return outcome
+
+
+def fill(scene, topic, shape, partitions=1):
+    scene.cluster.admin().create_topic(topic, partitions)
+    scene.record_bytes, scene.shape = 1000, shape
+    scene.write(topic, range(COUNT))
+
+
+@each_event
+def test_a_count_is_exact_or_an_upper_bound(scene, event, topic, until):
+    scene.cluster.admin().seek_group(topic, {(topic, 0): 0})
+    describe = command("group", "describe", "{topic}", "--output", "json", parse=lambda out: json.loads(out)["offsets"])
+    outcome = meet(scene, event, describe, topic, until)
+    assert outcome.succeeded, outcome.said
+    counted, = outcome.numbers
+    # Records that were counted before they were deleted still count.
+    least, most = {"retention": (COUNT - KEPT_FROM, 299), "compaction": (COUNT - 50, COUNT - 50)}.get(event, (COUNT, COUNT))
+    assert least <= counted["lag"] <= (most if counted["lagExact"] else counted["logEnd"])
+    assert not (event == "open_transaction" and counted["lagExact"])
+
+
+def state_record(watched_key):
+    def shape(number):
+        members = {"version": 1, "type": "source file", "digest": {}, "topics": [], "id": "", "writes": [], "state": "running",
+                   "caughtUp": False, "error": "", "remedy": "", "errorTime": 0, "gauges": {"number": number}}
+        return {0: "settings", WATCHED: watched_key}.get(number % 1000, f"status/other-{number % 1000}"), members
+    return shape
+
+
+@each_event
+def test_the_status_of_a_connector(scene, event, name, until):
+    fill(scene, f"connect.{name}", state_record("status/0"))
+    status = command("connect", "status", name, "--output", "json",
+                     parse=lambda out: out and [task["gauges"] for task in json.loads(out)["connectors"][0]["tasks"]])
+    outcome = meet(scene, event, status, f"connect.{name}", until)
+    if event == "retention":
+        assert not outcome.succeeded and re.search(rf"{name}.*offset", outcome.said), outcome.said
+    else:
+        assert outcome.succeeded and outcome.numbers == [{"number": WATCHED + 1000 * (event == "compaction")}], outcome.said
+
+
+def connector_file(scene, text):
+    path = Path(scene.world.path("connectors.toml"))
+    path.write_text(text)
+    return str(path)
+
+
+@each_event
+def test_the_committed_state_of_a_connector(scene, event, name, until):
+    """`acknowledge` reads the status first, then the committed state, and deletes each receipt that it has found there."""
+    topic = f"connect.{name}"
+    fill(scene, topic, state_record("output/t"))
+    file = connector_file(scene, f'[source.{name}]\ntype = "file"\npaths = ["none"]\ntopic = "t"\n')
+    outcome = meet(scene, event, command("connect", "acknowledge", file, name), topic, until, waits=True, is_second_pass=True)
+    with scene.cluster.consumer(topic) as consumer:
+        deleted = [record.key for record in consumer.until_end() if record.value is None]
+    assert (outcome.succeeded, deleted) == ((False, []) if event == "retention" else (True, [b"output/t"])), outcome.said
+
+
+def schema_change(number):
+    steps = [{"step": "schema", "id": number + 1, "type": "AVRO", "text": '"string"', "references": []},
+             {"step": "version", "subject": f"own-{number}", "version": 1, "id": number + 1, "deleted": False}]
+    return None, {"format": 1, "revision": number + 1, "token": str(number), "steps": steps}
+
+
+@each_event
+def test_the_store_of_the_registry(scene, event, until, request):
+    store, admin = "__pessoa_schemas", scene.cluster.admin()
+    fill(scene, store, schema_change)
+    request.addfinalizer(lambda: admin.delete_topic(store))
+    subjects = command("schema", "list", "--output", "json", parse=lambda out: len(json.loads(out)["subjects"]))
+    if event in ("retention", "compaction"):  # neither can happen
+        with pytest.raises(pessoa.Error, match=store):
+            admin.delete_records((store, 0), 1) if event == "retention" else admin.alter_topic(store, config={"cleanup.policy": "compact"})
+        return
+    check_whole(meet(scene, event, subjects, store, until), range(COUNT))
+
+
+@each_event
+def test_the_search_for_the_earlier_record_of_a_repeated_row(scene, event, topic, until):
+    """A sink that appends skips the row only if it has seen that the partition still has its earlier record."""
+    directory = Path(scene.world.path(topic))
+    file = connector_file(scene, f'[sink.{topic}]\ntype = "file"\ntopics = ["{topic}"]\ndirectory = "{directory}"\nformat = "values"\n')
+
+    def repeat():
+        key = "500" if event == "markers" else str(WATCHED)  # an aborted record is no earlier one
+        scene.producer.send(topic, '{"n":9999}', key=key, headers=[("op", "snapshot"), ("again", "true"), ("lsn", "0/1")]).result()
+
+    def copy(scene, topic):
+        if event == "markers":
+            repeat()
+        return scene.run([BINARY, "connect", "run", file, "-e"])
+    if event != "markers":
+        repeat()
+    outcome = meet(scene, event, copy, topic, until, waits=True, is_second_pass=True)
+    written = [number for path in sorted(directory.rglob("*.jsonl")) for number in numbers_in(path.read_text())]
+    assert written[:COUNT] == list(range(COUNT)) and 9999 not in written
+    assert outcome.succeeded == (event in ("open_transaction", "arrival")), outcome.said
+    assert outcome.succeeded or "has no earlier record" in outcome.said, outcome.said
+
+
+@each_event
+def test_the_sample_of_keys(scene, event, name, until):
+    """It is given up after a second. The worker begins at the end, so that only the sample can cause the warning."""
+    fill(scene, name, plain_record, partitions=2)
+    admin, application = scene.cluster.admin(), f"app-{name}"
+    scene.producer.send(name, "{}", key="390", partition=1).result()
+    admin.seek_group(application, {(name, 0): COUNT, (name, 1): 1})
+    took, state = [], scene.world.path(name)
+
+    def start(scene, topic):
+        began = time.monotonic()
+        words = "streams", "run", application, "--from", topic, "--to", f"{topic}.out", "--count", "n", "--state-dir", state
+        with scene.log.open("w") as log, subprocess.Popen([BINARY, *words], env=scene.world.env, stderr=log) as worker:
+            try:
+                until(lambda: any(each.name.startswith(application) for each in admin.list_topics()))
+                took.append(time.monotonic() - began)
+                return Outcome(worker.poll() is None, 0, scene.log.read_text())
+            finally:
+                worker.kill()
+    outcome = meet(scene, event, start, name, until)
+    assert outcome.succeeded, outcome.said
+    assert 'the key "390" is in partitions 0 and 1' in outcome.said.replace("'", '"') or took[0] > 1, outcome.said
+
+
+def test_a_sink_that_is_to_end_names_the_open_transaction_that_it_waits_for(scene, topic, until):
+    directory = Path(scene.world.path(topic))
+    file = connector_file(scene, f'[sink.{topic}]\ntype = "file"\ntopics = ["{topic}"]\ndirectory = "{directory}"\nformat = "values"\n')
+    with scene.cluster.producer(transactional_id=topic) as producer:
+        producer.begin_transaction()
+        scene.write(topic, range(COUNT, COUNT + 5), producer)
+
+        def commit_when_named():
+            try:
+                until(lambda: f"waiting: an open transaction holds back {topic}-0 from offset {COUNT} on" in scene.log.read_text())
+            finally:
+                producer.commit_transaction()
+        outcome = read_beside(scene, Reader(command("connect", "run", file, "-e"), "waits", ""), topic, commit_when_named)
+    assert outcome.succeeded, outcome.said
+    assert [number for path in sorted(directory.rglob("*.jsonl")) for number in numbers_in(path.read_text())] == list(range(COUNT + 5))

@@ -4,6 +4,7 @@ Each operation must pass for a user with only its rights, and fail for each user
 """
 import base64
 import struct
+import subprocess
 import unittest
 from typing import NamedTuple, Optional
 
@@ -11,6 +12,7 @@ from console_world import ConsoleWorld
 from kafka_batch import TRANSACTIONAL, batch
 from kafka_wire import Connection
 from secured_world import SecuredWorld
+from world import BINARY
 
 KAFKA_DENIALS = {29, 30, 31, 53}
 EVERYTHING = {"topic": "*", "group": "*", "transactional-id": "*", "cluster": "kafka-cluster"}
@@ -169,6 +171,18 @@ class EqualRights(ConsoleWorld, SecuredWorld):
             with self.subTest(operation=name):
                 outcomes = self.outcomes(name, self.user_with(rights))
                 self.assertEqual(outcomes, dict.fromkeys(outcomes, "done"))
+
+    def test_a_reader_with_nothing_to_fetch_needs_the_right_to_read(self):
+        self.prepare("consume")
+        _, settings, _ = self.user_with(["describe topic", "read group"])
+        command = "consume", "orders", "-e", "--client-settings", settings
+        with self.subTest("alone"):
+            self.fails(5, "orders", *command)
+        # The partition stays with the first member, so the second fetches nothing, however long it waits.
+        first = self.enterContext(subprocess.Popen([BINARY, "consume", "orders", "-g", "billing"], env=self.env, stderr=subprocess.DEVNULL))
+        self.addCleanup(first.kill)
+        self.until(lambda: b"orders" in self.run_command("group", "members", "billing").out)
+        self.fails(5, "orders", *command, "-g", "billing")
 
     def listed(self, login, noun, route, api, field, **values):
         """The ids that each of the three shows."""

@@ -10,6 +10,7 @@ pessoa_test(testkit
     reported_cases.cpp
     tables_test.cpp
     ${listener}
+    reading_test.cpp
   LINK pessoa_testkit_shared)
 pessoa_compile_alone(${listener})
 set_source_files_properties(${listener} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)

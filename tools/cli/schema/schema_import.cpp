@@ -63,6 +63,7 @@ client::result<int64_t> read_topic(const client::cluster& cluster, const import_
                " to retention or a deletion, so schemas may be missing"),
         "mirror it again, into a topic with cleanup.policy=compact; or import the rest with --partial");
   PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::skip,
+                                                       .compaction = client::on_compaction::read_past,
                                                        .settings = {{"isolation.level", "read_committed"}}}));
   PESSOA_CHECK(reader.add(ranges));
   PESSOA_CHECK(reader.visit([&](const client::topic_partition&, const client::received& record) {

@@ -118,7 +118,7 @@ public:
   const client::cluster& cluster();
   void create_topic(const std::string& name, int32_t partitions = 1,
                     const std::map<std::string, std::string>& config = {});
-  // All committed records, partition by partition.
+  // All committed records, partition by partition. It stops before an open transaction, and says so in the story.
   std::vector<client::record> read(const std::string& topic);
   // The offsets that a consumer group or stream application has not committed, in the topics that it reads.
   int64_t lag(const std::string& group);
