@@ -22,10 +22,10 @@ ROOT = Path(__file__).resolve().parents[2]
 FUZZ = ROOT / "tests" / "fuzz"
 
 
-def read_plant(name):
+def read_plant(name, folder):
     """(path, old text, new text) of a plant."""
     path, old, new = None, [], []
-    for line in (FUZZ / "plants" / f"{name}.txt").read_text().split("\n"):
+    for line in (ROOT / folder / f"{name}.txt").read_text().split("\n"):
         if line.startswith("#") and path is None or not line:
             continue
         if line[:2] in ("- ", "+ "):
@@ -33,19 +33,19 @@ def read_plant(name):
         elif path is None:
             path = line
         else:
-            raise ValueError(f"tests/fuzz/plants/{name}.txt: this line is neither '- ' nor '+ ': {line}")
+            raise ValueError(f"{folder}/{name}.txt: this line is neither '- ' nor '+ ': {line}")
     if path is None or not old:
-        raise ValueError(f"tests/fuzz/plants/{name}.txt names no file, or takes nothing out")
+        raise ValueError(f"{folder}/{name}.txt names no file, or takes nothing out")
     return path, "\n".join(old) + "\n", "".join(line + "\n" for line in new)
 
 
-def plant(root, name):
+def plant(root, name, folder="tests/fuzz/plants"):
     """Changes the file under `root`; an error if the plant does not fit."""
-    path, old, new = read_plant(name)
+    path, old, new = read_plant(name, folder)
     text = (root / path).read_text()
     count = text.count(old)
     if count != 1:
-        raise ValueError(f"tests/fuzz/plants/{name}.txt: what it takes out stands {count} times in {path}, not once")
+        raise ValueError(f"{folder}/{name}.txt: what it takes out stands {count} times in {path}, not once")
     return path, text.replace(old, new)
 
 

@@ -22,8 +22,9 @@ SEED = int(os.environ.get("PESSOA_SEED", "1"))
 AT_ONCE = 20
 PARTITIONS = {"orders": 2, "customers": 2, "payments": 1}
 # The lines of workers that show that a disturbance has had its effect.
-RECOVERIES = {"rereads after missed deletions": "REREAD_MISSED", "rereads for a changed statement": "REREAD_CHANGED",
-              "reloads of a joined table": "RELOAD"}
+RECOVERIES = {"rereads after missed deletions": "is read again, because it has missed deletions",
+              "rereads for a changed statement": "is read again, because the statement has changed",
+              "reloads of a joined table": r"loading the joined table \S+ again"}
 
 
 class Batch:
