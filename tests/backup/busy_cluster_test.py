@@ -113,8 +113,7 @@ class BusyCluster(BackupWorld):
         self.read("prices", PRICES)
         self.read("totals", 1)
         self.read("ledger", 1)
-        changelog, = (topic["name"] for topic in self.ok("topic", "list", "--output", "json").json() if topic["name"].endswith("changelog"))
-        self.ok("topic", "alter", changelog, *BUSY_COMPACTION)
+        self.ok("topic", "alter", "tally.totals.changelog", *BUSY_COMPACTION)
         for number in range(ROUNDS):
             crashed = self.open_transaction("crashed", "ledger")  # its value is no amount
             time.sleep(1.5)

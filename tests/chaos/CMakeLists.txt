@@ -38,6 +38,10 @@ set_tests_properties("chaos: the last release is built" PROPERTIES FIXTURES_SETU
 add_test(NAME "chaos: upgrade" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
 set_tests_properties("chaos: upgrade" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 600 LABELS "chaos;long"
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${CMAKE_SOURCE_DIR}/build/releases/${last_release}/build/release/pessoa")
+add_test(NAME "chaos: upgrade of reports" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/sql/sql_reports_upgrade_test.py)
+set_tests_properties("chaos: upgrade of reports" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 600 LABELS "chaos;long"
+  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${CMAKE_SOURCE_DIR}/build/releases/${last_release}/build/release/pessoa"
+  ENVIRONMENT_MODIFICATION "PYTHONPATH=set:${CMAKE_SOURCE_DIR}/tests/system")
 foreach(release ed998e20 17c1c2f)
   set(name "chaos: the connectors of ${release} are built")
   add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/scripts/build-release ${release} pessoa-connect)

@@ -83,6 +83,21 @@ class SecuredLogin(SecuredWorld):
         self.fails(5, "lacks the right 'read' on group 'billing'", "consume", "orders", "-g", "billing", *user)
         self.fails(5, "lacks the right 'describe' on the cluster", "user", "create", "mine", "--admin", *user)
 
+    def test_reports_of_workers_need_rights_on_their_topic(self):
+        self.ok("produce", "orders", stdin=b"{}\nnonsense\n")
+        self.ok("topic", "create", "out")
+        worker = self.user("worker", "--consume", "orders", "--produce", "out")
+        self.ok("acl", "add", "worker", "all", "--topic", "wide*", "--group", "wide*", "--transactional-id", "wide*")
+        self.ok("acl", "add", "worker", "all", "--topic", "narrow.topology", "--group", "narrow", "--transactional-id", "narrow*")
+
+        def crash(name):
+            said = self.fails(1, "offset 1", "streams", "run", name, "--from", "orders", "--to", "out", "--value", "value->'a'",
+                              "--client-settings", worker).err
+            found = self.ok("streams", "describe", name, "--output", "json", "--client-settings", worker).json()
+            return b"cannot leave its reports" in said, found["condition"], "lacks the right" in (found["problem"] or "")
+
+        self.assertEqual([crash("wide"), crash("narrow")], [(False, "failed", False), (True, "unknown", True)])
+
     def test_a_profile_and_workers_log_in(self):
         self.ok("produce", "orders", "-f", "%k:%v\\n", stdin=b'a:{"n":1}\na:{"n":2}\n')
         self.ok("topic", "create", "totals")

@@ -6,6 +6,7 @@ pessoa_test(streams
     join_test.cpp
     local_state_test.cpp
     operators_test.cpp
+    reports_test.cpp
     restart_test.cpp
     table_joins_test.cpp
     tables_test.cpp

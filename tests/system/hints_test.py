@@ -160,7 +160,7 @@ class Remedies(World):
                                                     stderr=subprocess.DEVNULL))
         self.addCleanup(worker.kill)
         self.ok("consume", "out", "-n", "1")
-        self.assertRegex(self.ok("streams", "list").out, rb"\ncopy +Stable +1 +1 +\d+\n$")
+        self.assertRegex(self.ok("streams", "list").out, rb"\ncopy +Stable +1 +1 +\d+ +running +\S+ +\S+ +\S+\n$")
         self.assertEqual([each["application"] for each in self.ok("streams", "list", "--output", "json").json()["applications"]], ["copy"])
         Path(self.path("grouped.conf")).write_text("group.id=billing\ngroup.instance.id=first\n")
         grouped = "--client-settings", self.path("grouped.conf")
