@@ -271,7 +271,7 @@ class Versions(Reports):
     """Aggregates over all versions of a table's rows keep their results, and warn."""
 
     def change(self, key, operation, amount):
-        return {"key": key, "value": amount and json.dumps({"amount": amount}), "headers": [["op", operation]]}
+        return {"key": key, "value": amount and json.dumps({"amount": amount}), "headers": {"op": operation}}
 
     def warnings(self, text):
         return [line for line in text.splitlines() if "every version" in line]
