@@ -239,8 +239,6 @@ result<void> task_runner::apply_to_tables(const commit_batch& batch, const std::
 void task_runner::report(const session& at, const record_counts& counts) {
   auto& totals = worker_.totals;
   counts.add_to(totals);
-  if (counts.withdrawn_results > 0) worker_.last_withdrawal = counts.last_withdrawal;
-  if (!counts.last_bad_row.empty()) worker_.last_bad_row = counts.last_bad_row;
   auto tell = [&](const record_counts::skipped& kind, const std::string& subject, uint64_t total,
                   const std::string& reason = {}) {
     if (kind.count == 0) return;

@@ -29,7 +29,6 @@ struct worker_context {
   size_t tasks = 0, stores = 0; // that it owns, and that share its memory
   metrics totals = {};
   std::map<std::string, instant> logged_at = {};
-  std::string last_withdrawal = {}, last_bad_row = {}; // reasons
   std::shared_ptr<key_sample> keys = std::make_shared<key_sample>();
   bool is_reading_output = false; // a task compares its rows with the output topic
 

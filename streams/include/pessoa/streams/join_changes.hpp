@@ -12,7 +12,6 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -43,9 +42,8 @@ public:
   // and then all tasks sweep. Requires: the caller holds no lock that those functions or the gate take.
   void begin_reload();
   // The rows of the joined tables that are left out as bad now. The task of partition 0 adds them to its own.
-  void set_missing_rows(uint64_t count, std::string last_reason);
+  void set_missing_rows(uint64_t count);
   [[nodiscard]] uint64_t missing_rows() const;
-  [[nodiscard]] std::string last_missing_reason() const;
 
   // -- for one task ---
 
@@ -87,7 +85,6 @@ private:
   std::unordered_map<uint64_t, uint64_t> numbers_; // by digest
   uint64_t next_number_ = 0;
   uint64_t missing_rows_ = 0;
-  std::string last_missing_reason_;
 };
 
 } // namespace pessoa::streams::detail
