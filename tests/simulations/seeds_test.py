@@ -45,7 +45,11 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "search_skips_an_object", "repeated_answer_is_a_divergence", "deleted_folders_checked_once", "catalog_misses_topics",
                   "seek_forgets_the_epoch", "eviction_ignores_length", "follower_trusts_the_listing", "moved_bucket_not_probed",
                   "restore_ignores_length", "restore_checks_the_newest_alone", "believe_a_refuted_witness", "leaders_return_at_once",
-                  "local_state_trusted", "last_writes_forgotten", "output_checked_once", "tombstones_not_counted", "mark_taken_anew"]
+                  "local_state_trusted", "last_writes_forgotten", "output_checked_once", "tombstones_not_counted", "mark_taken_anew",
+                  "retraction_left_out", "retraction_computed_again", "change_in_two_records", "bad_row_keeps_contribution",
+                  "unmatched_lookups_forgotten", "reread_sends_old_versions", "unchanged_rows_not_sent", "older_generations_stay",
+                  "opening_without_a_sweep", "changed_join_keys_dropped", "joined_tables_not_awaited", "changed_statement_not_reread",
+                  "reread_ends_early", "missed_deletions_not_reread", "empty_group_keeps_result", "addition_before_retraction"]
 
 
 def sim(*arguments):
