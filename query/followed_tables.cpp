@@ -235,7 +235,7 @@ void followed_tables::report_bad_rows() {
   const auto held = lock();
   for (const auto& each : tables_)
     count += each.rows->bad_rows();
-  changes_->set_missing_rows(count, last_bad_record_);
+  changes_->set_missing_rows(count);
 }
 
 void followed_tables::note_warning(const std::string& text) {

@@ -3,6 +3,7 @@
 #include "pessoa/streams/run.hpp"
 #include "schema/base/result.hpp"
 #include "schema/topic_config.hpp"
+#include "streams/core/backlog_note.hpp"
 #include "streams/status/judgement.hpp"
 #include "streams/status/report_reading.hpp"
 #include "streams/worker/topology_record.hpp"
@@ -38,6 +39,7 @@ void add_lag(const client::topic_description& input, const client::group_descrip
     const auto position = std::max(each.log_start, stored == group.offsets.end() ? 0 : stored->committed);
     if (each.error) task.lag.reset();
     if (task.lag) *task.lag += std::max<int64_t>(0, each.high_watermark - position);
+    if (task.lag && stored != group.offsets.end()) *task.lag += backlog_in(stored->metadata);
     for (const auto& member : group.members)
       if (std::ranges::find(member.assignment, at) != member.assignment.end()) {
         task.owner = member.id;

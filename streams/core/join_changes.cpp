@@ -76,20 +76,14 @@ void join_changes::begin_reload() {
   const std::lock_guard after_the_last_user{tables_in_use_};
 }
 
-void join_changes::set_missing_rows(uint64_t count, std::string last_reason) {
+void join_changes::set_missing_rows(uint64_t count) {
   const std::lock_guard held{mutex_};
   missing_rows_ = count;
-  last_missing_reason_ = std::move(last_reason);
 }
 
 uint64_t join_changes::missing_rows() const {
   const std::lock_guard held{mutex_};
   return missing_rows_;
-}
-
-std::string join_changes::last_missing_reason() const {
-  const std::lock_guard held{mutex_};
-  return last_missing_reason_;
 }
 
 // -- for one task ---

@@ -34,7 +34,9 @@ public:
   bool refresh_next(timestamp wall);
   // An estimate, which is 0 only if nothing awaits a refresh.
   [[nodiscard]] uint64_t backlog() const;
-  [[nodiscard]] uint64_t bad_rows() const { return static_cast<uint64_t>(progress_.bad_rows) + bad_joined_rows_; }
+  [[nodiscard]] uint64_t bad_rows() const {
+    return static_cast<uint64_t>(progress_.bad_rows) + bad_joined_rows_;
+  }
 
   // -- the position and rereads ---
 
@@ -54,9 +56,10 @@ public:
   // Whether results that cannot be compared are taken as written; otherwise they are written again.
   [[nodiscard]] bool is_first_comparison() const { return progress_.is_first; }
 
-  [[nodiscard]] bool has_changes() const override { return needs_commit_; }
+  // A commit also tells whether there is a backlog.
+  [[nodiscard]] bool has_changes() const override { return needs_commit_ || had_backlog_ != (backlog() > 0); }
   // With each commit. Returns the offset to commit for the group.
-  std::optional<int64_t> save_progress(std::optional<int64_t> position);
+  std::optional<int64_t> save_progress(std::optional<int64_t> position, uint64_t backlog);
 
 private:
   static constexpr char row_space = 'r', index_space = 'i', progress_space = 'p';
@@ -105,6 +108,7 @@ private:
   row_progress progress_;
   std::optional<row_progress> saved_;
   bool needs_commit_ = false; // although no row and no position may have changed
+  bool had_backlog_ = false;  // at the last commit
   uint64_t bad_joined_rows_ = 0;
 
   // The record that was read last.

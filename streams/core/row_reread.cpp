@@ -16,8 +16,9 @@ void row_operator::load_progress() {
 
 // While a reread compares, the group's offset stays ahead of it: a worker of an earlier release that took over would
 // write all results from there again.
-std::optional<int64_t> row_operator::save_progress(std::optional<int64_t> position) {
+std::optional<int64_t> row_operator::save_progress(std::optional<int64_t> position, uint64_t backlog) {
   needs_commit_ = false;
+  had_backlog_ = backlog > 0;
   progress_.position = position.value_or(progress_.position);
   if (progress_.position < 0) return std::nullopt;
   progress_.group_offset = is_rereading() && progress_.compares

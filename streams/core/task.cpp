@@ -178,7 +178,7 @@ result<commit_batch> task::prepare_commit() {
     committed_positions_[i] = inputs_[i].position();
   batch.positions = committed_positions_;
   PESSOA_CHECK(guarded([&] {
-    save_positions(batch.positions);
+    save_tables(batch);
     for (const auto& each : operators_)
       each->prepare_commit();
     for (size_t i = 0; i < stores_.size(); ++i) {

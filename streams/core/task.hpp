@@ -10,6 +10,12 @@
 
 namespace pessoa::streams {
 
+// Of the tables in a task, now.
+struct table_status {
+  uint64_t backlog = 0; // refreshes that are due
+  uint64_t missing_rows = 0, missing_results = 0;
+};
+
 // The content of one transaction.
 struct commit_batch {
   outbox records;
@@ -17,12 +23,7 @@ struct commit_batch {
   std::vector<size_t> changelog_begins;
   std::vector<std::optional<int64_t>> positions; // of each input
   record_counts counts;
-};
-
-// Of the tables in a task, now.
-struct table_status {
-  uint64_t backlog = 0; // refreshes that are due
-  uint64_t missing_rows = 0, missing_results = 0;
+  table_status tables;
 };
 
 class task {
@@ -74,7 +75,7 @@ private:
   size_t run_rows(timestamp wall, const limits& limit);
   bool step_rows(timestamp wall);
   void take_results(const client::records& results, size_t cache_bytes);
-  void save_positions(std::vector<std::optional<int64_t>>& positions);
+  void save_tables(commit_batch& batch);
   template <class Work>
   result<void> guarded(Work work);
 

@@ -63,11 +63,13 @@ void task::take_results(const client::records& results, size_t cache_bytes) {
   }
 }
 
-// `positions`: of the inputs; afterwards, the offsets to commit.
-void task::save_positions(std::vector<std::optional<int64_t>>& positions) {
+// The batch has the positions of the inputs, and afterwards the offsets to commit.
+void task::save_tables(commit_batch& batch) {
+  auto& positions = batch.positions;
+  batch.tables = tables();
   for (const auto& [input, groups] : groups_)
     groups->save_position(positions[input]);
-  if (rows_ != nullptr) positions.front() = rows_->save_progress(positions.front());
+  if (rows_ != nullptr) positions.front() = rows_->save_progress(positions.front(), batch.tables.backlog);
 }
 
 int64_t task::corrected_offset(size_t input, int64_t group_offset) const {

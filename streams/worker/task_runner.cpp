@@ -1,6 +1,7 @@
 #include "streams/worker/task_runner.hpp"
 
 #include "client/rpc/admin_calls.hpp"
+#include "streams/core/backlog_note.hpp"
 
 #include <algorithm>
 
@@ -189,9 +190,10 @@ routine<void> task_runner::commit(session& at) {
   const auto describe = [&at](origin record) { return at.core->context().describe(record); };
   metrics counted;
   batch->counts.add_to(counted);
-  counted.missing_rows = at.core->tables().missing_rows;
-  counted.missing_results = at.core->tables().missing_results;
+  counted.missing_rows = batch->tables.missing_rows;
+  counted.missing_results = batch->tables.missing_results;
   report_.begin_commit(counted, offsets.positions);
+  if (!offsets.positions.empty()) append_backlog(offsets.positions.front().metadata, batch->tables.backlog);
   PESSOA_AWAIT(const auto ends, at.writer.commit(*batch, offsets, describe));
   if (!ends) {
     auto why = ends.error();

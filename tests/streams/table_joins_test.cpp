@@ -74,7 +74,7 @@ TEST_CASE("tables: a row that turns bad later is counted, and comes back", "[str
   table.move("ana", "?");
   driver.process();
   driver.restart();
-  table.changes->set_missing_rows(2, "a customer is bad");
+  table.changes->set_missing_rows(2);
   driver.process();
   CHECK(driver.metrics().bad_rows == 1);
   CHECK(driver.metrics().missing_rows == 3);

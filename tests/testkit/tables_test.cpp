@@ -173,6 +173,21 @@ TEST_CASE("tables on nodes: a changed statement applies to all rows and groups")
   CHECK(shop.w.read("out").size() == written);
 }
 
+TEST_CASE("tables on nodes: the description has a lag until the rows are refreshed") {
+  shop_fixture shop{1};
+  const auto lag = [&] {
+    return streams::describe(shop.w.cluster(), "app").value().stages.front().tasks.front().lag;
+  };
+  shop.write({{.key = "1", .value = "ana:5"}});
+  shop.run_to_end(shop.query(false));
+  shop.table.answers_rounds = false;
+  shop.start(shop.query(false));
+  CHECK(shop.w.run_until([&] { return lag() > 0; }, 30s));
+  shop.table.run_round();
+  shop.await_quiet();
+  CHECK(lag() == 0);
+}
+
 TEST_CASE("tables on nodes: a row whose tombstone was compacted away is retracted") {
   shop_fixture shop{1};
   const bool has_groups = GENERATE(true, false);
