@@ -64,9 +64,10 @@ void group_operator::push(const element& change, size_t) {
     state_.put(withdrawn_count_key)->extra = withdrawn_ += is_withdrawn ? 1 : -1;
     if (is_withdrawn) {
       ++context_.counts.withdrawn_results;
+      context_.counts.last_withdrawal = printable(*result_.withdrawn);
       context_.warnings["withdrawn result"] =
           "a result cannot be computed, and is withdrawn until its group changes: "
-          + printable(*result_.withdrawn);
+          + context_.counts.last_withdrawal;
     }
   }
   group->extra = items * group_flags_end + (result_.value ? has_result_flag : 0)

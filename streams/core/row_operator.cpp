@@ -216,9 +216,10 @@ void row_operator::set_bad(store::slot at, bool is_bad, bool was_judged) {
   state_.changed(at);
   if (!is_bad || was_judged) return;
   ++context_.counts.bad_rows;
+  context_.counts.last_bad_row = context_.describe(context_.present) + ": " + printable(*made_.bad);
   context_.warnings["bad row"] =
       "a stored row has turned bad, and is left out until it or a joined row is corrected: "
-      + context_.describe(context_.present) + ": " + printable(*made_.bad);
+      + context_.counts.last_bad_row;
 }
 
 void row_operator::update_index(std::string_view key, std::string_view before, std::string_view after) {

@@ -44,6 +44,7 @@ struct record_counts {
   int64_t last_late_time = 0;  // its record's timestamp, which in a repartition is its event time
   std::string last_late_place; // of its input record, if it has come through a repartition with that
   uint64_t withdrawn_results = 0, bad_rows = 0;
+  std::string last_withdrawal, last_bad_row;
 
   void add_to(metrics& totals) const;
 };

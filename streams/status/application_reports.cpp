@@ -14,7 +14,8 @@ namespace {
 using nlohmann::json;
 
 constexpr std::string_view statement_key = "statement", error_key = "error", retired_key = "counts",
-                           worker_prefix = "worker/", series_prefix = "counts/";
+                           worker_prefix = "worker/", series_prefix = "counts/", row_cause_key = "cause/row",
+                           result_cause_key = "cause/result";
 constexpr int report_version = 1;
 constexpr size_t statement_bytes_max = 32 << 10, error_bytes_max = 4 << 10;
 
@@ -127,6 +128,8 @@ void application_reports::apply(const client::received& record) {
       last_error_offset = record.offset;
     } else if (key == retired_key) {
       retired = retired_counts{decode_counts(value), value.at("series").get<std::set<std::string>>()};
+    } else if (key == row_cause_key || key == result_cause_key) {
+      (key == row_cause_key ? causes.row : causes.result) = value.at("text").get<std::string>();
     } else if (key.starts_with(series_prefix)) {
       // A former owner's copy may arrive after its successor's.
       const auto counts = decode_counts(value);
@@ -153,6 +156,8 @@ void application_reports::remove(std::string_view key) {
   if (key == statement_key) statement.reset();
   if (key == error_key) last_error.reset();
   if (key == retired_key) retired = {};
+  if (key == row_cause_key) causes.row.clear();
+  if (key == result_cause_key) causes.result.clear();
   if (key.starts_with(series_prefix)) series.erase(std::string{key.substr(series_prefix.size())});
   if (!key.starts_with(worker_prefix)) return;
   const std::string member{key.substr(worker_prefix.size())};
@@ -195,6 +200,15 @@ client::record application_reports::retired_record(const retired_counts& of) {
   auto value = encode_counts(of.counts);
   value["series"] = of.series;
   return report_record(retired_key, std::move(value));
+}
+
+std::vector<client::record> application_reports::cause_records(const missing_causes& of) {
+  std::vector<client::record> out;
+  if (!of.row.empty())
+    out.push_back(report_record(row_cause_key, {{"text", cut_text(of.row, error_bytes_max)}}));
+  if (!of.result.empty())
+    out.push_back(report_record(result_cause_key, {{"text", cut_text(of.result, error_bytes_max)}}));
+  return out;
 }
 
 } // namespace pessoa::streams

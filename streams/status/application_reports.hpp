@@ -66,6 +66,8 @@ public:
   [[nodiscard]] static client::record series_record(const std::string& id, const problem_counts& counts);
   [[nodiscard]] static client::record series_deletion(const std::string& id);
   [[nodiscard]] static client::record retired_record(const retired_counts& of);
+  // One for each that is not empty.
+  [[nodiscard]] static std::vector<client::record> cause_records(const missing_causes& of);
 
   bool is_empty = true; // it has no record that is understood
   std::optional<reported_statement> statement;
@@ -75,6 +77,7 @@ public:
   std::set<std::string> foreign_workers;        // of another topology topic
   std::map<std::string, problem_counts> series; // copies of those in the offsets, a few seconds behind; by id
   retired_counts retired;
+  missing_causes causes;
 
 private:
   void remove(std::string_view key);

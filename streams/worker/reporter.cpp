@@ -127,8 +127,10 @@ routine<void> reporter::finish() {
 
 bool reporter::has_news() const {
   if (member_.empty()) return false;
+  const auto& causes = findings_.latest_causes;
+  const bool has_findings = !findings_.latest_counts.empty() || !causes.row.empty() || !causes.result.empty();
   return version_ != written_version_ || !unconfirmed_counts_.empty()
-         || (!findings_.latest_counts.empty() && (own_.has_ended() || cluster_.now() >= counts_due_));
+         || (has_findings && (own_.has_ended() || cluster_.now() >= counts_due_));
 }
 
 routine<void> reporter::keep_reporting() {
@@ -203,8 +205,7 @@ std::vector<client::record> reporter::collect_counts(const application_reports& 
   for (const auto& [id, counts] : std::exchange(findings_.latest_counts, {}))
     if (const auto copy = stored.series.find(id); copy == stored.series.end() || copy->second != counts)
       unconfirmed_counts_[id] = counts;
-  std::vector<client::record> records;
-  records.reserve(unconfirmed_counts_.size());
+  auto records = application_reports::cause_records(std::exchange(findings_.latest_causes, {}));
   for (const auto& [id, counts] : unconfirmed_counts_)
     records.push_back(application_reports::series_record(id, counts));
   if (!records.empty()) counts_due_ = cluster_.now() + counts_interval;

@@ -16,7 +16,8 @@ client::new_topic make_reports_topic(const std::string& application, std::option
           {{"cleanup.policy", "compact"},
            {"segment.bytes", std::to_string(1 << 20)},
            {"max.message.bytes", std::to_string(1 << 20)},
-           {"message.timestamp.type", "LogAppendTime"}}};
+           {"message.timestamp.before.max.ms", std::to_string(INT64_MAX)},
+           {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}};
 }
 
 } // namespace

@@ -241,6 +241,11 @@ result<void> task_runner::apply_to_tables(const commit_batch& batch, const std::
 void task_runner::report(const session& at, const record_counts& counts) {
   auto& totals = worker_.totals;
   counts.add_to(totals);
+  auto& causes = worker_.findings.latest_causes;
+  if (counts.withdrawn_results > 0) causes.result = counts.last_withdrawal;
+  if (counts.bad.count > 0 && at.core->tables().missing_rows > 0)
+    causes.row = at.core->context().describe(counts.bad.last) + ": " + counts.last_bad_reason;
+  if (!counts.last_bad_row.empty()) causes.row = counts.last_bad_row;
   auto tell = [&](const record_counts::skipped& kind, const std::string& subject, uint64_t total,
                   const std::string& reason = {}) {
     if (kind.count == 0) return;

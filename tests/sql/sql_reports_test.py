@@ -260,7 +260,8 @@ class Counts(Reports):
 
         self.until(lambda: table_counts() == [1, 1, 1, 1], "a row and a result are missing")
         self.assertEqual(worker.stop(), 0)
-        self.assertRegex(self.text("describe", "sql-out"), r"1 bad row, 1 withdrawn result\nmissing: +1 row, .*\nmissing: +1 result ")
+        self.assertRegex(self.text("describe", "sql-out"),
+                         r"1 bad row, 1 withdrawn result\nmissing: +1 row, .*topic orders.*zero.*\nmissing: +1 result .*zero")
         self.insert(statement, "--on-bad-record", "skip")
         self.put("shops", [("1", {"id": 1, "share": 2})])
         self.put("orders", [("2", {"shop": 2, "amount": 4})])

@@ -35,16 +35,18 @@ std::string error_as_lines(const streams::reported_error& error) {
   return error.statement.empty() ? out : out + labelled_lines("it ran:", error.statement);
 }
 
-std::string counts_as_lines(const streams::problem_counts& counts) {
+std::string counts_as_lines(const streams::problem_counts& counts, const streams::missing_causes& causes) {
+  const auto latest = [](const std::string& cause) { return cause.empty() ? "" : "; the latest: " + cause; };
   auto out = labelled_lines("counts:", counted_noun(counts.late_records, "late record") + ", "
                                            + counted_noun(counts.bad_records, "bad record") + ", "
                                            + counted_noun(counts.bad_rows, "bad row") + ", "
                                            + counted_noun(counts.withdrawn_results, "withdrawn result"));
   if (counts.missing_rows > 0)
-    out += labelled_lines("missing:", counted_noun(counts.missing_rows, "row") + ", left out as bad");
+    out += labelled_lines("missing:", counted_noun(counts.missing_rows, "row") + ", left out as bad"
+                                          + latest(causes.row));
   if (counts.missing_results > 0)
-    out += labelled_lines("missing:",
-                          counted_noun(counts.missing_results, "result") + " that cannot be computed");
+    out += labelled_lines("missing:", counted_noun(counts.missing_results, "result")
+                                          + " that cannot be computed" + latest(causes.result));
   return out;
 }
 
@@ -56,7 +58,7 @@ std::string status_as_text(const streams::application_status& status) {
   if (!status.problem.empty()) out += labelled_lines("note:", status.problem);
   if (!status.statement.empty()) out += labelled_lines("statement:", status.statement);
   if (status.last_error) out += error_as_lines(*status.last_error);
-  return status.counts ? out + counts_as_lines(*status.counts) : out;
+  return status.counts ? out + counts_as_lines(*status.counts, status.causes) : out;
 }
 
 std::string summarize_error(const std::string& application, const streams::application_status& status) {

@@ -135,9 +135,14 @@ json application_status_as_json(const streams::application_status& status) {
                         {"past", error->is_past},
                         {"statement", text_or_null(error->statement)}};
   if (const auto& counts = status.counts)
-    out["counts"] = {{"lateRecords", counts->late_records}, {"badRecords", counts->bad_records},
-                     {"badRows", counts->bad_rows},         {"withdrawnResults", counts->withdrawn_results},
-                     {"missingRows", counts->missing_rows}, {"missingResults", counts->missing_results}};
+    out["counts"] = {{"lateRecords", counts->late_records},
+                     {"badRecords", counts->bad_records},
+                     {"badRows", counts->bad_rows},
+                     {"withdrawnResults", counts->withdrawn_results},
+                     {"missingRows", counts->missing_rows},
+                     {"missingResults", counts->missing_results},
+                     {"missingRowCause", text_or_null(status.causes.row)},
+                     {"missingResultCause", text_or_null(status.causes.result)}};
   return out;
 }
 

@@ -55,6 +55,7 @@ const boundNote = tasks => tasks.some(task => task.lag > 0 && !task.lagExact) &&
 // The most urgent first, with the tone of the badge.
 const CONDITIONS = {failed: 'bad', lost: 'bad', stalled: 'bad', restarting: 'warn', unknown: 'warn', running: 'good', stopped: '', inactive: ''};
 const urgency = ({condition}) => Object.keys(CONDITIONS).indexOf(condition);
+const latestCause = cause => cause ? 'The latest: ' + cause : [];
 const statementText = text => h('pre.statement', text.trimEnd());
 
 function errorNotice({condition, lastError: {message, remedy, time, past, atStart, endedWorker, statement}}) {
@@ -81,6 +82,8 @@ function applicationCard(found) {
     h('div.report',
       condition === 'lost' && notice('bad', 'A worker was killed or cut off, and none has taken over', 'Start the application again. It goes on from its last commit.'),
       problem && notice('warn', 'Part of this is unknown', problem),
+      counts?.missingRows > 0 && notice('warn', `${plural(counts.missingRows, 'row')} left out as bad`, latestCause(counts.missingRowCause)),
+      counts?.missingResults > 0 && notice('warn', `${plural(counts.missingResults, 'result')} cannot be computed`, latestCause(counts.missingResultCause)),
       found.lastError && errorNotice(found),
       statement && statementText(statement)),
     counts && countTiles(counts),

@@ -43,6 +43,11 @@ struct problem_counts {
   friend bool operator==(const problem_counts&, const problem_counts&) = default;
 };
 
+// Why the latest row was left out, and why the latest result was withdrawn. Untrusted text; each may be empty.
+struct missing_causes {
+  std::string row, result;
+};
+
 struct application_status {
   streams::condition condition = streams::condition::unknown;
   std::optional<int64_t> since_ms = {}; // when it stalled, failed or was stopped
@@ -50,6 +55,7 @@ struct application_status {
   std::optional<reported_error> last_error = {};
   std::optional<problem_counts> counts = {}; // none: no worker has reported, or the reports could not be read
   std::string problem = {};                  // why the reports could not be read
+  missing_causes causes = {};                // only of those that are missing now
 };
 
 } // namespace pessoa::streams
