@@ -197,6 +197,28 @@ class Troubles(StatusWorld):
         self.until_quiet()
         browser.see("Nothing needs attention")
 
+    @long_test
+    def test_a_query_is_stalled_while_its_output_is_offline_and_lost_when_it_is_killed(self):
+        self.start_three_nodes()
+        self.write("orders", [{"amount": 5}])
+        self.ok("topic", "create", "totals", "-p", "1", "--replicas", "1")
+        command = "sql", "--client-config", "session.timeout.ms=6000", "INSERT INTO totals SELECT amount FROM orders"
+        worker = self.spawn(*command)
+        self.until(lambda: self.ok("consume", "totals", "-e").out, "a result")
+        leader = self.ok("topic", "describe", "totals", "--output", "json").json()["partitions"][0]["leader"]
+        number, node = next((at + 1, each) for at, each in enumerate(self.nodes) if each.at["node"] == str(leader))
+        node.end(signal.SIGKILL)
+        self.write("orders", [{"amount": 6}])
+        browser = Browser(self, self.start_console().url)
+        browser.visit("overview")
+        self.assert_named(browser, "failed", "query sql-totals is stalled", "stalled")
+        self.start(self.path(str(number)), "--listen", node.rpc, "--peer-listen", node.at["peer"], new=False)
+        self.until_quiet()
+        worker.kill()
+        self.finding("failed", "query sql-totals has lost its workers")
+        self.spawn(*command)
+        self.until_quiet()
+
     def start_on_a_bucket_that_hangs(self):
         """The group billing is about to read evicted records. Returns the event that ends the hang."""
         self.env = {name: value for name, value in self.env.items() if not name.startswith("AWS_") and not name.lower().endswith("_proxy")}

@@ -46,7 +46,7 @@ status_finding about_all_groups(status_finding finding) {
 
 client::result<group_list> list_groups_and_queues(const examination& exam) {
   // A small lag may consist of transaction markers alone. Reading a large one would only make its number exact.
-  constexpr int64_t counted_lag_max = 1000;
+  static constexpr int64_t counted_lag_max = 1000;
   const auto patience = exam.patience();
   return gather_groups(
       exam.cluster,

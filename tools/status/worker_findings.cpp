@@ -68,8 +68,14 @@ std::optional<trouble> query_trouble(const streams::application_status& status) 
   case streams::condition::restarting:
     return trouble{status_severity::warning, "is restarting after an error" + cause};
   default:
-    return std::nullopt;
+    break;
   }
+  if (!status.counts) return std::nullopt;
+  if (const auto rows = static_cast<int64_t>(status.counts->missing_rows); rows > 0)
+    return trouble{status_severity::warning, "leaves out " + counted_things(rows, "bad row") + " of a table"};
+  if (const auto results = static_cast<int64_t>(status.counts->missing_results); results > 0)
+    return trouble{status_severity::warning, "cannot compute " + counted_things(results, "result")};
+  return std::nullopt;
 }
 
 } // namespace
@@ -141,7 +147,7 @@ part_findings examine_queries(const examination& exam, const std::vector<client:
     out.group_owners.emplace(each.application, query);
     if (const auto found = query_trouble(each.status))
       out.findings.push_back(exam.finding(found->severity, query, found->predicate));
-    else if (each.status.condition == streams::condition::unknown || !each.status.problem.empty())
+    if (each.status.condition == streams::condition::unknown || !each.status.problem.empty())
       unexamined.add(query, {each.is_denied ? ec::denied : ec::timed_out, each.status.problem});
   }
   unexamined.report(exam, show_all, out);
