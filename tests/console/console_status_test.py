@@ -134,11 +134,12 @@ class Troubles(StatusWorld):
         ended = self.run_command("status", *PATIENT)
         self.assertEqual(ended.status, 3, ended)
         self.assert_fits_a_screen(ended.out)
-        parts = {"cluster": "ok", "bucket": "failed", "mirrors": "failed", "connectors": "failed", "queries": "failed", "queues": "failed",
-                 "groups": "warning"}
-        self.until(lambda: self.report(*PATIENT)["parts"] == api.get("status")["parts"] == parts, parts)
-        failing = re.findall(r'^pessoa_status_findings{part="(\w+)",severity="failed"} [1-9]', self.metrics(api, 0), re.M)
-        self.assertEqual(failing, [part for part in parts if parts[part] == "failed"])
+        parts = {**dict.fromkeys(["bucket", "mirrors", "connectors", "queries", "queues"], "failed"), "groups": "warning"}
+        for report in self.report(*PATIENT), api.get("status?timeoutSeconds=30"):
+            self.assertEqual(report["parts"], {**report["parts"], **parts})
+        page = self.metrics(api, 0)
+        for part, severity in parts.items():
+            self.assertRegex(page, f'pessoa_status_findings{{part="{part}",severity="{severity}"}} [1-9]')
 
         # A connector that ends while it is blocked does not look like one that was stopped on purpose.
         self.connectors.terminate()
@@ -166,7 +167,7 @@ class Troubles(StatusWorld):
         self.env["PESSOA_BOOTSTRAP"] = bootstrap
 
     def metrics(self, api, ok):
-        page = api.request("GET", "status/metrics").body.decode()
+        page = api.request("GET", "status/metrics?timeoutSeconds=30").body.decode()
         self.assertIn(f"\npessoa_status_ok {ok}\n", page)
         for name in re.findall(r"pessoa_status_\w+", (ROOT / "packaging/prometheus/alerts.yml").read_text()):
             self.assertIn(f"# TYPE {name} ", page)

@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <atomic>
 #include <future>
-#include <iterator>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -64,15 +63,14 @@ part_findings find_hidden_topics(const examination& exam) {
                                             {ec::shutting_down, ""}, {"topic", "list"}))}};
 }
 
-// Health repeats the bucket's problems, some with a summary in front.
+// Health repeats most of the bucket's problems.
 void drop_repeated_reasons(std::vector<status_finding>& of_cluster,
                            const std::vector<status_finding>& of_bucket) {
-  std::erase_if(of_cluster, [&](const status_finding& reason) {
-    const std::string_view line{reason.message.data(), reason.message.size()};
-    return std::any_of(of_bucket.begin(), of_bucket.end(), [&](const status_finding& problem) {
-      return problem.severity == status_severity::failed && line.ends_with(problem.message);
-    });
-  });
+  std::set<std::string> problems;
+  for (const auto& problem : of_bucket)
+    problems.insert(problem.message);
+  std::erase_if(of_cluster,
+                [&problems](const status_finding& reason) { return problems.contains(reason.message); });
 }
 
 std::vector<status_finding> examine_all(const examination& exam, const status_options& options) {
