@@ -1,0 +1,96 @@
+"""Continuous queries over tables: bad rows, withdrawn results, limits, changed statements, notices and previews."""
+import signal
+import unittest
+
+from table_world import COMPACTED_SOON, TableWorld
+from world import BINARY
+
+SOURCE = "FROM orders o JOIN customers c ON c.id = o.customer"
+
+
+class Faults(TableWorld):
+    def await_output(self, topic, expected):
+        def difference():
+            self.check_running()
+            found = {key: value for key, value in dict(self.written(topic)).items() if value is not None}
+            return found != expected and f"{topic} has {found}, not {expected}\n{self.workers[-1].log()}"
+
+        self.wait(difference)
+
+    def await_missing(self, application, rows, results):
+        def difference():
+            counts = self.ok("streams", "describe", application, "--output", "json").json()
+            return (counts.get("missingRows"), counts.get("missingResults")) != (rows, results) and str(counts)
+
+        self.wait(difference)
+
+    def test_rows_and_results_are_missing_only_while_they_are_bad(self):
+        self.table("orders", [("1", {"customer": 1, "n": 6}), ("2", {"customer": 2, "n": 4}), ("3", {"customer": 2, "n": 2})])
+        self.table("customers", [("1", {"id": 1, "rate": 1}), ("2", {"id": 2, "rate": 1})])
+        worker = self.insert(f"INSERT INTO out SELECT 24 / sum(o.n * c.rate)::int AS x {SOURCE}", "--on-bad-record", "skip")
+        self.await_output("out", {"{}": {"x": 2}})
+        self.put("orders", [("3", {"customer": 2, "n": "n/a"})])
+        self.put("customers", [("1", {"id": 1, "rate": "n/a"})])
+        self.await_output("out", {"{}": {"x": 6}})
+        self.put("customers", [("2", {"id": 2, "rate": 0}), ("9", "no JSON")])
+        self.await_output("out", {})
+        self.await_log(worker, "the group {}: division by zero")
+        self.await_missing("sql-out", 3, 1)
+        self.put("customers", [("1", {"id": 1, "rate": 4}), ("9", None)])
+        self.await_output("out", {"{}": {"x": 1}})
+        self.await_missing("sql-out", 1, 0)
+
+    def test_a_row_beyond_the_limit_stops_an_aggregate_and_is_not_revised_in_a_join(self):
+        self.table("customers", [("1", {"id": 1, "text": "x" * 600_000})])
+        self.table("orders", [(str(i), {"customer": 1, "id": i}) for i in range(2)])
+        source = "FROM customers c JOIN orders o ON o.customer = c.id"
+        self.fails(1, "(?s)1 MiB.*the table that has the many rows", "sql", f"INSERT INTO a SELECT max(c.text) {source}")
+        self.await_log(self.insert(f"INSERT INTO b SELECT c.text {source} AND o.id = 0"), "is not stored")
+        self.assertEqual([len(value["text"]) for _, value in self.await_written("b", 1)], [600_000])
+
+    def test_a_changed_statement_applies_to_all_rows_or_is_refused(self):
+        def select(items="window_start AS minute, sum(n)", rest="", size="1 minute"):
+            return f"INSERT INTO out SELECT {items} FROM t {rest} GROUP BY tumble(at, '{size}')"
+
+        self.table("t", [(str(i), {"n": i, "at": f"2026-01-05T10:0{i // 2}:00Z"}) for i in range(4)])
+        first, second = ({"minute": f"2026-01-05T10:0{i}:00Z"} for i in range(2))
+        keys = [f'{{"minute":"{each["minute"]}"}}' for each in (first, second)]
+        worker = self.insert(select(), "--grace", "1s")
+        self.await_output("out", {keys[0]: first | {"sum": 1}, keys[1]: second | {"sum": 5}})
+        self.assertIn("--grace and --close-when-idle have no effect", worker.log())
+        self.end([worker])
+        for refused in (select(size="2 minutes"), select("window_start AS start, sum(n)"), select("window_start AS minute, max(n)")):
+            self.fails(1, "(?s)totals was: .*--name", "sql", refused)
+        self.insert(select("window_start AS minute, sum(n) * 10 AS tens", "WHERE n > 2"))
+        self.await_output("out", {keys[1]: second | {"tens": 30}})
+
+    def test_a_worker_warns_of_joined_tables_that_lose_rows_or_tombstones(self):
+        self.table("orders", [(str(i), {"customer": i}) for i in range(3)])
+        self.ok("topic", "create", "customers", *COMPACTED_SOON)
+        self.put("customers", [(str(i), {"id": i}) for i in range(3)])
+        self.stream("lands")
+        worker = self.insert(f"INSERT INTO out SELECT count(*) {SOURCE} LEFT JOIN latest(lands) l ON l.id = c.land")
+        self.await_output("out", {"{}": {"count": 3}})
+        self.await_log(worker, "retention can delete rows of the joined table lands")
+        for count in (2, 1):
+            self.assertNotIn("raise its delete.retention.ms", worker.log())
+            worker.process.send_signal(signal.SIGSTOP)
+            self.delete_unseen("customers", [(str(count), None)])
+            worker.process.send_signal(signal.SIGCONT)
+            self.await_output("out", {"{}": {"count": count}})
+        self.await_log(worker, "raise its delete.retention.ms")
+        self.assertNotIn("rows of the joined table customers", worker.log())
+
+    def test_a_preview_follows_both_tables(self):
+        self.table("orders", [("1", {"customer": 1, "n": "1.50"}), ("2", {"customer": 1, "n": 2})], 2)
+        self.table("customers", [("1", {"id": 1, "land": "PT"})])
+        preview = self.spawn([BINARY, "sql", "--follow", f"SELECT c.land, sum(o.n) {SOURCE} GROUP BY 1"])
+        self.await_log(preview, '{"land":"PT"}\t{"land":"PT","sum":3.50}')
+        self.put("orders", [("1", None)])
+        self.put("customers", [("1", {"id": 1, "land": "SE"})])
+        self.await_log(preview, '{"land":"PT"}\tnull')
+        self.await_log(preview, '{"land":"SE"}\t{"land":"SE","sum":2}')
+
+
+if __name__ == "__main__":
+    unittest.main()
