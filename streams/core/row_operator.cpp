@@ -1,6 +1,7 @@
 #include "streams/core/row_operator.hpp"
 
 #include "schema/error_reasons.hpp"
+#include "schema/topic_config.hpp"
 #include "streams/core/key_sample.hpp"
 
 #include <tuple>
