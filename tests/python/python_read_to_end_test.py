@@ -368,11 +368,19 @@ def test_a_table_whose_unread_tombstone_is_removed_is_not_shown(scene, name_of_r
 @each_table_reader
 def test_a_routine_compaction_does_not_stop_a_reader_that_loads_a_table(scene, name_of_reader, topic, until):
     """As above, but the deleted value was gone before the reader began."""
+    scene.cluster.admin().alter_topic(topic, config={"delete.retention.ms": 2000})  # the first round fixes the tombstone's end
     scene.producer.send(topic, None, key="0").result()
     compact(scene, topic, until, 0)
     scene.write(topic, [1001])
     compact(scene, topic, until, 1)  # the leader has heard of the first round when a second one ends
-    outcome = read_around(scene, READERS[name_of_reader], topic, lambda: purge(scene, topic, until, COUNT))
+
+    def await_removal():
+        with scene.cluster.consumer(topic) as consumer:
+            consumer.seek((topic, 0), COUNT)
+            if consumer.poll(PATIENCE)[0].offset > COUNT:
+                pytest.skip("the machine is so slow that the tombstone may have gone before the reader began")
+        compact(scene, topic, until, COUNT)
+    outcome = read_around(scene, READERS[name_of_reader], topic, await_removal)
     check_whole(outcome, [*range(2, COUNT), 1001])
 
 
@@ -514,18 +522,31 @@ def test_the_store_of_the_registry(scene, event, until, request):
     fill(scene, store, schema_change)
     request.addfinalizer(lambda: admin.delete_topic(store))
     subjects = command("schema", "list", "--output", "json", parse=lambda out: len(json.loads(out)["subjects"]))
-    if event in ("retention", "compaction"):  # neither can happen
-        with pytest.raises(pessoa.Error, match=store):
-            admin.delete_records((store, 0), 1) if event == "retention" else admin.alter_topic(store, config={"cleanup.policy": "compact"})
-        return
-    check_whole(meet(scene, event, subjects, store, until), range(COUNT))
+    if event == "arrival":
+        return check_whole(meet(scene, event, subjects, store, until), range(COUNT))
+    with pytest.raises(pessoa.Error, match="schema"):  # the node lets none of the others happen
+        if event == "retention":
+            admin.delete_records((store, 0), 1)
+        elif event == "compaction":
+            admin.alter_topic(store, config={"cleanup.policy": "compact"})
+        else:
+            meet(scene, event, subjects, store, until)
+    check_whole(subjects(scene, store), range(COUNT))
+
+
+def file_sink(scene, topic):
+    return connector_file(scene, f'[sink.{topic}]\ntype = "file"\ntopics = ["{topic}"]\ndirectory = "{scene.world.path(topic)}"\n'
+                                 'format = "values"\nobject_age = "200ms"\n')
+
+
+def copied(scene, topic):
+    return [number for path in sorted(Path(scene.world.path(topic)).rglob("*.jsonl")) for number in numbers_in(path.read_text())]
 
 
 @each_event
 def test_the_search_for_the_earlier_record_of_a_repeated_row(scene, event, topic, until):
     """A sink that appends skips the row only if it has seen that the partition still has its earlier record."""
-    directory = Path(scene.world.path(topic))
-    file = connector_file(scene, f'[sink.{topic}]\ntype = "file"\ntopics = ["{topic}"]\ndirectory = "{directory}"\nformat = "values"\n')
+    file = file_sink(scene, topic)
 
     def repeat():
         key = "500" if event == "markers" else str(WATCHED)  # an aborted record is no earlier one
@@ -538,7 +559,7 @@ def test_the_search_for_the_earlier_record_of_a_repeated_row(scene, event, topic
     if event != "markers":
         repeat()
     outcome = meet(scene, event, copy, topic, until, waits=True, is_second_pass=True)
-    written = [number for path in sorted(directory.rglob("*.jsonl")) for number in numbers_in(path.read_text())]
+    written = copied(scene, topic)
     assert written[:COUNT] == list(range(COUNT)) and 9999 not in written
     assert outcome.succeeded == (event in ("open_transaction", "arrival")), outcome.said
     assert outcome.succeeded or "has no earlier record" in outcome.said, outcome.said
@@ -569,8 +590,7 @@ def test_the_sample_of_keys(scene, event, name, until):
 
 
 def test_a_sink_that_is_to_end_names_the_open_transaction_that_it_waits_for(scene, topic, until):
-    directory = Path(scene.world.path(topic))
-    file = connector_file(scene, f'[sink.{topic}]\ntype = "file"\ntopics = ["{topic}"]\ndirectory = "{directory}"\nformat = "values"\n')
+    file = file_sink(scene, topic)
     with scene.cluster.producer(transactional_id=topic) as producer:
         producer.begin_transaction()
         scene.write(topic, range(COUNT, COUNT + 5), producer)
@@ -582,4 +602,4 @@ def test_a_sink_that_is_to_end_names_the_open_transaction_that_it_waits_for(scen
                 producer.commit_transaction()
         outcome = read_beside(scene, Reader(command("connect", "run", file, "-e"), "waits", ""), topic, commit_when_named)
     assert outcome.succeeded, outcome.said
-    assert [number for path in sorted(directory.rglob("*.jsonl")) for number in numbers_in(path.read_text())] == list(range(COUNT + 5))
+    assert copied(scene, topic) == list(range(COUNT + 5))
