@@ -10,24 +10,26 @@ namespace pessoa::cli {
 
 namespace {
 
-constexpr std::chrono::seconds idle_round_interval{1};
+constexpr std::chrono::seconds idle_round_interval{1}, stall_time{10}, start_check_interval{10};
 
 bool is_temporary(const client::error& why) {
   if (why.code == ec::unknown_topic || why.code == ec::unknown_topic_id) return false;
   return why.code == ec::timed_out || why.code == ec::disconnected || why.retriable();
 }
 
-std::optional<std::string> warn_of_retention(const client::topic_info& topic) {
-  const auto setting = [&topic](const char* name, const char* otherwise) {
-    const auto found = topic.config.find(name);
-    return found == topic.config.end() ? std::string{otherwise} : found->second;
-  };
-  if (setting("cleanup.policy", "delete").find("delete") == std::string::npos
-      || (setting("retention.ms", "") == "-1" && setting("retention.bytes", "-1") == "-1"))
-    return std::nullopt;
-  return joined("retention can delete rows of the joined table ", topic.name,
-                ", and a running query does not notice that; to keep them: pessoa topic alter ", topic.name,
-                " -c cleanup.policy=compact");
+std::string setting_of(const client::topic_info& topic, const char* name, const char* otherwise) {
+  const auto found = topic.config.find(name);
+  return found == topic.config.end() ? otherwise : found->second;
+}
+
+bool can_lose_records(const client::topic_info& topic) {
+  return setting_of(topic, "cleanup.policy", "delete").find("delete") != std::string::npos;
+}
+
+bool has_retention(const client::topic_info& topic) {
+  return can_lose_records(topic)
+         && (setting_of(topic, "retention.ms", "") != "-1"
+             || setting_of(topic, "retention.bytes", "-1") != "-1");
 }
 
 } // namespace
@@ -48,9 +50,17 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
                                                  make_part_decoder(self->decoding_));
     if (given.reports_changes) {
       rows->report_changes([self, i](const std::string& key) { self->note_change(i, key); });
-      if (auto warning = warn_of_retention(topics[i])) self->note_warning(*warning);
+      if (has_retention(topics[i]))
+        self->note_warning(
+            joined("retention can delete rows of the joined table ", topics[i].name,
+                   ", and a running query does not notice that; to keep them: pessoa topic alter ",
+                   topics[i].name, " -c cleanup.policy=compact"));
     }
-    self->tables_.push_back({std::move(reader), std::move(rows), i});
+    self->tables_.push_back({.reader = std::move(reader),
+                             .rows = std::move(rows),
+                             .source = i,
+                             .watches_starts = given.reports_changes && can_lose_records(topics[i])
+                                               && !has_retention(topics[i])});
   }
   self->thread_ = std::jthread{[self](const std::stop_token& stop) { self->follow(stop); }};
   return out;
@@ -67,8 +77,10 @@ followed_tables::followed_tables(client::cluster cluster, planned_query query, c
 
 client::result<topic_reader> followed_tables::open_reader(size_t source) {
   return topic_reader::open(cluster_, query_.topics[source], client::on_compaction::read_past_if_slow,
-                            fetch_bytes_beside(memory_),
-                            [this](const std::string& text) { note_warning(text); });
+                            fetch_bytes_beside(memory_), [this](const std::string& text) {
+                              const auto held = lock();
+                              warnings_.push_back(wait_reason_ = text);
+                            });
 }
 
 // -- for the worker ---
@@ -99,6 +111,13 @@ std::vector<const sql::row_table*> followed_tables::tables() const {
   for (const auto& each : tables_)
     out.push_back(each.rows.get());
   return out;
+}
+
+void followed_tables::report_long_wait() {
+  if (!changes_) return;
+  const auto held = lock();
+  changes_->set_stall(std::chrono::steady_clock::now() - round_ended_at_ < stall_time ? std::string{}
+                                                                                      : wait_reason_);
 }
 
 std::vector<std::string> followed_tables::take_warnings() {
@@ -139,6 +158,7 @@ void followed_tables::follow(const std::stop_token& stop) {
       warnings_.push_back("the joined tables cannot be read, so the query waits: "
                           + client::to_string(ended.error()));
     is_retrying_ = !ended;
+    if (!ended) wait_reason_ = client::to_string(ended.error());
     wake_.wait_until(held, stop, next_round,
                      [this] { return !is_retrying_ && (is_round_wanted_ || !wanted_.empty()); });
   }
@@ -171,12 +191,15 @@ client::result<void> followed_tables::run_round(const std::stop_token& stop) {
     report_changes();
     report_bad_rows();
     changes_->end_round();
+    watch_starts();
   }
   const auto held = lock();
   for (const auto& [partition, end] : ends)
     admitted_[partition] = std::max(admitted_[partition], end);
   std::erase_if(wanted_, [this](const auto& each) { return each.second <= admitted_[each.first]; });
   is_loaded_ = true;
+  wait_reason_.clear();
+  round_ended_at_ = std::chrono::steady_clock::now();
   return {};
 }
 
@@ -214,6 +237,26 @@ client::result<void> followed_tables::reload(table& stale, const client::error& 
                " times; raise its delete.retention.ms above the time that a worker may be away or "
                "needs to read it"));
   return {};
+}
+
+// A worker that starts later would lack the rows that this one keeps.
+void followed_tables::watch_starts() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < starts_due_) return;
+  starts_due_ = now + start_check_interval;
+  for (auto& each : tables_) {
+    if (!each.watches_starts) continue;
+    const auto& topic = query_.topics[each.source];
+    const auto ranges = source_.offsets_of(partitions_of({topic}));
+    if (!ranges) continue; // the next round reports the cause
+    if (each.first_ranges.empty()) each.first_ranges = *ranges;
+    each.watches_starts = std::equal(ranges->begin(), ranges->end(), each.first_ranges.begin(),
+                                     [](const auto& a, const auto& b) { return a.start == b.start; });
+    if (!each.watches_starts)
+      note_warning("records of the joined table " + topic.name
+                   + " were deleted without tombstones, and this worker keeps their rows; start all workers "
+                     "again to drop them");
+  }
 }
 
 // Requires: the lock. Before the first load has ended there is no task.

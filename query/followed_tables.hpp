@@ -42,6 +42,9 @@ public:
   // Null unless it reports changes.
   [[nodiscard]] std::shared_ptr<streams::detail::join_changes> changes() const { return changes_; }
 
+  // To be called regularly, because the thread itself may be the one that waits.
+  void report_long_wait();
+
   std::vector<std::string> take_warnings();
   // After it, no further record is admitted.
   [[nodiscard]] std::optional<client::error> failure() const;
@@ -52,6 +55,8 @@ private:
     std::unique_ptr<sql::row_table> rows;
     size_t source = 0;
     uint64_t reloads = 0;
+    bool watches_starts = false; // its records can be deleted, and no warning has said so
+    std::vector<client::offset_range> first_ranges = {};
   };
 
   followed_tables(client::cluster cluster, planned_query query, client::consumer source, options given);
@@ -61,6 +66,7 @@ private:
   client::result<void> run_round(const std::stop_token& stop);
   client::result<void> catch_up(table& behind, const std::stop_token& stop);
   client::result<void> reload(table& stale, const client::error& cause);
+  void watch_starts();
   void note_change(size_t source, const std::string& join_key);
   void report_changes();
   void report_bad_rows();
@@ -75,6 +81,7 @@ private:
   record_decoding decoding_;
   std::vector<table> tables_;
   bool is_retrying_ = false;
+  std::chrono::steady_clock::time_point starts_due_;
   std::shared_ptr<streams::detail::join_changes> changes_;
   std::vector<uint64_t> changed_keys_; // not reported yet
 
@@ -83,6 +90,8 @@ private:
   std::map<int32_t, int64_t> admitted_, wanted_; // ends, by partition
   bool is_loaded_ = false, is_round_wanted_ = false;
   uint64_t bad_records_ = 0, reported_bad_records_ = 0;
+  std::string wait_reason_; // empty after a round has ended
+  std::chrono::steady_clock::time_point round_ended_at_;
   std::string last_bad_record_;
   std::vector<std::string> warnings_;
   std::optional<client::error> failure_;

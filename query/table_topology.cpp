@@ -1,7 +1,10 @@
 #include "query/table_topology.hpp"
 
 #include "pessoa/streams/join_changes.hpp"
+#include "schema/base/crc32c.hpp"
+#include "sql/parser/parser.hpp"
 #include "sql/values/value_codec.hpp"
+#include "streams/core/reread_tag.hpp"
 
 template <>
 struct pessoa::streams::codec<pessoa::sql::retractable_group> {
@@ -51,9 +54,11 @@ sql::retractable_group& group_in(void* state) { return *static_cast<sql::retract
 
 } // namespace
 
-table_topology::table_topology(const sql::plan& of, const std::string& application, const std::string& target,
+table_topology::table_topology(const sql::plan& of, const std::string& statement,
+                               const std::string& application, const std::string& target,
                                followed_tables* tables, stream_schemas& schemas)
     : query_topology(of, application, tables, schemas) {
+  app_.tag(streams::reread_tag, std::to_string(crc32c(as_bytes(sql::join_tokens(statement)))));
   mapper_.report_lookups([this](size_t source, const std::string& key) {
     lookups_.push_back(streams::detail::join_digest(source, key));
   });

@@ -11,9 +11,9 @@ namespace pessoa::cli {
 
 class table_topology final : public query_topology {
 public:
-  // Requires: of.revises_results(); `tables` reports its changes.
-  table_topology(const sql::plan& of, const std::string& application, const std::string& target,
-                 followed_tables* tables, stream_schemas& schemas);
+  // Requires: of.revises_results(); `tables` reports its changes. `statement` is the text of the plan.
+  table_topology(const sql::plan& of, const std::string& statement, const std::string& application,
+                 const std::string& target, followed_tables* tables, stream_schemas& schemas);
 
 private:
   bool read(const client::received& record, std::string& columns);

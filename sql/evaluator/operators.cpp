@@ -204,12 +204,14 @@ expression compile_match(const syntax& node, expressions arguments, const expres
 }
 
 // A constant that stands in for a member, as in coalesce(price, '0.00'), must form one key with that member's equal values.
-expression respelt_constant(const expression& literal, const time_zone& zone) {
+expression respelt_constant(const expression& literal, const expression_compiler& compiler) {
   const auto text = to_text(literal.evaluate({}));
   const auto use = std::make_shared<member_use>();
   if (normal_number(text)) use->stand_ins.insert(text);
-  auto evaluate = [text, zone, use](const row&) -> value {
-    if (!use->is_matched) return text;
+  auto evaluate = [text, zone = compiler.zone(), ends = compiler.now_micros().has_value(),
+                   use](const row&) -> value {
+    // Of continuous queries, only those that match spellings have this decided.
+    if (!use->is_matched || (!ends && !root_of(use)->has_numbers)) return text;
     if (const auto number = normal_number(text); number && root_of(use)->has_numbers.value_or(false))
       return make_respelt(text, std::string{*number});
     return make_respelt(text, normal_time(text, zone).value_or(text));
@@ -236,9 +238,8 @@ type unify(expressions& alternatives, const expression_compiler& compiler) {
   }
   if (common == type::literal) common = type::text;
   for (auto& each : alternatives)
-    each = common == type::member && each.of == type::literal && compiler.now_micros()
-               ? respelt_constant(each, compiler.zone())
-               : compiler.coerce(std::move(each), common);
+    each = common == type::member && each.of == type::literal ? respelt_constant(each, compiler)
+                                                              : compiler.coerce(std::move(each), common);
   return common;
 }
 

@@ -56,7 +56,9 @@ void empty_cells::replace(values& columns) {
     if (auto* object = std::get_if<json_tree>(&columns[slot]);
         object != nullptr && source_.fields[slot].is_star()
         && (has_replaced
-            || (rules_[slot] != empty_text::text && object->text.find("\"\"") != std::string::npos)))
+            || ((rules_[slot] != empty_text::text
+                 || (source_.fields[slot].empty_is != empty_text::text && !warned_slots_.contains(slot)))
+                && object->text.find("\"\"") != std::string::npos)))
       replace_in_star(object->text, slot);
 }
 
@@ -99,6 +101,10 @@ void empty_cells::replace_in_star(std::string& object, size_t slot) {
     if (!is_empty_text(cell)) continue;
     const field member{field::origin::member, {{name}}, {}};
     const auto named = source_.slot_of(member);
+    if (!named && rules_[slot] != source_.fields[slot].empty_is && warned_slots_.insert(slot).second)
+      warnings_.push_back("* has empty text in " + describe(name)
+                          + ". It stays text here; a SELECT that ends makes it NULL if the member's other "
+                            "values are all numbers or times");
     if (named
             ? means_null(*named)
             : rules_[slot] != empty_text::text && find_content_(member) == member_content::numbers_or_times) {

@@ -619,6 +619,14 @@ void parse_into(statement& out, const time_zone& zone) {
 
 } // namespace
 
+std::string join_tokens(const std::string& text) {
+  const auto scanned = scan(text);
+  std::string out;
+  for (const auto& each : scanned.tokens())
+    if (each.text != ";") out.append(each.text) += ' ';
+  return out;
+}
+
 client::result<statement> parse_statement(std::string text, const time_zone& zone) {
   statement out{.text = std::move(text)};
   try {

@@ -14,6 +14,9 @@ client::result<statement> parse_statement(std::string text, const time_zone& zon
 // A condition alone, as the WHERE of a statement that selects nothing from the topic's records.
 client::result<statement> parse_condition(std::string text, const std::string& topic);
 
+// Its tokens, without comments and semicolons, and with one space behind each. Requires: the statement was parsed.
+std::string join_tokens(const std::string& text);
+
 // For advice: as a statement must spell it. Unlike to_text(), it quotes a keyword.
 std::string to_sql(const member_path& path);
 

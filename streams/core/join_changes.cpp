@@ -86,6 +86,16 @@ uint64_t join_changes::missing_rows() const {
   return missing_rows_;
 }
 
+void join_changes::set_stall(std::string reason) {
+  const std::lock_guard held{mutex_};
+  stall_ = std::move(reason);
+}
+
+std::string join_changes::stall() const {
+  const std::lock_guard held{mutex_};
+  return stall_;
+}
+
 // -- for one task ---
 
 join_changes::subscription::subscription(std::shared_ptr<join_changes> of, std::function<void()> wake)

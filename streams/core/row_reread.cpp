@@ -1,4 +1,5 @@
 // Stores a row task's position with each commit, and decides when its rows no longer fit the partition.
+#include "streams/core/reread_tag.hpp"
 #include "streams/core/row_operator.hpp"
 #include "streams/core/statement_tag.hpp"
 
@@ -9,6 +10,7 @@ namespace pessoa::streams {
 void row_operator::load_progress() {
   const auto& tags = context_.options.of->graph.tags;
   if (const auto tag = tags.find(statement_tag); tag != tags.end()) statement_ = tag->second;
+  if (const auto tag = tags.find(reread_tag); tag != tags.end()) statement_ += "; " + tag->second;
   progress_.statement = statement_;
   if (const auto stored = state_.find(std::string(1, progress_space)))
     saved_ = progress_ = *static_cast<const row_progress*>(stored->value.get());

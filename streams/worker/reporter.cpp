@@ -1,6 +1,7 @@
 #include "streams/worker/reporter.hpp"
 
 #include "client/worker/record_writer.hpp"
+#include "pessoa/streams/join_changes.hpp"
 #include "streams/core/statement_tag.hpp"
 #include "streams/status/judgement.hpp"
 #include "streams/worker/reports_topic.hpp"
@@ -28,6 +29,15 @@ bool follows_error(const application_reports& reports, client::group_description
   std::erase_if(group.members, [&](const auto& member) { return !reports.workers.contains(member.id); });
   const auto status = judge(reports, group);
   return status.condition != condition::stalled && status.last_error && !status.last_error->is_past;
+}
+
+std::optional<error> find_stalled_join(const plan& of) {
+  for (const auto& each : of.graph.nodes)
+    if (const auto* rows = std::get_if<detail::row_node>(&each.kind); rows != nullptr && rows->joins)
+      if (const auto reason = rows->joins->stall(); !reason.empty())
+        return with_remedy(ec::timed_out, "the joined tables cannot be followed: " + reason,
+                           "end any open transaction that it names, or see: pessoa cluster health");
+  return std::nullopt;
 }
 
 } // namespace
@@ -71,6 +81,7 @@ void reporter::observe() {
   }
   if (const auto& trouble = cluster_.lasting_trouble(); !stall && !trouble.empty())
     stall = with_remedy(ec::timed_out, "the input cannot be read: " + trouble, "pessoa cluster health");
+  if (!stall) stall = find_stalled_join(*plan_);
   has_worked_ = has_worked_ || (works && !stall);
   if (stall) {
     // The cause may differ from one attempt to the next.

@@ -3,7 +3,8 @@ import signal
 import unittest
 
 from table_world import COMPACTED_SOON, TableWorld
-from world import BINARY
+from tier import long_test
+from world import BINARY, PATIENCE
 
 SOURCE = "FROM orders o JOIN customers c ON c.id = o.customer"
 
@@ -19,7 +20,7 @@ class Faults(TableWorld):
 
     def await_missing(self, application, rows, results):
         def difference():
-            counts = self.ok("streams", "describe", application, "--output", "json").json()
+            counts = self.ok("streams", "describe", application, "--output", "json").json().get("counts") or {}
             return (counts.get("missingRows"), counts.get("missingResults")) != (rows, results) and str(counts)
 
         self.wait(difference)
@@ -80,6 +81,32 @@ class Faults(TableWorld):
             self.await_output("out", {"{}": {"count": count}})
         self.await_log(worker, "raise its delete.retention.ms")
         self.assertNotIn("rows of the joined table customers", worker.log())
+
+    def test_statements_that_differ_only_inside_quotes_are_told_apart(self):
+        self.table("t", [("1", {"state": "paid"}), ("2", {"price": "0.00", "state": "paid"}), ("3", {"sta te": "paid"})])
+        select = """INSERT INTO out SELECT coalesce(price, '0.00') AS p, count(*) FROM t WHERE "{}" = 'paid' GROUP BY 1"""
+        for name, count in (("sta te", 1), ("state", 2)):
+            worker = self.insert(select.format(name))
+            self.await_output("out", {'{"p":"0.00"}': {"p": "0.00", "count": count}})
+            self.end([worker])
+
+    @long_test
+    def test_a_joined_table_that_is_blocked_or_cut_is_reported(self):
+        def is_stalled():
+            return self.ok("streams", "describe", "sql-out", "--output", "json").json()["condition"] == "stalled"
+
+        self.table("orders", [("1", {"customer": 1})])
+        self.ok("topic", "create", "customers", "-c", "retention.ms=-1")
+        self.put("customers", [("1", {"id": 1, "land": ""})])
+        worker = self.insert("INSERT INTO out SELECT c.* FROM orders o JOIN latest(customers) c ON c.id = o.customer")
+        self.await_log(worker, "* has empty text in 'land'")
+        self.await_written("out", 1)
+        writer = self.open_transaction("customers", "slow", '{"id":2}')
+        self.until(is_stalled, "the query is stalled")
+        writer.communicate(timeout=PATIENCE)
+        self.until(lambda: not is_stalled(), "the query runs again")
+        self.ok("topic", "alter", "customers", "-c", "retention.ms=1", "-c", "segment.ms=500")
+        self.await_log(worker, "were deleted without tombstones")
 
     def test_a_preview_follows_both_tables(self):
         self.table("orders", [("1", {"customer": 1, "n": "1.50"}), ("2", {"customer": 1, "n": 2})], 2)

@@ -75,7 +75,8 @@ public:
     const std::string application = target ? application_of(options_, *target) : preview_name;
     const auto output = target.value_or(preview_name);
     if (*revises)
-      topology_ = std::make_unique<table_topology>(plan_, application, output, tables_.get(), schemas_);
+      topology_ = std::make_unique<table_topology>(plan_, flags_.settings.statement, application, output,
+                                                   tables_.get(), schemas_);
     else
       topology_ = std::make_unique<sql_topology>(plan_, application, output, options_.grace.value_or(0ms),
                                                  tables_.get(), schemas_);
@@ -118,6 +119,7 @@ private:
     std::stop_source stop;
     flags_.settings.on_metrics = [this, &stop](const streams::metrics& now) {
       if (!check_tables()) stop.request_stop();
+      if (tables_) tables_->report_long_wait();
       watch(now.records_read, now.tasks > 0 && now.running_tasks == now.tasks && now.lag == 0);
     };
     flags_.settings.explain_end = [this, &target](const client::result<void>& outcome) {

@@ -12,6 +12,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -44,6 +45,9 @@ public:
   // The rows of the joined tables that are left out as bad now. The task of partition 0 adds them to its own.
   void set_missing_rows(uint64_t count);
   [[nodiscard]] uint64_t missing_rows() const;
+  // Why no round has ended for a long time; empty once one has. The worker reports that it is stalled.
+  void set_stall(std::string reason);
+  [[nodiscard]] std::string stall() const;
 
   // -- for one task ---
 
@@ -85,6 +89,7 @@ private:
   std::unordered_map<uint64_t, uint64_t> numbers_; // by digest
   uint64_t next_number_ = 0;
   uint64_t missing_rows_ = 0;
+  std::string stall_;
 };
 
 } // namespace pessoa::streams::detail
