@@ -278,6 +278,7 @@ void followed_tables::report_bad_rows() {
   const auto held = lock();
   for (const auto& each : tables_)
     count += each.rows->bad_rows();
+  changes_->set_missing_cause(last_bad_record_);
   changes_->set_missing_rows(count);
 }
 

@@ -76,6 +76,16 @@ void join_changes::begin_reload() {
   const std::lock_guard after_the_last_user{tables_in_use_};
 }
 
+void join_changes::set_missing_cause(const std::string& cause) {
+  const std::lock_guard held{mutex_};
+  missing_cause_ = cause;
+}
+
+std::string join_changes::missing_cause() const {
+  const std::lock_guard held{mutex_};
+  return missing_cause_;
+}
+
 void join_changes::set_missing_rows(uint64_t count) {
   const std::lock_guard held{mutex_};
   missing_rows_ = count;

@@ -266,6 +266,8 @@ class Counts(Reports):
         self.put("shops", [("1", {"id": 1, "share": 2})])
         self.put("orders", [("2", {"shop": 2, "amount": 4})])
         self.until(lambda: table_counts() == [1, 1, 0, 0], "both are back")
+        self.put("shops", [("3", "no JSON")])
+        self.until(lambda: "topic shops" in (self.describe("sql-out")["counts"]["missingRowCause"] or ""), "the joined row is the cause")
 
 
 class Versions(Reports):

@@ -42,6 +42,9 @@ public:
   // Before a table is emptied. When it returns, no function of the row_node runs until a later round has begun and ended,
   // and then all tasks sweep. Requires: the caller holds no lock that those functions or the gate take.
   void begin_reload();
+  // Before set_missing_rows(): why the latest row of a joined table was left out.
+  void set_missing_cause(const std::string& cause);
+  [[nodiscard]] std::string missing_cause() const;
   // The rows of the joined tables that are left out as bad now. The task of partition 0 adds them to its own.
   void set_missing_rows(uint64_t count);
   [[nodiscard]] uint64_t missing_rows() const;
@@ -84,6 +87,7 @@ private:
   mutable std::mutex mutex_; // for all that follows, and the subscriptions' members
   std::vector<subscription*> subscriptions_;
   uint64_t begun_round_ = 0, ended_round_ = 0;
+  std::string missing_cause_;
   // All tasks share one queue of digests, each at its own place. A key that changes again moves to the back.
   std::map<uint64_t, uint64_t> queue_;             // by number
   std::unordered_map<uint64_t, uint64_t> numbers_; // by digest
