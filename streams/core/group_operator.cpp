@@ -10,7 +10,7 @@ namespace pessoa::streams {
 namespace {
 
 constexpr char group_space = 'v', record_key_space = 'k', entry_space = 'e';
-constexpr std::string_view group_position_key = "p", withdrawn_count_key = "w";
+constexpr std::string_view group_position_key = "p", withdrawn_count_key = "w", group_epoch_key = "l";
 
 // A group's `extra` is its number of items, above these flags.
 constexpr int64_t has_result_flag = 1, has_own_key_flag = 2, is_withdrawn_flag = 4, group_flags_end = 8;
@@ -28,6 +28,7 @@ group_operator::group_operator(task_context& context, const detail::group_node& 
     position_ = stored->time;
     applied_end_ = stored->extra;
   }
+  if (const auto stored = state_.find(group_epoch_key)) epoch_ = static_cast<int32_t>(stored->extra);
   if (const auto stored = state_.find(withdrawn_count_key)) withdrawn_ = stored->extra;
 }
 
@@ -138,8 +139,9 @@ std::optional<detail::group_entries::entry> group_operator::first(std::string_vi
 
 // -- the position ---
 
-void group_operator::save_position(std::optional<int64_t> position) {
+void group_operator::save_position(std::optional<int64_t> position, int32_t epoch) {
   if (!position || (*position == position_ && !has_applied_)) return;
+  if (epoch != epoch_) state_.put(group_epoch_key)->extra = epoch_ = epoch;
   const auto stored = state_.put(group_position_key);
   stored->time = position_ = *position;
   stored->extra = applied_end_;

@@ -13,7 +13,9 @@ public:
   [[nodiscard]] uint64_t withdrawn_results() const { return static_cast<uint64_t>(withdrawn_); }
 
   // With each commit: the position in the repartition.
-  void save_position(std::optional<int64_t> position);
+  void save_position(std::optional<int64_t> position, int32_t epoch);
+  // Of the leader that wrote the record before the stored position, or -1.
+  [[nodiscard]] int32_t epoch() const { return epoch_; }
   // A change must be applied exactly once, so an offset that would repeat or skip one gives way to the stored position.
   [[nodiscard]] int64_t corrected_offset(int64_t group_offset) const;
 
@@ -32,6 +34,7 @@ private:
   store& state_;
   detail::box tombstone_;
   int64_t position_ = -1, applied_end_ = 0, withdrawn_ = 0;
+  int32_t epoch_ = -1;
   bool has_applied_ = false; // since the last commit
 
   std::string_view group_; // of the change in hand

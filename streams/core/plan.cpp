@@ -273,6 +273,15 @@ const named_part* plan::find(const std::string& name) const {
   return found == names.end() ? nullptr : &*found;
 }
 
+bool leads_to(const plan& of, size_t stage, const std::string& output) {
+  const auto& own = of.stages[stage].outputs;
+  if (std::find(own.begin(), own.end(), output) != own.end()) return true;
+  for (size_t next = 0; next < of.stages.size(); ++next)
+    for (const auto& input : of.stages[next].inputs)
+      if (next != stage && input.written_by == stage && leads_to(of, next, output)) return true;
+  return false;
+}
+
 std::string topology_topic(const std::string& application) { return application + ".topology"; }
 
 std::string changelog_topic(const std::string& application, const std::string& name) {

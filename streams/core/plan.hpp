@@ -33,6 +33,12 @@ struct stage {
 // In the definition of windows, before the name of their calendar.
 inline constexpr const char* calendar_prefix = " ms, in days of ";
 
+// A topic of write(), as a worker has found it.
+struct output_topic {
+  std::string name, id;
+  bool is_restored = false;
+};
+
 struct named_part {
   std::string name;
   std::string definition; // everything that its stored data depends on, but for the partition count
@@ -60,6 +66,9 @@ struct plan {
   [[nodiscard]] const std::string& application() const { return graph.application; }
   [[nodiscard]] const named_part* find(const std::string& name) const;
 };
+
+// Whether the records of a stage reach this output topic, also through repartitions.
+bool leads_to(const plan& of, size_t stage, const std::string& output);
 
 std::string topology_topic(const std::string& application);
 std::string changelog_topic(const std::string& application, const std::string& name);

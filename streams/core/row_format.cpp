@@ -61,6 +61,7 @@ detail::state_type row_progress::type() {
       append_number(out, number);
     append_flags(out, {of.compares, of.is_first, of.lacks_output});
     append_sized(out, of.statement);
+    append_sized(out, of.output_ids);
     return true;
   };
   const auto decode = [](std::string_view in) {
@@ -71,6 +72,7 @@ detail::state_type row_progress::type() {
     of.at = static_cast<step>(take_number(in));
     take_flags(in, {&of.compares, &of.is_first, &of.lacks_output});
     of.statement = take_sized(in);
+    of.output_ids = take_sized(in);
     return detail::make_box(std::move(of));
   };
   return {encode, decode};

@@ -19,7 +19,7 @@ struct row_entry {
   bool is_bad = false;
   bool must_send = false;     // its next refresh sends its contribution even if that is unchanged
   bool is_unverified = false; // a reread has left it to the output topic to say what was written
-  bool has_result = false;    // `items` has a result, not the inputs of groups
+  bool has_result = false;    // `items` is what was written as its result, not the inputs of groups
   std::string
       columns;       // without them: why its record cannot be read and a newline, or nothing if it is deleted
   std::string items; // by encode_items()
@@ -37,13 +37,14 @@ struct row_progress {
   int64_t generation = 0;
   int64_t rows = 0, bad_rows = 0;
   std::string statement;
+  std::string output_ids; // of the topics that have its results, each before a space
 
   // -- of the latest reread ---
   step at = step::following;
   int64_t read_until = 0;    // earlier records have been read before
   bool compares = false;     // with the output topic
   bool is_first = false;     // the output's results are from a run that stored no rows
-  bool lacks_output = false; // that topic could not be read
+  bool lacks_output = false; // that topic could not be read, or had lost records
 
   friend bool operator==(const row_progress&, const row_progress&) = default;
   static detail::state_type type();

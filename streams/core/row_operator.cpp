@@ -11,6 +11,7 @@ namespace pessoa::streams {
 namespace {
 
 constexpr size_t row_overhead_bytes = 64; // its time, offset, generation, flags and lengths
+constexpr const char* too_large_reason = "its row and all that it contributes have more than 1 MiB";
 
 } // namespace
 
@@ -94,7 +95,12 @@ void row_operator::push(const element& record, size_t) {
 }
 
 void row_operator::pass_long_key(const element& record) {
-  if (has_row_) refuse_size(joined("its key has ", record.key->size(), " bytes, more than ", key_bytes_max));
+  const auto size = joined("its key has ", record.key->size(), " bytes, more than ", key_bytes_max);
+  if (has_row_ && aggregates_ && !is_first_read_)
+    context_.warnings["large row"] =
+        "warning: " + context_.describe(context_.present) + ": " + size + ", so it is left out";
+  else if (has_row_)
+    refuse_size(size);
   if (aggregates_ || (is_deferred_ && progress_.compares)) return;
   if (!is_computed_)
     contribute({*record.key, columns_, context_.options.partition, context_.present.offset, true});
@@ -111,6 +117,8 @@ store::slot row_operator::store_columns(store::slot at, const element& record) {
   auto& row = row_of(at);
   if (row.generation == progress_.generation && row.has_columns == has_row_ && row.columns == columns_)
     return at;
+  // The sweep after a reread has not got to this row, and would have told its groups.
+  if (row.generation >= 0 && row.generation != progress_.generation && aggregates_) row.must_send = true;
   row.generation = progress_.generation;
   row.has_columns = has_row_;
   // Not an assignment, which would keep the memory of a larger row.
@@ -126,7 +134,10 @@ bool row_operator::defer(store::slot at) {
   auto& row = row_of(at);
   row.must_send = !progress_.compares;
   row.is_unverified = progress_.compares;
-  if (progress_.compares) row.items.clear();
+  if (progress_.compares) {
+    row.items.clear();
+    row.has_result = false;
+  }
   note_change(at);
   if (stored_bytes(key_of(at), row.columns.size(), row.items.size(), row.lookups.size())
       > detail::row_bytes_max)
@@ -143,10 +154,19 @@ void row_operator::replace_contribution(store::slot at, const element* record) {
   const auto key = key_of(at);
   encode_items(made_.items, items_);
   encode_lookups(made_.lookups, lookups_);
-  const bool is_too_large =
+  bool is_too_large =
       (made_.is_too_large && !made_.bad)
       || stored_bytes(key, row.columns.size(), items_.size(), lookups_.size()) > detail::row_bytes_max;
-  if (is_too_large) refuse_size("its row and all that it contributes have more than 1 MiB");
+  // A seek has passed this record, and a later one may correct it.
+  if (is_too_large && aggregates_ && record != nullptr && !is_first_read_) {
+    clear_contribution();
+    items_.clear();
+    lookups_.clear();
+    made_.bad = too_large_reason;
+    row.has_columns = is_too_large = false;
+    row.columns = *made_.bad + '\n';
+  }
+  if (is_too_large) refuse_size(too_large_reason);
 
   const auto time = record != nullptr ? record->time : at->time;
   // A query that had no aggregates before has added nothing to any group.
@@ -170,7 +190,7 @@ void row_operator::replace_contribution(store::slot at, const element* record) {
 }
 
 bool row_operator::needs_result(const row_entry& row) const {
-  if (row.is_unverified && progress_.lacks_output) return !progress_.is_first;
+  if (row.is_unverified && progress_.lacks_output && !row.has_result) return !progress_.is_first;
   return row.must_send || (row.is_unverified && !progress_.compares) || row.items != items_;
 }
 
@@ -265,16 +285,21 @@ void row_operator::sample_key(std::string_view key) {
       joined("warning: the key ", pessoa::quoted(printable(std::string{key})), " of topic ",
              context_.stage().inputs.front().topic, " has rows in partitions ",
              std::min(*other, options.partition), " and ", std::max(*other, options.partition),
-             ", so it counts as two rows; write each key to one partition, and a tombstone to the other");
+             ", so it counts as two rows; write a tombstone to its old partition, and then the row again to "
+             "its new one");
 }
 
 void row_operator::refuse_size(const std::string& what) {
   const auto message = context_.describe(context_.present) + ": " + what;
   if (aggregates_)
-    throw task_failure{with_remedy(ec::message_too_large, message + ", so it cannot be stored",
-                                   node_.joins ? "begin the query with the table that has the many rows, and "
-                                                 "join the others to it; or use smaller rows and keys"
-                                               : "use smaller rows and keys, or fewer groups for each row")};
+    throw task_failure{with_remedy(
+        ec::message_too_large, message + ", so it cannot be stored",
+        joined(node_.joins
+                   ? "begin the query with the table that has the many rows, and join the others to it; or "
+                   : "",
+               "make the row smaller or delete it, and pass this version with: pessoa group seek ",
+               context_.options.of->application(), " --topic ", context_.stage().inputs.front().topic,
+               " --partition ", context_.options.partition, " --to ", context_.present.offset + 1))};
   context_.warnings["large row"] =
       "warning: " + message + ", so it is not stored, and its result does not follow the joined tables";
 }

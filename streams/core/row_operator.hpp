@@ -43,16 +43,17 @@ public:
   struct start {
     int64_t position = -1;      // of the input's reader; -1: its start
     std::string reread_cause;   // empty: no reread begins
-    bool adopts_output = false; // the output's results are from a run that stored no rows
+    bool adopts_output = false; // the output has results of a run that stored no rows
   };
   // Before any work. `group_offset`: -1 for none.
-  start resume(int64_t group_offset, bool has_missed_deletions);
+  start resume(int64_t group_offset, bool has_missed_deletions, const std::vector<output_topic>& outputs);
   [[nodiscard]] bool is_rereading() const { return progress_.at != row_progress::step::following; }
 
+  [[nodiscard]] bool compares() const { return is_rereading() && progress_.compares; }
   // If so, pass it every committed record of the output topic in order, and then end the comparison.
   [[nodiscard]] bool awaits_output() const { return progress_.at == row_progress::step::comparing; }
   void compare_with(const client::received& result);
-  void end_comparison(bool could_read);
+  void end_comparison(bool was_complete);
   // Whether results that cannot be compared are taken as written; otherwise they are written again.
   [[nodiscard]] bool is_first_comparison() const { return progress_.is_first; }
 

@@ -4,6 +4,7 @@
 #include "streams/core/statement_tag.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace pessoa::streams {
 
@@ -33,7 +34,14 @@ std::optional<int64_t> row_operator::save_progress(std::optional<int64_t> positi
   return progress_.group_offset;
 }
 
-row_operator::start row_operator::resume(int64_t group_offset, bool has_missed_deletions) {
+row_operator::start row_operator::resume(int64_t group_offset, bool has_missed_deletions,
+                                         const std::vector<output_topic>& outputs) {
+  const auto known_ids = std::exchange(progress_.output_ids, {});
+  const output_topic* new_output = nullptr;
+  for (const auto& each : outputs) {
+    if (!each.is_restored && known_ids.find(each.id) == std::string::npos) new_output = &each;
+    progress_.output_ids += each.id + ' ';
+  }
   if (!saved_ && group_offset <= 0) return {group_offset, {}};
   start out;
   if (!saved_)
@@ -44,6 +52,8 @@ row_operator::start row_operator::resume(int64_t group_offset, bool has_missed_d
                group_offset < 0 ? "no offset" : joined("offset ", group_offset));
   else if (progress_.statement != statement_)
     out.reread_cause = "the statement has changed";
+  else if (new_output != nullptr)
+    out.reread_cause = "the output topic " + new_output->name + " is new";
   else if (has_missed_deletions)
     out.reread_cause = "it has missed deletions";
   else
@@ -65,7 +75,7 @@ row_operator::start row_operator::resume(int64_t group_offset, bool has_missed_d
   progress_.statement = statement_;
   ++progress_.generation;
   sweep_from_.reset();
-  out.adopts_output = compares && !saved_;
+  out.adopts_output = compares && group_offset > progress_.group_offset;
   return out;
 }
 
@@ -96,11 +106,12 @@ void row_operator::compare_with(const client::received& result) {
   row.must_send = stored_bytes(*result.key, row.columns.size(), items_.size(), row.lookups.size())
                   > detail::row_bytes_max;
   row.items = row.must_send ? std::string{} : items_;
+  row.has_result = true;
   note_change(at);
 }
 
-void row_operator::end_comparison(bool could_read) {
-  progress_.lacks_output = !could_read;
+void row_operator::end_comparison(bool was_complete) {
+  progress_.lacks_output = !was_complete;
   follow_again();
 }
 

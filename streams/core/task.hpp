@@ -59,8 +59,8 @@ public:
   [[nodiscard]] row_operator* rows() const { return rows_; }
   // Passes records of the output topic to rows().
   result<void> compare_with(const client::records& results, size_t cache_bytes);
-  // Where the reader of an input begins, given the group's offset.
-  [[nodiscard]] int64_t corrected_offset(size_t input, int64_t group_offset) const;
+  // One of the operators that apply the changes in this input; null if it has none.
+  [[nodiscard]] const group_operator* groups_of(size_t input) const;
   [[nodiscard]] table_status tables() const;
 
 private:

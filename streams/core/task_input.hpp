@@ -24,6 +24,10 @@ public:
     return empty() ? position_ : records_[next_].offset;
   }
 
+  // Of the leader that wrote the record before position(), or -1.
+  void set_epoch(int32_t epoch) { epoch_ = epoch; }
+  [[nodiscard]] int32_t epoch() const { return epoch_; }
+
   // -- for the task ---
   // Whether the source's gate holds the next record back. Requires: !empty().
   [[nodiscard]] bool is_held() const { return !head_ && node_.gate && !node_.gate(records_[next_]); }
@@ -70,6 +74,7 @@ private:
   instant confirmed_as_of_ = instant::max();
   std::optional<instant> quiet_since_;
   bool has_reached_end_ = false;
+  int32_t epoch_ = -1;
 };
 
 } // namespace pessoa::streams

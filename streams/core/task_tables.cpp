@@ -68,14 +68,14 @@ void task::save_tables(commit_batch& batch) {
   auto& positions = batch.positions;
   batch.tables = tables();
   for (const auto& [input, groups] : groups_)
-    groups->save_position(positions[input]);
+    groups->save_position(positions[input], inputs_[input].epoch());
   if (rows_ != nullptr) positions.front() = rows_->save_progress(positions.front(), batch.tables.backlog);
 }
 
-int64_t task::corrected_offset(size_t input, int64_t group_offset) const {
+const group_operator* task::groups_of(size_t input) const {
   for (const auto& [read_by_groups, groups] : groups_)
-    if (read_by_groups == input) return groups->corrected_offset(group_offset);
-  return group_offset;
+    if (read_by_groups == input) return groups;
+  return nullptr;
 }
 
 table_status task::tables() const {

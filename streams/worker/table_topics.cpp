@@ -46,8 +46,8 @@ routine<client::known_topic> grow_changelog(cluster_access& cluster, const stage
     if (grown) {
       options.log(joined("warning: topic ", of.inputs.front().topic, " has gained partitions, so ",
                          change.name, " now has ", partitions,
-                         " too; a key that has moved to another partition counts as two rows, until its old "
-                         "partition gets a tombstone for it"));
+                         " too; a key that has moved to another partition counts as two rows, so write a "
+                         "tombstone to its old partition, and then the row again"));
       continue;
     }
     PESSOA_AWAIT_TRY(auto again, find_topic(cluster, change.name));

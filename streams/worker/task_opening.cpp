@@ -148,13 +148,16 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
     const client::topic_partition from{input.topic, partition_};
     const auto stored = std::ranges::find(offsets, from, &client::group_position::at);
     auto position = stored == offsets.end() ? client::group_position{} : *stored;
-    if (const auto own = at.core->corrected_offset(at.readers.size(), position.offset);
+    const auto* groups = at.core->groups_of(at.readers.size());
+    if (const auto own = groups != nullptr ? groups->corrected_offset(position.offset) : position.offset;
         own != position.offset) {
       worker_.options.log(
           joined(to_string(from), " goes on from offset ", own,
                  " instead of the group's, because its groups have every change before that"));
       position = {};
       position.offset = own;
+      // With the epoch, the reader notices if the log has lost changes. A restored log has other epochs.
+      if (worker_.layout.topics.at(input.topic).info.restore_source == 0) position.epoch = groups->epoch();
     }
     at.committed.push_back(position.offset);
     at.readers.emplace_back(worker_.cluster, from, worker_.layout.topics.at(input.topic).id, position.offset,

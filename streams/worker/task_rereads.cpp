@@ -38,8 +38,11 @@ routine<void> task_runner::ensure_row_changelog() {
 // Nothing is committed for the start of a reread: until its first commit, each opening finds the same cause.
 routine<void> task_runner::resume_rows(session& at) {
   const auto group_offset = at.committed.front();
-  const auto from =
-      at.core->rows()->resume(group_offset, std::exchange(reread_from_, std::nullopt) == group_offset);
+  std::vector<output_topic> outputs;
+  for (const auto& each : worker_.layout.outputs)
+    if (leads_to(*worker_.of, stage_index_, each.name)) outputs.push_back(each);
+  const auto from = at.core->rows()->resume(
+      group_offset, std::exchange(reread_from_, std::nullopt) == group_offset, outputs);
   if (from.adopts_output) PESSOA_AWAIT_CHECK(check_earlier_deletions(at));
   const auto input = at.readers.front().at();
   if (!from.reread_cause.empty())
@@ -68,6 +71,9 @@ routine<void> task_runner::check_earlier_deletions(session& at) {
 
 // The error makes the task open again. If a successor has moved the offset meanwhile, it may have read the tombstones.
 result<void> task_runner::reread_after(const session& at, const client::missed_deletions& missed) {
+  // The output may have results of rows that this reread has not stored yet.
+  if (at.core->rows()->compares() && missed.to > at.committed.front())
+    return on_missed_deletions(at, 0, missed);
   reread_from_ = at.committed.front();
   if (++missed_deletion_rereads_ > 1)
     worker_.log_sparingly(
@@ -89,31 +95,39 @@ routine<void> task_runner::compare_with_output(session& at) {
   if (closing_) co_return result<void>{};
   const raised_flag reading{worker_.is_reading_output};
   PESSOA_AWAIT_TRY(const auto output, find_topic(cluster, *stage_.row_output));
-  result<void> outcome;
-  for (int32_t i = 0; i < std::ssize(output.info.partitions) && outcome; ++i) {
-    PESSOA_AWAIT(outcome, read_results(at, output, i));
+  std::string obstacle;
+  const bool is_first = at.core->rows()->is_first_comparison();
+  for (int32_t i = 0; i < std::ssize(output.info.partitions); ++i) {
+    PESSOA_AWAIT(const auto is_whole, read_results(at, output, i));
+    if (!is_whole && is_whole.error().code != ec::topic_denied) co_return is_whole.error();
+    if (closing_) co_return result<void>{};
+    if (!is_whole) {
+      obstacle = "this worker may not read topic " + output.info.name;
+      break;
+    }
+    if (!*is_whole && is_first) obstacle = "old records of topic " + output.info.name + " have been deleted";
   }
-  if (closing_ && outcome) co_return outcome;
-  if (!outcome && outcome.error().code != ec::topic_denied) co_return outcome;
-  if (!outcome)
+  if (!obstacle.empty())
     worker_.log_sparingly(
         "unreadable output",
-        joined(
-            "warning: this worker may not read topic ", output.info.name, ", so it ",
-            at.core->rows()->is_first_comparison()
-                ? joined("takes the earlier results as they are, even if joined rows have changed since; to "
-                         "write all results again, stop the workers and run: pessoa group seek ",
-                         worker_.of->application(), " --topic ", stage_.inputs.front().topic, " --to start")
-                : std::string{
-                    "writes all results again; with the right to read it, only those that differ"}));
+        joined("warning: ", obstacle, ", so ",
+               is_first
+                   ? joined("results that cannot be compared stay as they are, even if joined rows have "
+                            "changed since; to "
+                            "write all results again, stop the workers and run: pessoa group seek ",
+                            worker_.of->application(), " --topic ", stage_.inputs.front().topic,
+                            " --to start")
+                   : std::string{
+                       "it writes all results again; with the right to read it, only those that differ"}));
   at.readers.front().pause(false);
-  at.core->rows()->end_comparison(outcome.ok());
+  at.core->rows()->end_comparison(obstacle.empty());
   cluster.step_within(duration::zero());
   co_return result<void>{};
 }
 
-// The former owner is fenced, so the high watermark lies beyond all results of this task.
-routine<void> task_runner::read_results(session& at, client::known_topic output, int32_t partition) {
+// The former owner is fenced, so the high watermark lies beyond all results of this task. Returns whether the
+// partition still begins at offset 0.
+routine<bool> task_runner::read_results(session& at, client::known_topic output, int32_t partition) {
   auto& cluster = worker_.cluster;
   const client::topic_partition from{output.info.name, partition};
   auto asking = cluster.call<std::vector<client::place_found>>([from](client::engine& core) {
@@ -121,6 +135,10 @@ routine<void> task_runner::read_results(session& at, client::known_topic output,
   });
   PESSOA_AWAIT_TRY(const auto ends, std::move(asking));
   const auto end = ends.front().offset.value_or(0);
+  auto asking_start = cluster.call<std::vector<client::place_found>>([from](client::engine& core) {
+    return client::find_places(core, {{from, client::at_start{}}});
+  });
+  PESSOA_AWAIT_TRY(const auto starts, std::move(asking_start));
   partition_reader reader{cluster, from, output.id, -1};
   for (int64_t position = 0; position < end && !closing_;) {
     PESSOA_CO_TRY(const auto slice, reader.read());
@@ -132,7 +150,7 @@ routine<void> task_runner::read_results(session& at, client::known_topic output,
     PESSOA_AWAIT_CHECK(
         cluster.yield(slice.records.empty() && position < end ? duration::max() : duration::zero()));
   }
-  co_return result<void>{};
+  co_return starts.front().offset.value_or(0) == 0;
 }
 
 } // namespace pessoa::streams

@@ -162,6 +162,11 @@ result<void> task_runner::on_read_error(session& at, size_t input, const error& 
   const auto where = at.core->context().describe({static_cast<uint32_t>(input), place.second});
   const auto& application = worker_.of->application();
   if (why.code != ec::offset_out_of_range || std::exchange(out_of_range_at_, place) != place) return why;
+  if (at.core->groups_of(input) != nullptr)
+    return fatal(with_remedy(
+        why.code, "the groups no longer fit the rows, because changes were lost: " + why.message,
+        "delete the output topics, and start over with: pessoa streams reset " + application + " --yes",
+        why.reason));
   if (const auto first = at.readers[input].truncated_at())
     return fatal(with_remedy(why.code, why.message,
                              joined("to process those too: pessoa group seek ", application, " --topic ",
@@ -178,6 +183,9 @@ result<void> task_runner::on_read_error(session& at, size_t input, const error& 
 // -- committing ---
 
 routine<void> task_runner::commit(session& at) {
+  for (size_t i = 0; i < at.readers.size(); ++i)
+    if (auto& input = at.core->input(i); at.core->groups_of(i) != nullptr && input.position())
+      input.set_epoch(at.readers[i].epoch(*input.position()));
   auto batch = at.core->prepare_commit();
   if (!batch) co_return fatal(batch.error());
   client::transaction_offsets offsets{worker_.of->application(), worker_.group.member_id(), {}};

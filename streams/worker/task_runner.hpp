@@ -80,7 +80,7 @@ private:
   routine<void> check_earlier_deletions(session& at);
   result<void> reread_after(const session& at, const client::missed_deletions& missed);
   routine<void> compare_with_output(session& at);
-  routine<void> read_results(session& at, client::known_topic output, int32_t partition);
+  routine<bool> read_results(session& at, client::known_topic output, int32_t partition);
   routine<void> commit(session& at);
   result<void> take_receipts(const session& at, const commit_batch& batch);
   result<void> apply_to_tables(const commit_batch& batch, const std::vector<int64_t>& ends);

@@ -201,14 +201,33 @@ private:
     co_return result<void>{};
   }
 
+  // In another topic with more partitions, keys belong to other tasks. Their former tasks would delete the new results.
+  [[nodiscard]] result<void> check_same_table(const stage& rows) const {
+    const auto& input = layout_.topics.at(rows.inputs.front().topic).info;
+    const auto before = recorded_.input_ids.find(input.name);
+    const bool is_same =
+        before != recorded_.input_ids.end() && (before->second == input.id || input.restore_source != 0);
+    if (!rows.row_output || is_same || recorded_.input_ids.empty()) return {};
+    return with_remedy(ec::invalid_config,
+                       "topic " + input.name
+                           + " is not the one whose rows the application has stored, and has more partitions",
+                       "delete the output topic " + *rows.row_output + ", and " + start_over());
+  }
+
   routine<void> ensure_internal(const named_part& part, std::string name, bool compacted) {
     const auto partitions = layout_.task_counts[part.stage];
     PESSOA_AWAIT_TRY(auto found, ensure_topic(cluster_, internal_topic(name, partitions, compacted)));
     if (const auto& owner = plan_.stages[part.stage];
         owner.has_rows && std::ssize(found.topic.info.partitions) < partitions) {
+      PESSOA_CO_CHECK(check_same_table(owner));
       PESSOA_AWAIT_TRY(found.topic, grow_changelog(cluster_, owner, partitions, options_));
     }
     const auto& info = found.topic.info;
+    // Its changes are of rows that the new state does not know.
+    if (part.stems_from_rows && part.repartitions && info.restore_source != 0
+        && !recorded_.names.contains(part.name))
+      co_return with_remedy(ec::invalid_config,
+                            "topic " + name + " was restored without the application's state", start_over());
     auto& ids = wanted_.names[part.name].topic_ids;
     if (const auto before = recorded_.names.find(part.name); before != recorded_.names.end())
       ids.insert(before->second.topic_ids.begin(), before->second.topic_ids.end());
@@ -283,6 +302,7 @@ private:
           co_return with_remedy(ec::invalid_config,
                                 "the output topic " + name + " is a mirror, and takes no records",
                                 "choose another output, or make it writable with 'pessoa mirror promote'");
+        layout_.outputs.push_back({name, found.topic.info.id, found.topic.info.restore_source != 0});
         if (found.created)
           options_.log(
               joined("created the output topic ", name, " with ", layout_.task_counts[i], " partitions"));

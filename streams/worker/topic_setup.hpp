@@ -12,6 +12,7 @@ struct topic_layout {
   std::map<std::string, client::known_topic> topics; // inputs and internal ones
   client::known_topic topology_topic;
   bool allows_provenance = false; // as the topology's record says
+  std::vector<output_topic> outputs = {};
 };
 
 // The arguments outlive the routine. After an error that is not permanent it may be repeated.

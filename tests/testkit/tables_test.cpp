@@ -16,6 +16,7 @@ struct shop_fixture {
   latest_values orders;
   std::string log;
   streams::metrics latest;
+  result<void> ended;
   int reports = 0, workers = 0;
   world w;
 
@@ -67,6 +68,13 @@ struct shop_fixture {
     const auto worker = start(app);
     await_quiet();
     stop(worker);
+  }
+
+  client::error failure_of(const streams::topology& app) {
+    const auto worker = w.spawn("failing", [this, app] { ended = streams::run(app, connect_to(w)); });
+    REQUIRE(w.run_until([&] { return worker.ended(); }, 1min));
+    REQUIRE_FALSE(ended.ok());
+    return ended.error();
   }
 
   latest_values output() {
@@ -225,12 +233,48 @@ TEST_CASE("tables on nodes: a join that stored no rows and has missed deletions 
   shop.run_to_end(shop.join_without_rows());
   shop.write({{.key = "2"}});
   shop.await_compaction_of("2");
-  result<void> ended;
-  const auto worker =
-      shop.w.spawn("new", [&] { ended = streams::run(shop.query(false), connect_to(shop.w)); });
-  REQUIRE(shop.w.run_until([&] { return worker.ended(); }, 1min));
-  REQUIRE_FALSE(ended.ok());
-  CHECK_THAT(ended.error().message, Contains("may keep deleted keys"));
+  CHECK_THAT(shop.failure_of(shop.query(false)).message, Contains("may keep deleted keys"));
+}
+
+TEST_CASE("tables on nodes: an output topic that was deleted is filled again") {
+  shop_fixture shop;
+  const bool has_groups = GENERATE(true, false);
+  shop.write({{.key = "1", .value = "ana:5"}, {.key = "2", .value = "rui:7"}});
+  shop.run_to_end(shop.query(has_groups));
+  client::admin{shop.w.cluster()}.delete_topic("out").value();
+  shop.run_to_end(shop.query(has_groups));
+  CHECK(shop.output() == shop.expected(has_groups));
+  CHECK_THAT(shop.log, Contains("because the output topic out is new"));
+}
+
+TEST_CASE("tables on nodes: results that retention has removed are not written again") {
+  shop_fixture shop{1};
+  shop.write({{.key = "1", .value = "ana:5"}, {.key = "2", .value = "rui:7"}});
+  shop.run_to_end(shop.join_without_rows());
+  client::admin{shop.w.cluster()}.delete_records({"out", 0}, 1).value();
+  shop.table.lands["rui"] = "FR";
+  shop.run_to_end(shop.query(false));
+  CHECK(shop.output() == latest_values{{"2", "FR:7"}});
+  CHECK_THAT(shop.log, Contains("old records of topic out have been deleted"));
+}
+
+TEST_CASE("tables on nodes: a seek passes an earlier version of a row that was too large") {
+  shop_fixture shop{1};
+  shop.write({{.key = "1", .value = "ana:5" + std::string(1 << 19, ' ')}});
+  shop.write({{.key = std::string(5000, 'k'), .value = "ana:1"}, {.key = "1", .value = "ana:6"}});
+  CHECK_THAT(shop.failure_of(shop.query(true)).hint, Contains("--topic orders --partition 0 --to 1"));
+  client::admin{shop.w.cluster()}.seek_group("app", {{{"orders", 0}, 2}}).value();
+  shop.run_to_end(shop.query(true));
+  CHECK(shop.output() == latest_values{{"PT", "6/6"}});
+}
+
+TEST_CASE("tables on nodes: a join refuses a new table with more partitions") {
+  shop_fixture shop{1};
+  shop.write({{.key = "1", .value = "ana:5"}});
+  shop.run_to_end(shop.query(false));
+  client::admin{shop.w.cluster()}.delete_topic("orders").value();
+  shop.w.create_topic("orders", 2);
+  CHECK_THAT(shop.failure_of(shop.query(false)).message, Contains("has more partitions"));
 }
 
 TEST_CASE("tables on nodes: the changelog of the rows gains partitions with the input") {
