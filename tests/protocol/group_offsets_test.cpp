@@ -32,6 +32,24 @@ TEST_CASE("group: what is committed is read back as it was written", "[group]") 
   CHECK(committed(w, 0) == 7);
 }
 
+TEST_CASE("group: a commit from outside keeps a worker's mark, and notes the move", "[group]") {
+  group_world w;
+  const auto store = [&](int64_t next, const std::string& metadata) {
+    auto asked = commit(-1, "", 0, next);
+    asked.offsets[0].metadata = metadata;
+    CHECK(w.ask<p::offsets_committed>(asked).offsets == all(group_error::none));
+    return w.ask<p::offsets_fetched>(fetch(0)).offsets.at(0).metadata;
+  };
+  CHECK(store(9, "note") == "note");
+  CHECK(store(8, "").empty());
+  CHECK(store(7, "pessoa began=2 inherited=5 backlog=4") == "pessoa began=2 inherited=5 backlog=4");
+  CHECK(store(7, "pessoa") == "pessoa began=2 inherited=5");
+  CHECK(store(0, "") == "pessoa began=2 inherited=5 moved=7 to=0");
+  CHECK(store(30, "pessoa") == "pessoa began=2 inherited=5 moved=7 to=30");
+  CHECK(store(12, "pessoa began=2 moved=7 to=0 backlog=4") == "pessoa began=2 moved=7 to=0 backlog=4");
+  CHECK(store(1, "pessoa") == "pessoa began=2 moved=12 to=1");
+}
+
 TEST_CASE("group: nothing is told before the log has it", "[group]") { // failures G7
   group_world w;
   two_members m{w};
