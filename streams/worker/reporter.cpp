@@ -171,6 +171,7 @@ routine<void> reporter::report() {
   while (member_.empty())
     PESSOA_AWAIT_CHECK(cluster_.yield());
   stored.workers.erase(member_);
+  stored.foreign_workers.erase(member_); // another cluster may have given the same id
   std::erase_if(others.members, [this](const client::group_member& each) { return each.id == member_; });
   if (own_.state == condition::running && !has_worked_ && follows_error(stored, others))
     change_state(condition::restarting);

@@ -73,6 +73,7 @@ class Conditions(Reports):
         self.ok("streams", "reset", "sql-totals", "--yes")
         self.assertNotIn(b"sql-totals", self.ok("topic", "list").out)
 
+    @long_test
     def test_errors_at_the_start_are_kept_once_the_application_exists(self):
         self.fails(4, "does not exist", *COUNT)
         self.assertNotIn(b"count.", self.ok("topic", "list").out)
@@ -151,10 +152,9 @@ class Conditions(Reports):
     @long_test
     def test_a_worker_is_stalled_while_its_output_is_offline(self):
         self.node.end()
-        self.nodes.remove(self.node)
-        self.node.process.stdout.close()
-        self.node.log.close()
+        unused = self.nodes.pop()
         self.start_three_nodes()
+        self.addCleanup(self.nodes.append, unused)
         self.stream("orders", [GOOD])
         self.ok("topic", "create", "counts", "-p", "1", "--replicas", "1")
         self.spawn([BINARY, *COUNT])
@@ -183,6 +183,7 @@ class Counts(Reports):
         self.until(lambda: self.counts("sql-minutes") == (1, 1), "both are counted")
         return worker
 
+    @long_test
     def test_a_late_record_is_located_in_its_source(self):
         worker = self.close_a_window("--on-bad-record", "skip")
         self.await_log(worker, "late records: 1 so far, the last in topic orders, with the event time 2026-03-02T03:40:30.000Z")
@@ -236,13 +237,16 @@ class Counts(Reports):
         self.ok("backup", self.path("backup"))
         self.start(self.path("second"))
         self.ok("restore", self.path("backup"))
+        saved = len(self.written("sql-minutes._reports.changelog"))
         restored = self.describe("sql-minutes")
         self.assertEqual((restored["condition"], restored["statement"], self.counts("sql-minutes")), ("inactive", MINUTES, (1, 1)))
         self.produce("orders", ["nonsense"])
         worker = self.minutes("--on-bad-record", "skip")
         self.until(lambda: self.counts("sql-minutes") == (1, 2), "it counts on")
-        self.assertEqual(worker.stop(), 0)
-        self.assertEqual(self.describe("sql-minutes")["condition"], "stopped")
+        self.until(lambda: len(self.written("sql-minutes._reports.changelog")) > saved, "the worker has reported")
+        worker.process.kill()  # it has the same member id as the worker at the source
+        self.until(lambda: self.describe("sql-minutes")["workers"] == 0, "its session expires")
+        self.assertEqual(self.describe("sql-minutes")["condition"], "lost")
 
     @long_test
     def test_bad_rows_and_withdrawn_results_are_shown(self):
@@ -261,7 +265,7 @@ class Counts(Reports):
         self.until(lambda: table_counts() == [1, 1, 1, 1], "a row and a result are missing")
         self.assertEqual(worker.stop(), 0)
         self.assertRegex(self.text("describe", "sql-out"),
-                         r"1 bad row, 1 withdrawn result\nmissing: +1 row, .*topic orders.*zero.*\nmissing: +1 result .*zero")
+                         r"1 row turned bad, 1 withdrawn result\nmissing: +1 row, .*topic orders.*zero.*\nmissing: +1 result .*zero")
         self.insert(statement, "--on-bad-record", "skip")
         self.put("shops", [("1", {"id": 1, "share": 2})])
         self.put("orders", [("2", {"shop": 2, "amount": 4})])

@@ -39,7 +39,7 @@ std::string counts_as_lines(const streams::problem_counts& counts, const streams
   const auto latest = [](const std::string& cause) { return cause.empty() ? "" : "; the latest: " + cause; };
   auto out = labelled_lines("counts:", counted_noun(counts.late_records, "late record") + ", "
                                            + counted_noun(counts.bad_records, "bad record") + ", "
-                                           + counted_noun(counts.bad_rows, "bad row") + ", "
+                                           + counted_noun(counts.bad_rows, "row") + " turned bad, "
                                            + counted_noun(counts.withdrawn_results, "withdrawn result"));
   if (counts.missing_rows > 0)
     out += labelled_lines("missing:", counted_noun(counts.missing_rows, "row") + ", left out as bad"

@@ -67,12 +67,12 @@ function errorNotice({condition, lastError: {message, remedy, time, past, atStar
 }
 
 function countTiles(counts) {
-  const tile = (label, number, note, missing) => stat(label, count(number), missing ? `${count(missing)} missing now` : note, missing ? 'bad' : number ? 'warn' : '');
+  const tile = (label, number, note) => stat(label, count(number), note, number ? 'warn' : '');
   return stats(
     tile('Late records', counts.lateRecords, 'came after their window had closed'),
     tile('Bad records', counts.badRecords, 'skipped, or kept as dead letters'),
-    tile('Bad rows', counts.badRows, 'turned bad in a table', counts.missingRows),
-    tile('Withdrawn results', counts.withdrawnResults, 'could not be computed', counts.missingResults));
+    tile('Rows turned bad', counts.badRows, 'after they had been read'),
+    tile('Withdrawn results', counts.withdrawnResults, 'could not be computed'));
 }
 
 function applicationCard(found) {
