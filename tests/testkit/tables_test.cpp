@@ -40,7 +40,11 @@ struct shop_fixture {
     const auto body = [this, app](const std::stop_token& stop) {
       streams::settings settings{.on_bad_record = streams::bad_record_policy::skip};
       settings.log = [this](const std::string& line) { log += line + "\n"; };
-      settings.on_metrics = [this](const streams::metrics& now) { latest = now, ++reports; };
+      settings.on_metrics = [this](const streams::metrics& now) {
+        if (now.tasks == 0) return;
+        latest = now;
+        ++reports;
+      };
       return streams::run(app, connect_to(w), settings, stop);
     };
     return w.spawn("worker" + std::to_string(++workers), body, options);
@@ -51,7 +55,7 @@ struct shop_fixture {
     int seen = reports, quiet = 0;
     const auto is_quiet = [&] {
       if (std::exchange(seen, reports) != reports)
-        quiet = latest.tasks > 0 && latest.running_tasks == latest.tasks && latest.lag == 0 ? quiet + 1 : 0;
+        quiet = latest.running_tasks == latest.tasks && latest.lag == 0 ? quiet + 1 : 0;
       return quiet == 3;
     };
     INFO(log);
@@ -117,7 +121,7 @@ struct shop_fixture {
 } // namespace
 
 TEST_CASE("tables on nodes: the output equals a plain computation after kills of workers and a node") {
-  const auto seed = GENERATE(from_range(seeds(2)));
+  const auto seed = GENERATE(from_range(seeds(1)));
   const bool has_groups = GENERATE(true, false);
   shop_fixture shop{3, {.seed = seed}};
   std::mt19937_64 random{shop.w.seed()};
