@@ -12,8 +12,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr size_t commit_bytes_min = 64 << 10, commit_bytes_max = 8 << 20;
-constexpr duration deletion_interval = 10s, gate_interval = 1ms, probe_interval = 400ms,
-                   silent_block_max = 3s;
+constexpr duration deletion_interval = 10s, gate_interval_min = 1ms, gate_interval_max = 50ms,
+                   probe_interval = 400ms, silent_block_max = 3s;
 
 } // namespace
 
@@ -82,6 +82,7 @@ routine<void> task_runner::serve() {
   session at{cluster, name_};
   PESSOA_AWAIT_CHECK(open(at));
   running_ = true;
+  auto gate_interval = gate_interval_min;
   for (auto commit_due = cluster.now();;) {
     if (stage_.has_rows && at.core->rows()->awaits_output()) PESSOA_AWAIT_CHECK(compare_with_output(at));
     const auto limit = limits();
@@ -106,6 +107,9 @@ routine<void> task_runner::serve() {
     for (size_t i = 0; i < at.readers.size(); ++i)
       at.readers[i].pause(*steps == 0 && !at.core->input(i).empty());
     const auto until_commit = at.core->has_changes() ? commit_due - cluster.now() : duration::max();
+    // A gate that waits for a slow node is asked ever more rarely, so that asking does not take the node's processor.
+    gate_interval = *steps == 0 && at.core->is_held() ? std::min(gate_interval * 5 / 4, gate_interval_max)
+                                                      : gate_interval_min;
     const auto wait = at.core->is_held() ? std::min(until_commit, gate_interval) : until_commit;
     PESSOA_AWAIT_CHECK(cluster.yield(*steps > 0 || commits ? duration::zero() : wait));
   }
