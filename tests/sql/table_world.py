@@ -71,7 +71,10 @@ class TableWorld(SqlWorld):
         """Each application has this number of workers, and has committed all its input."""
         def unsettled():
             self.check_running()
-            groups = {each["id"]: each for each in self.ok("group", "list", "--output", "json").json()}
+            listed = self.run_command("group", "list", "--output", "json")
+            if listed.status != 0:
+                return str(listed)
+            groups = {each["id"]: each for each in listed.json()}
             for name, count in members.items():
                 group = groups.get(name, {})
                 if (group.get("state", "").lower(), group.get("members"), group.get("lag")) != ("stable", count, 0):
