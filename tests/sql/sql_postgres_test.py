@@ -93,7 +93,8 @@ class FromPostgresToPostgres(TableWorld):
     @long_test
     def test_the_example_and_its_variants_while_workers_and_a_node_are_killed(self):
         self.node.end()
-        self.nodes.pop().log.close()
+        for each in (self.nodes.pop().log, *self.node.ports):
+            each.close()
         self.start_three_nodes()
         self.start_example(*VARIANTS)
         self.await_exact(REVENUE, PERIODS, RATES)
