@@ -17,8 +17,10 @@ pessoa_test(client
     wakeup_test.cpp
     work_plan_test.cpp
     deletion_watch_test.cpp
+    overloads_test.cpp
   LINK pessoa_fake_node)
 pessoa_compile_alone(leader_test.cpp)
+pessoa_compile_alone(overloads_test.cpp)
 target_compile_definitions(test_client PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(test_client PRIVATE -Wno-maybe-uninitialized) # as in client/CMakeLists.txt

@@ -431,6 +431,4 @@ TEST_CASE("consumer: a topic that is deleted ends with an error, passing trouble
   CHECK(c.poll(1s).error().code == ec::shutting_down);
 }
 
-TEST_CASE("consumer: to_string() takes a partition in braces") { CHECK(to_string({"t", 0}) == "t-0"); }
-
 } // namespace pessoa::client::test
