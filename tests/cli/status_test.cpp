@@ -47,7 +47,7 @@ TEST_CASE("status: a word is quoted so that no shell acts on it") {
         == "pessoa group describe -b h:1 -- --help");
 }
 
-TEST_CASE("status: thousands of findings fit every screen, and hide no other kind of trouble") {
+TEST_CASE("status: thousands of findings fit every screen, and hide no other kind of failure") {
   status_report report{"id", "host:1", {}};
   add_findings(report, status_severity::failed, status_part::connectors, 1000, 700);
   add_findings(report, status_severity::failed, status_part::queues, 1, 10);
@@ -57,8 +57,7 @@ TEST_CASE("status: thousands of findings fit every screen, and hide no other kin
       const auto text = status_as_text(report, {columns, lines, "pessoa status --all"});
       CHECK(screen_lines(text, columns) <= lines);
       CHECK_THAT(text, Contains("try: pessoa show connectors-0\n") && Contains("try: pessoa show queues-0\n")
-                           && Contains("try: pessoa show groups-0\n")
-                           && Contains("try: pessoa status --all\n")
+                           && !Contains("groups-0") && Contains("try: pessoa status --all\n")
                            && Contains("1,001 failed, 1,000 warnings"));
     }
   const auto all = status_as_text(report, {80, std::nullopt, "pessoa status --all"});

@@ -97,7 +97,7 @@ class Queues(ConsoleWorld, QueueWorld):
 
         self.assertEqual(self.ask("delete_records", name="jobs", offset=1, timeout_ms=60_000)["low_watermark"], [1])
         browser.visit("queues/mail")
-        browser.click("Retry")
+        browser.click("Retry all")
         browser.see("pessoa queue retry mail", "dialog")
         browser.click("Retry")
         browser.see("2 records put back", "dialog")

@@ -81,6 +81,12 @@ part_findings examine_bucket(const examination& exam) {
   const auto nodes = std::erase_if(status->nodes, [](const auto& node) { return node.error.has_value(); });
   const auto partitions =
       std::erase_if(status->partitions, [](const auto& each) { return each.state == "unknown"; });
+  // A node's problem would be repeated for each of its partitions.
+  for (const auto& node : status->nodes)
+    if (node.state == "failing" && !node.problem.empty())
+      std::erase_if(status->partitions, [&node](const auto& each) {
+        return each.leader == node.id && each.state == "failing" && each.damage.empty();
+      });
   part_findings out;
   for (const auto& problem : bucket_problems(*status))
     out.findings.push_back(exam.finding(status_severity::failed, status_part::bucket, problem, {"bucket"}));

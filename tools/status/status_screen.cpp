@@ -97,7 +97,7 @@ private:
   const size_t columns_;
 };
 
-// The first finding of each severity and part, and then the others.
+// The first finding of each severity and part, and then the others. Warnings come after all of those, in the same way.
 std::vector<size_t> in_order_of_showing(const std::vector<status_finding>& findings) {
   std::vector<size_t> order(findings.size());
   std::iota(order.begin(), order.end(), size_t{0});
@@ -105,6 +105,8 @@ std::vector<size_t> in_order_of_showing(const std::vector<status_finding>& findi
     return i == 0 || findings[i].severity != findings[i - 1].severity
            || findings[i].part != findings[i - 1].part;
   });
+  std::stable_partition(order.begin(), order.end(),
+                        [&findings](size_t i) { return findings[i].severity != status_severity::warning; });
   return order;
 }
 

@@ -77,7 +77,7 @@ export function overviewPage({signal}) {
         `${sample ? `of ${plural(sample.partitions + sample.internalPartitions, 'partition')}; ` : ''}${count(health.leaderless)} without a leader`,
         health.leaderless ? 'bad' : health.underReplicated ? 'warn' : ''));
   }, 1000);
-  return [heading('Overview', identity), status, summary,
+  return [heading('Overview', identity), summary, status,
     h('div.columns', card('Records per second', coverage, chart), card('Busiest topics', null, busiest)),
     nodes, diskNote, commandLine('pessoa status; pessoa cluster info')];
 }

@@ -111,10 +111,9 @@ function deadJobs(page, name, {error, letterTopic, jobs, next, dead, from}, refr
   return [
     jobs.length > 0 && h('div.dead-jobs', table({
       '>Letter': [job => recordLink(letterTopic, 0, job.letter, job.letter), job => job.letter],
-      'Record': job => recordLink(job.topic, job.partition, job.offset, `${job.topic}-${job.partition} at ${job.offset}`),
-      'Value': job => h('div.clip.key', h('code', job.valueStart ?? '–')),
-      'Died': job => dateTime(job.diedMs),
-      '>Deliveries': job => job.deliveries,
+      'Record': job => [recordLink(job.topic, job.partition, job.offset, `${job.topic}-${job.partition} at ${job.offset}`), ' ',
+        job.valueStart != null && h('div.clip.key', h('code', job.valueStart))],
+      'Died': [job => [dateTime(job.diedMs).replace(/\.\d+$/, ''), h('small.block', `at delivery ${job.deliveries}`)], job => job.diedMs],
       'Reason': job => h('pre', job.reason),
       '': job => !page.session.readOnly && button('Retry this', () => retryLetter(name, job, refresh), 'small'),
     }, jobs)),
@@ -124,7 +123,7 @@ function deadJobs(page, name, {error, letterTopic, jobs, next, dead, from}, refr
 
 function lettersCard(page, queue, found, refresh) {
   const topic = queue.config[LETTER_TOPIC];
-  return card('Dead jobs', topic && !page.session.readOnly && button('Retry', () => retryLetters(queue.name, refresh), 'primary'),
+  return card('Dead jobs', topic && !page.session.readOnly && button('Retry all', () => retryLetters(queue.name, refresh), 'primary'),
     found && deadJobs(page, queue.name, found, refresh),
     h('p.placeholder', topic ? [queue.dead === 0 && 'No job is dead now. ', 'All letters, also the retried ones, are in the topic ', link(path`topics/${topic}`, topic), '.']
       : 'The queue has no dead-letter topic, so its dead records are only counted.'));

@@ -40,8 +40,9 @@ function kindRows(findings) {
     const own = shown.filter(each => each.command === command);
     return h('li', badge(severity, TONES[severity]),
       h('div', own.map(each => h('p', each.message)),
-        rest > 0 && command === commands.at(-1) && h('small', `and ${count(rest)} more of this kind`)),
-      command ? commandLine(command) : h('span'), h('span', pageLink(part, own[0].name)));
+        rest > 0 && command === commands.at(-1) && h('small', `and ${count(rest)} more of this kind`),
+        command && commandLine(command)),
+      h('span', pageLink(part, own[0].name)));
   });
 }
 
