@@ -101,7 +101,7 @@ private:
       reader_->assign(all);
       look();
     };
-    process_.run(process_.core()->topic(order_result_topic).then(found));
+    process_.run(process_.core()->topic(order_result_topic).then(std::move(found)));
   }
 
   void look() {
