@@ -15,8 +15,8 @@ struct status_screen {
   std::string command_for_all = {}; // shows what was left out
 };
 
-// A report that does not fit has its messages shortened, and then findings left out. Each kind of trouble is shown once before
-// any is shown twice. Commands are never cut, and the first finding is always shown.
+// A report that does not fit has its messages shortened, and then findings left out. Each part shows one failure before any
+// shows two, and warnings come last. Commands are never cut, and the first finding is always shown.
 std::string status_as_text(const status_report& report, const status_screen& screen);
 
 } // namespace pessoa::cli
