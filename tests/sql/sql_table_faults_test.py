@@ -65,6 +65,7 @@ class Faults(TableWorld):
         self.insert(select("window_start AS minute, sum(n) * 10 AS tens", "WHERE n > 2"))
         self.await_output("out", {keys[1]: second | {"tens": 30}})
 
+    @long_test
     def test_a_worker_warns_of_joined_tables_that_lose_rows_or_tombstones(self):
         self.table("orders", [(str(i), {"customer": i}) for i in range(3)])
         self.ok("topic", "create", "customers", *COMPACTED_SOON)
@@ -76,6 +77,8 @@ class Faults(TableWorld):
         for count in (2, 1):
             self.assertNotIn("raise its delete.retention.ms", worker.log())
             worker.process.send_signal(signal.SIGSTOP)
+            # It answers any fetch that waits, so that the tombstone does not.
+            self.put("customers", [("0", {"id": 0})])
             self.delete_unseen("customers", [(str(count), None)])
             worker.process.send_signal(signal.SIGCONT)
             self.await_output("out", {"{}": {"count": count}})
