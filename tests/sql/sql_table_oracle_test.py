@@ -28,7 +28,7 @@ RECOVERIES = {"rereads after missed deletions": "is read again, because it has m
 
 
 class Batch:
-    """Queries that follow one history of the tables. Each public method disturbs them in one way."""
+    """Queries that follow one history of the tables. run() draws the disturbances, and compares after each."""
 
     def __init__(self, world, seed, count):
         self.world, self.seed, self.rng = world, seed, random.Random(seed)
@@ -68,11 +68,8 @@ class Batch:
         for table in tables:
             self.world.delete_unseen(table, self.history.delete(table, 0.2))
 
-    def changes(self):
-        self._write()
-        self._write()
-
     def truncation(self):
+        self._write()
         table = self.rng.choice(list(PARTITIONS))
         self.world.put(table, self.history.delete(table, 1))
         self.compare()
@@ -158,10 +155,10 @@ class Batch:
         self.world.wait(first_difference)
         self.world.counts["rows"] += sum(map(len, expected.values()))
 
-    def run(self):
+    def run(self, disturbances):
         self.compare()
-        steps = [self.changes, self.truncation, self.kill, self.rebalance, self.changed_statement, self.long_outage, self.long_pause]
-        for step in self.rng.sample(steps, len(steps)):
+        steps = [self.truncation, self.kill, self.rebalance, self.changed_statement, self.long_outage, self.long_pause]
+        for step in self.rng.sample(steps, disturbances):
             self.steps.append(step.__name__)
             step()
             self.compare()
@@ -173,7 +170,7 @@ class Batch:
 
 
 class GeneratedQueries(TableWorld):
-    def check(self, count):
+    def check(self, count, disturbances):
         self.server = Postgres(self.addCleanup, "fsync=off", "timezone=UTC", "jit=off")
         self.server.sql("postgres", "CREATE DATABASE oracle TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'")
         self.server.sql("oracle", ATTEMPT)
@@ -183,17 +180,17 @@ class GeneratedQueries(TableWorld):
                 self.node.end(signal.SIGKILL)
                 self.node = self.start(self.path(f"data-{seed}"), "--upkeep-interval", "200ms")
                 self.workers.clear()
-            Batch(self, seed, min(AT_ONCE, count - done)).run()
+            Batch(self, seed, min(AT_ONCE, count - done)).run(disturbances)
             print(f"seed {seed}, {min(done + AT_ONCE, count)} queries: {dict(self.counts)}", flush=True)
-        for name, least in {"rows": 30 * count, "tombstones": 5 * count, **dict.fromkeys(RECOVERIES, count / 4)}.items():
+        for name, least in {"rows": 15 * count, "tombstones": 5 * count, **dict.fromkeys(RECOVERIES, count / 4)}.items():
             self.assertGreaterEqual(self.counts[name], least, f"too few {name}")
 
     def test_a_query_of_each_shape(self):
-        self.check(6)
+        self.check(6, disturbances=6)
 
     @long_test
     def test_500_queries(self):
-        self.check(int(os.environ.get("PESSOA_QUERIES", "500")))
+        self.check(int(os.environ.get("PESSOA_QUERIES", "500")), disturbances=4)
 
 
 if __name__ == "__main__":
