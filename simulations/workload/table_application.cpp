@@ -111,6 +111,7 @@ private:
         if (const auto broken = output_.take(std::string{record.key.value_or("")}, record.value))
           return world_.fail(broken->check, broken->why);
       }
+    of_.changes_stored_ = input_->acknowledged();
     if (outage_at_ && world_.now() >= *outage_at_) begin_outage();
     if (deadline_ && !is_judged_) judge();
     process_.after(200 * millisecond, [this] { look(); });

@@ -42,7 +42,8 @@ public:
   // The part that has not finished since stop().
   [[nodiscard]] std::optional<std::string> open() const;
   void end();
-  [[nodiscard]] uint64_t committed_records() const { return results_read_; }
+  // Acknowledged changes of the orders, and results that were read.
+  [[nodiscard]] uint64_t committed_records() const { return changes_stored_ + results_read_; }
 
 private:
   class session; // from start() to end()
@@ -51,7 +52,7 @@ private:
   client_settings_source settings_;
   int32_t worker_count_, partitions_;
   world_time span_;
-  uint64_t results_read_ = 0;
+  uint64_t changes_stored_ = 0, results_read_ = 0;
   std::unique_ptr<session> session_;
 };
 

@@ -114,7 +114,9 @@ void table_input::send_changes() {
     record.partition = static_cast<int32_t>(id % partitions_);
     auto answered = [this, row = id](const client::result<client::delivery>& outcome) {
       unstored_.at(row).is_sent = false;
-      if (outcome) unstored_.erase(row);
+      if (!outcome) return;
+      unstored_.erase(row);
+      ++acknowledged_;
     };
     next.is_sent = producer_->append(order_topic, record, answered).ok();
   }

@@ -31,6 +31,7 @@ public:
   // Without the unreadable ones.
   [[nodiscard]] const order_table& orders() const { return orders_; }
   [[nodiscard]] const region_table& regions() const { return regions_; }
+  [[nodiscard]] uint64_t acknowledged() const { return acknowledged_; }
 
 private:
   struct change {
@@ -58,6 +59,7 @@ private:
   std::map<int64_t, change> unstored_;
   std::vector<int64_t> active_, resting_;
   int64_t next_id_ = steady_rows, last_amount_ = 0;
+  uint64_t acknowledged_ = 0;
   bool stopped_ = false;
 };
 
