@@ -19,7 +19,7 @@ from table_world import COMPACTED_SOON, Outputs, TableWorld
 from tier import long_test
 
 SEED = int(os.environ.get("PESSOA_SEED", "1"))
-AT_ONCE = 12
+AT_ONCE = int(os.environ.get("PESSOA_AT_ONCE", "12"))  # twelve queries need about half a core
 PARTITIONS = {"orders": 2, "customers": 2, "payments": 1}
 # The lines of workers that show that a disturbance has had its effect.
 RECOVERIES = {"rereads after missed deletions": "is read again, because it has missed deletions",
