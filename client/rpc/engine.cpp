@@ -543,6 +543,11 @@ metadata_cache::verdict engine::take(const metadata_question& q, const metadata_
     else
       ++at;
   }
+  // A list of all topics drops those that it lacks from the cache, also internal ones that the user may ask for but not list.
+  const auto is_unknown = [this](const std::string& name) {
+    return !cache_.topic(name) && !cache_.missing(name);
+  };
+  if (q.all && std::any_of(followed_.begin(), followed_.end(), is_unknown)) refresh(true);
   return verdict;
 }
 
