@@ -55,7 +55,7 @@ constexpr remedy_row remedy_rows[] = {
    .library = "with key_by() right behind read(), an input may grow"},
   {.code = remedy_code::undo_topology_change, .command = "use the former flags, or another application id",
    .library = "undo the change; or give a changed operator a new name and forget() the old one",
-   .sql = "use the former statement and --grace, or a new --name"},
+   .sql = "use the former statement and flags, or a new --name"},
 };
 // clang-format on
 

@@ -9,6 +9,10 @@ namespace pessoa::streams {
 
 client::error with_remedy_for(remedy_wording wording, client::error why, const std::string& application) {
   const auto text = [wording](remedy_code code) { return remedy_text(code, wording); };
+  // A table's remedy is worded where its row is read, because it names the offset.
+  if (why.reason == error_reason::record_not_decodable && !why.hint.empty()
+      && why.hint != application_error(why.code, {}, why.reason).hint)
+    return why;
   const auto or_tolerate = ", or " + text(remedy_code::tolerate_bad_records);
   const auto start_over = "start over with: pessoa streams reset " + application + " --yes";
   const std::pair<error_reason, std::string> hints[] = {

@@ -3,7 +3,10 @@
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
 #include "streams/core/key_sample.hpp"
+#include "streams/core/remedies.hpp"
+#include "streams/core/statement_tag.hpp"
 
+#include <algorithm>
 #include <tuple>
 
 namespace pessoa::streams {
@@ -12,6 +15,25 @@ namespace {
 
 constexpr size_t row_overhead_bytes = 64; // its time, offset, generation, flags and lengths
 constexpr const char* too_large_reason = "its row and all that it contributes have more than 1 MiB";
+
+// The reread that follows a seek judges only the latest version of each row.
+std::string pass_version(const task_context& context) {
+  return joined("pass this version with: pessoa group seek ", context.options.of->application(), " --topic ",
+                context.stage().inputs.front().topic, " --partition ", context.options.partition, " --to ",
+                context.present.offset + 1);
+}
+
+void reject_row(task_context& context, const std::string& reason) {
+  try {
+    context.reject(ec::invalid_record, "it cannot be decoded: " + reason, error_reason::record_not_decodable);
+  } catch (task_failure& failure) {
+    const bool is_sql = context.options.of->graph.tags.contains(statement_tag);
+    auto& why = failure.why;
+    why = with_remedy_for(is_sql ? remedy_wording::sql : remedy_wording::library, why, {});
+    why.hint += "; or correct or delete the row, and " + pass_version(context);
+    throw;
+  }
+}
 
 } // namespace
 
@@ -73,8 +95,7 @@ bool row_operator::read(const client::received& record) {
   is_computed_ = !has_row_ || is_first_read_;
   if (has_row_ && is_computed_) contribute({*record.key, columns_, record.partition, record.offset, true});
   if (made_.bad && is_first_read_)
-    context_.reject(ec::invalid_record, "it cannot be decoded: " + *made_.bad,
-                    error_reason::record_not_decodable);
+    reject_row(context_, *made_.bad);
   else if (!record.key && is_first_read_)
     context_.count(context_.counts.nulls);
   return record.key.has_value();
@@ -115,7 +136,10 @@ store::slot row_operator::store_columns(store::slot at, const element& record) {
     if (has_row_) sample_key(*record.key);
   }
   auto& row = row_of(at);
-  if (row.generation == progress_.generation && row.has_columns == has_row_ && row.columns == columns_)
+  // A join's row keeps the latest time of its results, which a revision must exceed.
+  const auto latest = aggregates_ || row.generation < 0 ? record.time : std::max(at->time, record.time);
+  if (row.generation == progress_.generation && row.has_columns == has_row_ && row.columns == columns_
+      && (aggregates_ || latest == at->time))
     return at;
   // The sweep after a reread has not got to this row, and would have told its groups.
   if (row.generation >= 0 && row.generation != progress_.generation && aggregates_) row.must_send = true;
@@ -123,7 +147,7 @@ store::slot row_operator::store_columns(store::slot at, const element& record) {
   row.has_columns = has_row_;
   // Not an assignment, which would keep the memory of a larger row.
   std::string{columns_}.swap(row.columns);
-  at->time = record.time;
+  at->time = latest;
   at->extra = context_.present.offset;
   note_change(at);
   return at;
@@ -168,6 +192,8 @@ void row_operator::replace_contribution(store::slot at, const element* record) {
   }
   if (is_too_large) refuse_size(too_large_reason);
 
+  // If the output has gained partitions, readers take the result with the later timestamp.
+  if (!aggregates_ && record == nullptr && row.has_result && row.items != items_) ++at->time;
   const auto time = record != nullptr ? record->time : at->time;
   // A query that had no aggregates before has added nothing to any group.
   if (aggregates_ && row.has_result) row.items.clear();
@@ -297,9 +323,7 @@ void row_operator::refuse_size(const std::string& what) {
         joined(node_.joins
                    ? "begin the query with the table that has the many rows, and join the others to it; or "
                    : "",
-               "make the row smaller or delete it, and pass this version with: pessoa group seek ",
-               context_.options.of->application(), " --topic ", context_.stage().inputs.front().topic,
-               " --partition ", context_.options.partition, " --to ", context_.present.offset + 1))};
+               "make the row smaller or delete it, and ", pass_version(context_)))};
   context_.warnings["large row"] =
       "warning: " + message + ", so it is not stored, and its result does not follow the joined tables";
 }

@@ -122,7 +122,8 @@ void application_reports::apply(const client::received& record) {
     const bool is_foreign = value.value("topology", topology_id_) != topology_id_;
     if (key == statement_key) {
       statement =
-          reported_statement{value.at("text").get<std::string>(), value.at("checksum").get<std::string>()};
+          reported_statement{value.at("text").get<std::string>(), value.at("checksum").get<std::string>(),
+                             value.value("inputs", std::set<std::string>{})};
     } else if (key == error_key) {
       last_error = is_foreign ? std::nullopt : std::optional{decode_error(value)};
       last_error_offset = record.offset;
@@ -168,7 +169,7 @@ void application_reports::remove(std::string_view key) {
 // -- writing ---
 
 client::record application_reports::statement_record(const reported_statement& of) {
-  return report_record(statement_key, {{"text", of.text}, {"checksum", of.checksum}});
+  return report_record(statement_key, {{"text", of.text}, {"checksum", of.checksum}, {"inputs", of.inputs}});
 }
 
 client::record application_reports::error_record(const reported_error& of) const {

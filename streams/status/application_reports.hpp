@@ -27,7 +27,8 @@ reported_error make_reported_error(const client::error& why, int64_t time_ms);
 
 struct reported_statement {
   std::string text;
-  std::string checksum; // as in the topology's record
+  std::string checksum;              // as in the topology's record
+  std::set<std::string> inputs = {}; // the topics that its tasks read; empty if unknown
 
   // Cuts a long text.
   static reported_statement of(std::string_view text, std::string checksum);

@@ -18,19 +18,25 @@ std::set<std::string> member_ids(const client::group_description& group) {
   return ids;
 }
 
-// A task with several inputs has its series in each of their offsets.
-std::map<std::string, problem_counts> committed_series(const client::group_description& group) {
+bool is_read(const application_reports& reports, const std::string& topic) {
+  return !reports.statement || reports.statement->inputs.empty() || reports.statement->inputs.contains(topic);
+}
+
+// A task with several inputs has its series in each of their offsets. Nothing is missing from a former input.
+std::map<std::string, problem_counts> committed_series(const application_reports& reports,
+                                                       const client::group_description& group) {
   std::map<std::string, problem_counts> out;
   for (const auto& offset : group.offsets)
     if (const auto series = count_series::from_metadata(offset.metadata))
-      if (auto& known = out[series->id]; !is_newer(known, series->counts)) known = series->counts;
+      if (auto& known = out[series->id]; !is_newer(known, series->counts))
+        known = is_read(reports, offset.at.topic) ? series->counts : events_of(series->counts);
   return out;
 }
 
 // Without offsets the application begins again, and so do its counts.
 std::optional<problem_counts> total_counts(const application_reports& reports,
                                            const client::group_description& group) {
-  auto series = committed_series(group);
+  auto series = committed_series(reports, group);
   if (reports.is_empty && series.empty()) return std::nullopt;
   if (group.offsets.empty()) return problem_counts{};
   for (const auto& [id, copy] : reports.series)
@@ -118,7 +124,7 @@ std::vector<client::record> tidy_reports(const application_reports& reports,
 
   // The sum names its parts, so that a reader does not count them twice before they are deleted.
   const bool keeps_counts = !group.offsets.empty();
-  const auto continued = committed_series(group);
+  const auto continued = committed_series(reports, group);
   retired_counts retired{keeps_counts ? reports.retired.counts : problem_counts{}, {}};
   for (const auto& [id, counts] : reports.series) {
     if (continued.contains(id)) continue;

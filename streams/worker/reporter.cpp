@@ -20,7 +20,12 @@ constexpr duration counts_interval = seconds{5}, last_report_time_max = seconds{
 
 reported_statement statement_of(const plan& of, const settings& options) {
   const auto checksum = of.graph.tags.find(statement_tag);
-  return reported_statement::of(options.statement, checksum == of.graph.tags.end() ? "" : checksum->second);
+  auto out =
+      reported_statement::of(options.statement, checksum == of.graph.tags.end() ? "" : checksum->second);
+  for (const auto& each : of.stages)
+    for (const auto& input : each.inputs)
+      out.inputs.insert(input.topic);
+  return out;
 }
 
 // Whether a worker that joins now has yet to show that the last error is past.

@@ -5,6 +5,8 @@
 #include "schema/topic_config.hpp"
 
 #include <chrono>
+#include <cstdint>
+#include <iterator>
 
 namespace pessoa::streams {
 
@@ -54,6 +56,51 @@ routine<client::known_topic> grow_changelog(cluster_access& cluster, const stage
     if (std::ssize(again.info.partitions) >= partitions) co_return again;
     // The caller tries again later, when its node may know more.
     co_return error{ec::timed_out, "topic " + change.name + " cannot grow: " + grown.error().message};
+  }
+}
+
+const stage* rows_behind(const plan& of, const std::string& output) {
+  for (size_t i = 0; i < of.stages.size(); ++i)
+    if (of.stages[i].has_rows && leads_to(of, i, output)) return &of.stages[i];
+  return nullptr;
+}
+
+client::error deleted_table_output(const std::string& name) {
+  return with_remedy(ec::unknown_topic_id,
+                     "the output topic " + name + " was deleted while the application ran",
+                     "start the worker again; it creates the topic if that is missing, and writes all "
+                     "results of the table again");
+}
+
+result<void> check_output_partitions(const stage& rows, const client::topic_info& output, int32_t before,
+                                     const settings& options) {
+  if (std::ssize(output.partitions) == before) return {};
+  const auto problem =
+      joined("the output topic ", output.name, " has ", output.partitions.size(), " partitions instead of ",
+             before, ", so outdated results would stay in the former partitions of their keys");
+  const auto remedy =
+      joined("stop all workers, delete the output topic and start again, which writes all results; to keep ",
+             output.partitions.size(), " partitions, create the topic with them before the start");
+  if (!rows.row_output) return with_remedy(ec::invalid_config, problem, remedy);
+  options.log(joined("warning: ", problem, "; ", remedy));
+  return {};
+}
+
+routine<void> watch_table_outputs(cluster_access& cluster, const plan& of,
+                                  std::map<std::string, client::topic_info> outputs,
+                                  const settings& options) {
+  for (;;) {
+    PESSOA_AWAIT_CHECK(cluster.sleep(std::chrono::seconds{1}));
+    for (auto& entry : outputs) {
+      auto& known = entry.second;
+      PESSOA_AWAIT(const auto found, find_topic(cluster, known.name));
+      if (found ? found->info.id != known.id : found.error().code == ec::unknown_topic)
+        co_return deleted_table_output(known.name);
+      if (!found) continue;
+      const auto before = static_cast<int32_t>(known.partitions.size());
+      PESSOA_CO_CHECK(check_output_partitions(*rows_behind(of, known.name), found->info, before, options));
+      known = found->info;
+    }
   }
 }
 

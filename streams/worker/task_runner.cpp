@@ -2,6 +2,7 @@
 
 #include "client/rpc/admin_calls.hpp"
 #include "streams/core/backlog_note.hpp"
+#include "streams/worker/table_topics.hpp"
 
 #include <algorithm>
 
@@ -68,6 +69,7 @@ routine<void> task_runner::check_topics_exist() {
     PESSOA_AWAIT_TRY(const bool deleted, was_deleted(worker_.cluster, worker_.layout, name));
     if (!deleted) continue;
     const bool is_output = !worker_.layout.topics.contains(name);
+    if (is_output && worker_.layout.table_outputs.contains(name)) co_return deleted_table_output(name);
     co_return with_remedy(
         ec::unknown_topic_id,
         joined("topic ", name, ", partition ", partition_, " was deleted while the application ran"),

@@ -201,25 +201,27 @@ private:
     co_return result<void>{};
   }
 
-  // In another topic with more partitions, keys belong to other tasks. Their former tasks would delete the new results.
+  // In another topic, keys may belong to other tasks. Their former tasks would delete the new results.
   [[nodiscard]] result<void> check_same_table(const stage& rows) const {
     const auto& input = layout_.topics.at(rows.inputs.front().topic).info;
     const auto before = recorded_.input_ids.find(input.name);
     const bool is_same =
         before != recorded_.input_ids.end() && (before->second == input.id || input.restore_source != 0);
     if (!rows.row_output || is_same || recorded_.input_ids.empty()) return {};
-    return with_remedy(ec::invalid_config,
-                       "topic " + input.name
-                           + " is not the one whose rows the application has stored, and has more partitions",
-                       "delete the output topic " + *rows.row_output + ", and " + start_over());
+    return with_remedy(
+        ec::invalid_config,
+        "topic " + input.name
+            + " is not the one whose rows the application has stored, so its keys may be in other partitions",
+        "delete the output topic " + *rows.row_output + ", and " + start_over());
   }
 
   routine<void> ensure_internal(const named_part& part, std::string name, bool compacted) {
     const auto partitions = layout_.task_counts[part.stage];
     PESSOA_AWAIT_TRY(auto found, ensure_topic(cluster_, internal_topic(name, partitions, compacted)));
-    if (const auto& owner = plan_.stages[part.stage];
-        owner.has_rows && std::ssize(found.topic.info.partitions) < partitions) {
+    const auto& owner = plan_.stages[part.stage];
+    if (owner.has_rows && !found.created && (partitions > 1 || found.topic.info.partitions.size() > 1))
       PESSOA_CO_CHECK(check_same_table(owner));
+    if (owner.has_rows && std::ssize(found.topic.info.partitions) < partitions) {
       PESSOA_AWAIT_TRY(found.topic, grow_changelog(cluster_, owner, partitions, options_));
     }
     const auto& info = found.topic.info;
@@ -292,6 +294,37 @@ private:
                                   [&](const auto& each) { return each.second.topic_ids.contains(topic); });
   }
 
+  // Whether a restored output has exactly the results of the stored rows.
+  [[nodiscard]] bool fits_rows(const stage& rows, const client::topic_info& output,
+                               const std::string& former_id) const {
+    if (output.mirror) return true;
+    const auto& changelog = layout_.topics.at(rows.stores.front().changelog).info;
+    // A backup without a cut leaves no origins.
+    if (output.origins.empty()) return output.restore_source == changelog.restore_source;
+    const auto restores = restores_since(output, former_id);
+    return restores && were_restored_together(changelog, output, *restores);
+  }
+
+  // A reread fills a new topic, but cannot remove the results that an older copy has brought back.
+  result<void> check_table_output(const stage& rows, const client::topic_info& output) {
+    layout_.table_outputs[output.name] = output;
+    auto& wanted = wanted_.table_outputs[output.name];
+    wanted = {output.id, static_cast<int32_t>(output.partitions.size())};
+    if (recorded_.table_outputs.empty()) return {};
+    const auto found = recorded_.table_outputs.find(output.name);
+    const auto before = found == recorded_.table_outputs.end() ? recorded_output{} : found->second;
+    if (before.id != output.id && output.restore_source == 0) return {};
+    if (before.id != output.id && !fits_rows(rows, output, before.id))
+      return with_remedy(
+          ec::invalid_config,
+          "the output topic " + output.name + " was not restored together with "
+              + rows.stores.front().changelog + ", so it may have outdated results",
+          "delete the output topic and start again, which writes all results: pessoa topic delete "
+              + output.name + " --yes");
+    if (before.partitions > 0) wanted.partitions = before.partitions;
+    return check_output_partitions(rows, output, wanted.partitions, options_);
+  }
+
   routine<void> ensure_outputs(const client::topic_info& home) {
     for (size_t i = 0; i < plan_.stages.size(); ++i)
       for (const auto& name : plan_.stages[i].outputs) {
@@ -302,6 +335,9 @@ private:
           co_return with_remedy(ec::invalid_config,
                                 "the output topic " + name + " is a mirror, and takes no records",
                                 "choose another output, or make it writable with 'pessoa mirror promote'");
+        if (const auto* rows = rows_behind(plan_, name);
+            rows != nullptr && !layout_.table_outputs.contains(name))
+          PESSOA_CO_CHECK(check_table_output(*rows, found.topic.info));
         layout_.outputs.push_back({name, found.topic.info.id, found.topic.info.restore_source != 0});
         if (found.created)
           options_.log(
@@ -376,6 +412,8 @@ routine<void> check_recorded_statement(cluster_access& cluster, const plan& of, 
 routine<bool> was_deleted(cluster_access& cluster, const topic_layout& layout, std::string topic) {
   PESSOA_AWAIT(const auto found, find_topic(cluster, topic));
   if (!found) co_return found.error().code == ec::unknown_topic;
+  if (const auto output = layout.table_outputs.find(topic); output != layout.table_outputs.end())
+    co_return found->info.id != output->second.id;
   const auto before = layout.topics.find(topic);
   co_return before != layout.topics.end() && found->id != before->second.id;
 }

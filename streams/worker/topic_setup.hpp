@@ -13,6 +13,7 @@ struct topic_layout {
   client::known_topic topology_topic;
   bool allows_provenance = false; // as the topology's record says
   std::vector<output_topic> outputs = {};
+  std::map<std::string, client::topic_info> table_outputs = {}; // those with the results of tables
 };
 
 // The arguments outlive the routine. After an error that is not permanent it may be repeated.
@@ -22,7 +23,8 @@ routine<topic_layout> set_up_topics(cluster_access& cluster, const plan& of, con
 // Error: invalid_config, for the others; and the cluster's.
 routine<void> check_recorded_statement(cluster_access& cluster, const plan& of, const topic_layout& layout);
 
-// Whether a topic that the set-up found is gone, or was created again. False while the cluster does not answer.
+// Whether a topic that the set-up found is gone, or was created again. False while the cluster does not answer, and for
+// a new output of a stream, which needs none of the earlier results.
 routine<bool> was_deleted(cluster_access& cluster, const topic_layout& layout, std::string topic);
 
 } // namespace pessoa::streams

@@ -72,6 +72,11 @@ result<void> topology_record::apply(const client::received& record) {
     }
     input_ids = value.value("inputIds", std::map<std::string, std::string>{});
     statement = value.value("statement", std::string{});
+    table_outputs.clear();
+    const auto outputs = value.value("tableOutputs", json::object());
+    for (const auto& each : outputs.items())
+      table_outputs[each.key()] = {each.value().at("id").get<std::string>(),
+                                   each.value().at("partitions").get<int32_t>()};
     stages.clear();
     for (const auto& each : value.at("stages"))
       stages.push_back({each.at("inputs").get<std::vector<std::string>>(),
@@ -96,12 +101,16 @@ std::vector<client::record> topology_record::changes_to(const topology_record& n
       out.push_back(json_record(name, {{"definition", wanted.definition},
                                        {"partitions", wanted.partitions},
                                        {"topics", wanted.topic_ids}}));
-  if (stages == next.stages && input_ids == next.input_ids && statement == next.statement) return out;
+  if (stages == next.stages && input_ids == next.input_ids && statement == next.statement
+      && table_outputs == next.table_outputs)
+    return out;
   auto list = json::array();
   for (const auto& each : next.stages)
     list.push_back({{"inputs", each.inputs}, {"outputs", each.outputs}});
   json value{{"stages", list}, {"inputIds", next.input_ids}};
   if (!next.statement.empty()) value["statement"] = next.statement;
+  for (const auto& [name, output] : next.table_outputs)
+    value["tableOutputs"][name] = json{{"id", output.id}, {"partitions", output.partitions}};
   out.push_back(json_record(std::string{stages_key}, std::move(value)));
   return out;
 }

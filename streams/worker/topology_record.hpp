@@ -22,12 +22,20 @@ struct recorded_stage {
   friend bool operator==(const recorded_stage&, const recorded_stage&) = default;
 };
 
+// A topic with the results of a table, as it was when they were first written there.
+struct recorded_output {
+  std::string id;
+  int32_t partitions = 0;
+  friend bool operator==(const recorded_output&, const recorded_output&) = default;
+};
+
 struct topology_record {
   std::map<std::string, recorded_name> names;
   std::vector<recorded_stage> stages;
   std::map<std::string, std::string> input_ids; // by name; empty in the records of ed998e20
   std::string statement;                        // see statement_tag; empty for other applications
   bool allows_provenance = false;               // in repartitions; no worker of 17c1c2f can start then
+  std::map<std::string, recorded_output> table_outputs = {}; // by name
 
   // Without topic ids.
   static topology_record of(const plan& from, const std::vector<int32_t>& task_counts);

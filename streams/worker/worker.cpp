@@ -2,6 +2,7 @@
 
 #include "schema/error_reasons.hpp"
 #include "streams/core/remedies.hpp"
+#include "streams/worker/table_topics.hpp"
 
 #include <algorithm>
 
@@ -100,11 +101,14 @@ routine<void> worker::live() {
   reporter_.start(context_.layout.topology_topic);
 
   auto watch = watch_unassigned_inputs();
-  std::optional<routine<void>> statement_check;
+  std::optional<routine<void>> output_watch, statement_check;
+  if (const auto& outputs = context_.layout.table_outputs; !outputs.empty())
+    output_watch.emplace(watch_table_outputs(cluster_, *context_.of, outputs, context_.options));
   bool awaits_check = false; // before its first records
   for (;;) {
     if (const auto why = group_->failure()) fail(*why);
     if (!stop_by_ && watch.poll()) fail(watch.take().error());
+    if (!stop_by_ && output_watch && output_watch->poll()) fail(output_watch->take().error());
     if (!awaits_check || stop_by_) poll_tasks();
     if (stop_by_ && tasks_.empty()) break;
     const auto held_before = held_.size();

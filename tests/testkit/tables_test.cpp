@@ -278,7 +278,7 @@ TEST_CASE("tables on nodes: a join refuses a new table with more partitions") {
   shop.run_to_end(shop.query(false));
   client::admin{shop.w.cluster()}.delete_topic("orders").value();
   shop.w.create_topic("orders", 2);
-  CHECK_THAT(shop.failure_of(shop.query(false)).message, Contains("has more partitions"));
+  CHECK_THAT(shop.failure_of(shop.query(false)).message, Contains("keys may be in other partitions"));
 }
 
 TEST_CASE("tables on nodes: the changelog of the rows gains partitions with the input") {

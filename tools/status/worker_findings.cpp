@@ -71,11 +71,13 @@ std::optional<trouble> query_trouble(const streams::application_status& status) 
     break;
   }
   if (!status.counts) return std::nullopt;
+  std::string text;
   if (const auto rows = static_cast<int64_t>(status.counts->missing_rows); rows > 0)
-    return trouble{status_severity::warning, "leaves out " + counted_things(rows, "bad row") + " of a table"};
+    text = "leaves out " + counted_things(rows, "bad row") + " of a table";
   if (const auto results = static_cast<int64_t>(status.counts->missing_results); results > 0)
-    return trouble{status_severity::warning, "cannot compute " + counted_things(results, "result")};
-  return std::nullopt;
+    text += joined(text.empty() ? "" : ", and ", "cannot compute ", counted_things(results, "result"));
+  if (text.empty()) return std::nullopt;
+  return trouble{status_severity::warning, text};
 }
 
 } // namespace

@@ -36,7 +36,9 @@ std::string error_as_lines(const streams::reported_error& error) {
 }
 
 std::string counts_as_lines(const streams::problem_counts& counts, const streams::missing_causes& causes) {
-  const auto latest = [](const std::string& cause) { return cause.empty() ? "" : "; the latest: " + cause; };
+  const auto latest = [](const std::string& cause) {
+    return cause.empty() ? "" : "; the latest case, which may have been resolved since: " + cause;
+  };
   auto out = labelled_lines("counts:", counted_noun(counts.late_records, "late record") + ", "
                                            + counted_noun(counts.bad_records, "bad record") + ", "
                                            + counted_noun(counts.bad_rows, "row") + " turned bad, "

@@ -55,7 +55,7 @@ const boundNote = tasks => tasks.some(task => task.lag > 0 && !task.lagExact) &&
 // The most urgent first, with the tone of the badge.
 const CONDITIONS = {failed: 'bad', lost: 'bad', stalled: 'bad', restarting: 'warn', unknown: 'warn', running: 'good', stopped: '', inactive: ''};
 const urgency = ({condition}) => Object.keys(CONDITIONS).indexOf(condition);
-const latestCause = cause => cause ? 'The latest: ' + cause : [];
+const latestCause = cause => cause ? 'The latest case, which may have been resolved since: ' + cause : [];
 const statementText = text => h('pre.statement', text.trimEnd());
 
 function errorNotice({condition, lastError: {message, remedy, time, past, atStart, endedWorker, statement}}) {
