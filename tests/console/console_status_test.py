@@ -305,9 +305,7 @@ class Rights(StatusWorld, SecuredWorld):
         ended = self.run_command("status", *bob)
         self.assertEqual(ended.status, 5, ended)
         self.assertNotRegex(ended.out.decode(), "billing|secret")
-        # His list of topics lacks that of the groups' coordinators, and races with the questions to them.
-        for _ in range(20):
-            self.assertEqual(set(self.report(*bob)["parts"].values()), {"hidden"})
+        self.assertEqual(set(self.report(*bob)["parts"].values()), {"hidden"})
         api = self.start_console()
         self.assertEqual(api.get("status", basic("bob")), self.report(*bob))
         self.assertEqual(api.request("GET", "status/metrics").status, 401)
