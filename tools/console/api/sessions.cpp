@@ -1,6 +1,7 @@
 #include "tools/console/api/sessions.hpp"
 
 #include "client/access_control.hpp"
+#include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/text.hpp"
@@ -100,6 +101,7 @@ std::vector<client::topic_info> as_topic_infos(const std::vector<topic_row>& row
     topic.id = row.id;
     topic.mirror = row.is_mirror;
     topic.restoring = row.is_restoring;
+    if (row.is_compacted) topic.config["cleanup.policy"] = "compact";
     for (size_t i = 0; row.is_mirror && i < row.partitions; ++i)
       topic.partitions.emplace_back().index = static_cast<int32_t>(i);
   }
@@ -122,6 +124,7 @@ client::result<topic_rows> session::topics() {
     row.is_internal = is_hidden_topic(topic.name) || holds_state(topic.name, compacted);
     row.is_mirror = topic.mirror;
     row.is_restoring = topic.restoring;
+    row.is_compacted = client::is_compacted(topic);
     for (const auto& partition : topic.partitions) {
       row.leaderless += partition.leader < 0 ? 1 : 0;
       row.under_replicated += partition.isr.size() < partition.replicas.size() ? 1 : 0;

@@ -17,11 +17,11 @@ struct topic_row {
   std::string name, id;
   size_t partitions = 0, replicas = 0, leaderless = 0, under_replicated = 0;
   bool is_internal = false; // the cluster, a stream application or a connector keeps its state there
-  bool is_mirror = false, is_restoring = false;
+  bool is_mirror = false, is_restoring = false, is_compacted = false;
 };
 using topic_rows = std::shared_ptr<const std::vector<topic_row>>;
 
-// They lack settings and replicas, and only mirrors have their partitions.
+// They lack replicas, and only mirrors have their partitions. Their settings tell only whether they are compacted.
 std::vector<client::topic_info> as_topic_infos(const std::vector<topic_row>& rows);
 
 // Thread-safe.
