@@ -35,9 +35,14 @@ task_row row_for(const description& of, const std::string& task, const client::t
   return row;
 }
 
-result<std::vector<task_row>> rows_for(const client::cluster& cluster, const std::string& name,
-                                       const description& of) {
+struct task_table {
   std::vector<task_row> rows;
+  std::vector<std::string> missing_topics; // of a sink; they have no rows
+};
+
+result<task_table> tasks_of(const client::cluster& cluster, const std::string& name, const description& of) {
+  task_table out;
+  auto& rows = out.rows;
   if (const auto setup = of.state.tasks.find(setup_task);
       setup != of.state.tasks.end() && setup->second.status.state != "running")
     rows.push_back({setup_task, setup->second.status});
@@ -47,7 +52,10 @@ result<std::vector<task_row>> rows_for(const client::cluster& cluster, const std
   std::map<client::topic_partition, size_t> row_numbers;
   for (const auto& topic : of.state.topics) {
     const auto input = client::admin{cluster}.describe_topic(topic);
-    if (!input && input.error().code == ec::unknown_topic) continue;
+    if (!input && input.error().code == ec::unknown_topic) {
+      out.missing_topics.push_back(topic);
+      continue;
+    }
     if (!input) return input.error();
     for (const auto& each : input->partitions) {
       const client::topic_partition at{topic, each.partition.index};
@@ -61,7 +69,7 @@ result<std::vector<task_row>> rows_for(const client::cluster& cluster, const std
   }
   for (const auto& [at, count] : cli::count_records(cluster, unwritten))
     rows[row_numbers.at(at)].lag = count;
-  return rows;
+  return out;
 }
 
 json row_as_json(const task_row& row) {
@@ -156,7 +164,8 @@ result<std::vector<connector_status>> read_statuses(const client::cluster& clust
         !found && (found.error().code == ec::invalid_config || found.error().code == ec::not_found);
     if (is_foreign && only.empty()) continue;
     if (!found) return found.error();
-    PESSOA_TRY(const auto rows, rows_for(cluster, name, *found));
+    PESSOA_TRY(const auto tasks, tasks_of(cluster, name, *found));
+    const auto& rows = tasks.rows;
     const auto workers = found->group.members.size();
     auto& status = all.emplace_back();
     status.fields = {
@@ -165,6 +174,12 @@ result<std::vector<connector_status>> read_statuses(const client::cluster& clust
     status.text = joined(name, " (", found->state.type, "): ", workers,
                          workers == 1 ? " worker\n" : " workers\n", rows_as_text(rows));
     status.list_row = {name, found->state.type, std::to_string(workers), count_states(rows)};
+    status.fields["missingTopics"] = tasks.missing_topics;
+    for (const auto& topic : tasks.missing_topics)
+      status.text +=
+          without_control_characters(
+              joined("its topic ", topic, " does not exist; create it, or take it out of the sink's topics"))
+          + '\n';
   }
   return all;
 }

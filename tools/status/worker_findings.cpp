@@ -1,6 +1,7 @@
 // The findings about programs that report to the cluster: mirrors, connectors and queries.
 #include "connect/command/description.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
 #include "tools/common/reports/application_conditions.hpp"
 #include "tools/common/reports/mirror_status.hpp"
 #include "tools/status/examination.hpp"
@@ -53,6 +54,32 @@ std::optional<trouble> connector_trouble(const connect::description& of) {
   // A sink without workers shows by its lag, which the cluster does not know for a source.
   if (!has_workers && of.source_tasks > 0) return trouble{status_severity::warning, "has no workers"};
   return std::nullopt;
+}
+
+// No member owns the tasks of a deleted topic, so their stored states do not show the loss.
+client::result<std::vector<trouble>>
+find_connector_troubles(const client::cluster& cluster, const std::string& name,
+                        const std::set<std::string_view>& listed_topics) {
+  PESSOA_TRY(const auto of, connect::describe_connector(cluster, name));
+  std::vector<trouble> out;
+  const auto reported = connector_trouble(of);
+  if (reported) out.push_back(*reported);
+  for (const auto& topic : of.state.topics) {
+    if (listed_topics.contains(topic)) continue;
+    // The list also lacks hidden topics, and new ones.
+    const auto found = cluster.topic(topic);
+    if (found || is_denial(found.error())) continue;
+    if (found.error().code != ec::unknown_topic) {
+      if (out.empty()) return found.error();
+      break;
+    }
+    const auto missing = joined("topic ", topic, " does not exist");
+    if (reported && reported->predicate.find(missing) != std::string::npos) continue;
+    out.push_back(of.group.members.empty()
+                      ? trouble{status_severity::warning, "has no workers, and its " + missing}
+                      : trouble{status_severity::failed, "cannot read: its " + missing});
+  }
+  return out;
 }
 
 std::optional<trouble> query_trouble(const streams::application_status& status) {
@@ -111,15 +138,15 @@ part_findings examine_mirrors(const examination& exam, const std::vector<client:
 part_findings examine_connectors(const examination& exam, const std::vector<client::topic_info>& topics) {
   const auto prefix = connect::state_topic_of("");
   std::set<std::string> sorted;
-  for (const auto& topic : topics)
+  std::set<std::string_view> listed;
+  for (const auto& topic : topics) {
+    listed.insert(topic.name);
     if (topic.name.starts_with(prefix)) sorted.insert(topic.name.substr(prefix.size()));
+  }
   const std::vector<std::string> names{sorted.begin(), sorted.end()};
-  std::vector<client::result<std::optional<trouble>>> verdicts(names.size(), std::optional<trouble>{});
+  std::vector<client::result<std::vector<trouble>>> verdicts(names.size(), std::vector<trouble>{});
   for_each_in_parallel(names.size(), [&](size_t index) {
-    if (const auto described = connect::describe_connector(exam.cluster, names[index]))
-      verdicts[index] = connector_trouble(*described);
-    else
-      verdicts[index] = described.error();
+    verdicts[index] = find_connector_troubles(exam.cluster, names[index], listed);
   });
   part_findings out;
   unexamined_subjects unexamined;
@@ -127,8 +154,8 @@ part_findings examine_connectors(const examination& exam, const std::vector<clie
     const status_subject connector{status_part::connectors, "connector", names[i], {"connect", "status"}};
     if (const auto& verdict = verdicts[i]) {
       out.group_owners.emplace(connect::state_topic_of(names[i]), connector);
-      if (*verdict)
-        out.findings.push_back(exam.finding((*verdict)->severity, connector, (*verdict)->predicate));
+      for (const auto& each : *verdict)
+        out.findings.push_back(exam.finding(each.severity, connector, each.predicate));
     } else if (verdict.error().code != ec::invalid_config && verdict.error().code != ec::not_found) {
       // Those two errors mean that a user has given another topic such a name.
       unexamined.add(connector, verdict.error());
