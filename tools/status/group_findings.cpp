@@ -1,4 +1,5 @@
 // The findings about consumer groups and queues.
+#include "pessoa/dead_jobs.hpp"
 #include "tools/status/examination.hpp"
 
 #include <set>
@@ -14,11 +15,34 @@ std::string lag_in(const group_row& row, std::string_view thing) {
   return (row.is_lag_exact ? "" : "up to ") + counted_things(*row.lag, thing);
 }
 
+// Follows "has no members". Empty: the group has nothing to read, and has lost nothing.
+std::string backlog_text(const group_row& row) {
+  std::string out;
+  if (row.lag > 0) out = ", and is " + lag_in(row, "record") + " behind";
+  // Transaction markers have offsets too.
+  if (row.deleted_unread > 0)
+    out += ", and has lost up to " + counted_things(row.deleted_unread, "unread record")
+           + " to retention or deletion";
+  return out;
+}
+
+// False if that cannot be found out.
+bool has_lost_all_letters(const client::cluster& cluster, const std::string& queue) {
+  const auto page = client::list_dead_jobs(cluster, queue, 0, 1);
+  if (!page) return page.error().code == ec::unknown_topic;
+  return page->jobs.empty() && page->dead > 0 && page->hidden_topics == 0;
+}
+
 void judge_queue(const examination& exam, const group_row& row, part_findings& into) {
   const auto& id = row.group.id;
   const status_subject queue{status_part::queues, "queue", id, {"queue", "describe"}};
   const auto dead = row.counts ? row.counts->dead : 0;
-  if (dead > 0 && row.has_dead_letter_topic)
+  if (row.are_letters_gone)
+    into.findings.push_back(exam.finding(status_severity::warning, queue,
+                                         "cannot retry " + counted_things(dead, "dead job")
+                                             + ", because the letters are gone from its dead-letter topic",
+                                         dead));
+  else if (dead > 0 && row.has_dead_letter_topic)
     into.findings.push_back(exam.finding(status_severity::failed,
                                          {status_part::queues, "queue", id, {"queue", "dead"}},
                                          "has " + counted_things(dead, "dead job"), dead));
@@ -30,6 +54,11 @@ void judge_queue(const examination& exam, const group_row& row, part_findings& i
     into.findings.push_back(exam.finding(status_severity::failed, queue,
                                          "has " + counted_things(dying, "dead job") + " without a letter yet",
                                          dying));
+  if (const auto expired = row.counts ? row.counts->expired : 0; expired > 0)
+    into.findings.push_back(exam.finding(status_severity::warning, queue,
+                                         "has lost up to " + counted_things(expired, "unfinished job")
+                                             + " to retention, compaction or deletion",
+                                         expired));
   if (row.members == 0)
     into.findings.push_back(
         exam.finding(status_severity::warning, queue,
@@ -48,11 +77,20 @@ client::result<group_list> list_groups_and_queues(const examination& exam) {
   // A small lag may consist of transaction markers alone. Reading a large one would only make its number exact.
   static constexpr int64_t counted_lag_max = 1000;
   const auto patience = exam.patience();
-  return gather_groups(
+  auto list = gather_groups(
       exam.cluster,
       {.patience = patience, .counting_time = patience / 2, .is_worth_counting = [](const group_row& row) {
          return lags_without_members(row) && row.lag <= counted_lag_max;
        }});
+  if (!list) return list;
+  std::vector<group_row*> with_letters;
+  for (auto& row : list->rows)
+    if (row.has_dead_letter_topic && row.counts && row.counts->dead > 0) with_letters.push_back(&row);
+  for_each_in_parallel(with_letters.size(), [&](size_t index) {
+    auto& row = *with_letters[index];
+    row.are_letters_gone = has_lost_all_letters(exam.cluster, row.group.id);
+  });
+  return list;
 }
 
 part_findings judge_groups_and_queues(const examination& exam, const client::result<group_list>& list,
@@ -78,15 +116,17 @@ part_findings judge_groups_and_queues(const examination& exam, const client::res
     else if (row.hidden_topics > 0)
       (is_queue ? queues : groups).add(subject, hidden_topics);
     if (is_queue) judge_queue(exam, row, out);
-    if (is_queue || !lags_without_members(row)) continue;
-    const auto behind = ", and is " + lag_in(row, "record") + " behind";
+    if (is_queue || row.members != 0) continue;
+    const auto behind = backlog_text(row);
+    if (behind.empty()) continue;
+    const auto size = row.lag.value_or(0) + row.deleted_unread;
     const auto owner = others.group_owners.find(id);
     if (owner == others.group_owners.end())
       out.findings.push_back(
-          exam.finding(status_severity::warning, subject, "has no members" + behind, *row.lag));
+          exam.finding(status_severity::warning, subject, "has no members" + behind, size));
     else if (!reported.contains({owner->second.part, owner->second.name}))
       out.findings.push_back(
-          exam.finding(status_severity::warning, owner->second, "has no workers" + behind, *row.lag));
+          exam.finding(status_severity::warning, owner->second, "has no workers" + behind, size));
   }
   groups.report(exam, list_groups, out);
   queues.report(exam, {"queue", "list"}, out);

@@ -1,4 +1,5 @@
 // pessoa group describe GROUP: its members, offsets and lag. With -w as it changes.
+#include "schema/base/joined.hpp"
 #include "tools/cli/group/group.hpp"
 #include "tools/cli/queue/queue.hpp"
 #include "tools/common/program/interrupt.hpp"
@@ -52,6 +53,12 @@ client::result<std::string> look(const client::cluster& cluster, const group_opt
   if (group->group.protocol_type == "share")
     warn(o.id + " is a queue (a share group): 'pessoa queue describe " + o.id + "' shows its lag");
   PESSOA_TRY(const auto offsets, measure_progress(cluster, *group, warn));
+  for (const auto& each : offsets)
+    if (const auto next = each.offset.committed;
+        next >= 0 && next < each.log_start && !proves_only_ownership(o.id, each.offset.at.topic))
+      warn(joined(client::to_string(each.offset.at), " now begins at offset ", each.log_start,
+                  ": the records from offset ", next,
+                  " up to there were deleted unread, and do not count as lag"));
   return o.as_json ? print(group_as_json(*group, offsets)) + "\n" : as_text(*group, offsets);
 }
 

@@ -60,6 +60,8 @@ int show_dead_jobs(console& term, const queue_dead_options& o) {
     term.warn("found no letter in " + page->letter_topic + " for " + number_of(rest, "dead record"));
   else if (page->jobs.empty() && !o.as_json)
     term.say("found no dead jobs");
+  if (!page->jobs.empty() && !o.as_json)
+    term.say("'pessoa queue retry NAME' delivers all dead jobs again, and with --letter NUMBER only one");
   return exit_ok;
 }
 

@@ -53,6 +53,11 @@ int refuse_expired_letters(console& term, const client::retry_report& report) {
              " -f json | pessoa produce ", first.at.topic, " -p ", first.at.partition, " -f json"));
 }
 
+void warn_of_lost_letters(console& term, const std::string& letter_topic, int64_t count) {
+  term.warn("found no letter in " + letter_topic + " for " + number_of(count, "dead record")
+            + "; records whose letters are gone stay dead, and only 'pessoa queue seek' delivers them again");
+}
+
 int retry_queue(console& term, const queue_retry_options& o) {
   using clock = std::chrono::steady_clock;
   auto cluster = connect(o.connection, term);
@@ -82,6 +87,10 @@ int retry_queue(console& term, const queue_retry_options& o) {
   // Also after an error, because expired letters are listed only once.
   if (report) show_retry(term, *report, o.as_json);
   if (report && !report->expired.empty()) status = refuse_expired_letters(term, *report);
+  if (const auto topic = before->config.find("errors.deadletterqueue.topic.name");
+      !outcome && outcome.error().code == ec::unknown_topic && topic != before->config.end()
+      && before->counts().dead > 0 && !cluster->topic(topic->second))
+    warn_of_lost_letters(term, topic->second, before->counts().dead);
   if (!outcome) return fail_for_queue(term, outcome.error());
   const auto handled = outcome->retried + std::ssize(outcome->expired);
   if (const auto repeated = std::ssize(o.letters) - handled - outcome->foreign - outcome->left; repeated > 0)
@@ -89,8 +98,7 @@ int retry_queue(console& term, const queue_retry_options& o) {
               + " that had been retried before; a job that dies again gets a new letter, which 'pessoa queue "
                 "dead' shows");
   if (const auto rest = before->counts().dead - handled; o.letters.empty() && outcome->left == 0 && rest > 0)
-    term.warn("found no letter in " + outcome->letter_topic + " for " + number_of(rest, "dead record")
-              + "; only a seek delivers such records again");
+    warn_of_lost_letters(term, outcome->letter_topic, rest);
   if (outcome->left == 0) return status;
   const auto left = number_of(outcome->left, "letter") + " left";
   if (signals.raised()) return term.refuse(exit_failed, "interrupted with " + left, "run the command again");

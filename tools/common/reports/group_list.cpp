@@ -130,12 +130,15 @@ private:
     std::map<std::string, std::map<int32_t, int64_t>> committed;
     for (const auto& each : offsets)
       committed[each.at.topic][each.at.partition] = each.committed;
-    for (auto& [topic, positions] : committed) {
+    for (const auto& [topic, positions] : committed) {
       const auto* logs = find_logs(topic, row);
       if (logs == nullptr || proves_only_ownership(row.group.id, topic)) continue;
       for (int32_t index = 0; index < std::ssize(*logs); ++index) {
         const auto& log = *(*logs)[static_cast<size_t>(index)];
-        backlogs_[""].add({topic, index}, {std::max(positions[index], log.start), log.end}, rows_.size() - 1);
+        const auto stored = positions.find(index);
+        const auto position = stored != positions.end() && stored->second >= 0 ? stored->second : log.start;
+        row.deleted_unread += std::max<int64_t>(0, log.start - position);
+        backlogs_[""].add({topic, index}, {std::max(position, log.start), log.end}, rows_.size() - 1);
       }
     }
   }

@@ -23,6 +23,9 @@ struct group_row {
   std::optional<client::queue_counts> counts = {}; // of a queue that was described
   std::optional<client::error> problem = {};       // why a number is missing
   bool has_dead_letter_topic = false;              // of a queue
+  bool are_letters_gone =
+      false;                  // no dead job of the queue has a letter; gather_groups() does not find that out
+  int64_t deleted_unread = 0; // of a group: the offsets between its committed ones and the starts of the logs
 };
 
 struct group_list {
