@@ -13,7 +13,7 @@ result<void> accept_missed_deletions(const cluster& on, const std::string& group
   PESSOA_TRY(const auto positions, on.internals()->wait<std::vector<group_position>>(ask));
   std::vector<sought_offset> wanted;
   for (const auto& each : positions)
-    if (each.offset >= 0)
+    if (each.offset >= 0 && has_worker_mark(each.metadata))
       wanted.push_back({each.at, each.offset, std::string{deletions_accepted}, each.epoch});
   PESSOA_CHECK(
       on.internals()->wait<bool>([group, wanted](engine& core) { return seek_group(core, group, wanted); }));

@@ -3,9 +3,46 @@
 #include "tools/cli/group/group.hpp"
 #include "tools/common/program/table.hpp"
 
+#include <algorithm>
 #include <map>
 
 namespace pessoa::cli {
+
+namespace {
+
+// Leaves only the offsets of workers in the plan, each at its present place. Returns an exit status.
+int plan_acceptance(console& term, const group_options& o, const client::group_description& group,
+                    seek_plan& plan) {
+  const auto name = "consumer group " + o.id;
+  const auto* see_offsets = "'pessoa group describe' shows the partitions that it reads";
+  std::erase_if(plan, [](const auto& each) { return !each.second.before; });
+  for (const auto& topic : o.topics)
+    if (std::none_of(group.offsets.begin(), group.offsets.end(),
+                     [&topic](const auto& each) { return each.at.topic == topic; }))
+      return term.refuse(exit_failed, name + " has no committed offsets in topic " + topic, see_offsets);
+  if (plan.empty())
+    return term.refuse(exit_failed,
+                       name + " has no committed offsets"
+                           + (group.offsets.empty() ? "" : " in those partitions"),
+                       see_offsets);
+  std::vector<client::topic_partition> unmarked;
+  for (const auto& each : group.offsets)
+    if (!client::has_worker_mark(each.metadata) && plan.erase(each.at) > 0) unmarked.push_back(each.at);
+  if (plan.empty())
+    return term.refuse(exit_failed,
+                       name
+                           + " has no offsets of a sink or stream application: a Kafka client has committed "
+                             "them, and its metadata would be lost",
+                       "other consumers do not stop for missed deletions; if a Kafka tool has replaced a "
+                       "worker's offsets, set them with --to first");
+  for (const auto& at : unmarked)
+    term.warn("left out " + client::to_string(at) + ", whose offset a Kafka client has committed");
+  for (auto& [at, change] : plan)
+    change.after = change.before.value_or(0);
+  return exit_ok;
+}
+
+} // namespace
 
 void show_seek_plan(console& term, const seek_plan& all, bool as_json) {
   table text{{"topic", ">partition", ">old", ">new", ">difference"}};
@@ -58,11 +95,9 @@ int seek_group(console& term, const group_options& o) {
   if (!planned) return fail(term, planned.error());
   std::vector<client::topic_partition> kept;
   if (!o.to) {
-    std::erase_if(*planned, [](const auto& each) { return !each.second.before; });
-    for (auto& [at, change] : *planned) {
-      change.after = change.before.value_or(0);
+    if (const auto status = plan_acceptance(term, o, *group, *planned); status != exit_ok) return status;
+    for (const auto& [at, change] : *planned)
       kept.push_back(at);
-    }
   }
   if (planned->empty())
     return term.refuse(exit_failed, "consumer group " + o.id + " has no committed offsets",
