@@ -63,20 +63,34 @@ status_screen screen_of(const console& term) {
   return screen;
 }
 
+// An address that refuses connections does so at once, and more time would not help.
+bool may_need_more_time(const status_report& report, bool has_waited) {
+  return std::any_of(report.findings.begin(), report.findings.end(), [has_waited](const auto& each) {
+    return each.severity == status_severity::unknown
+           || (has_waited && each.severity == status_severity::failed && each.part == status_part::cluster);
+  });
+}
+
 int show_overall_status(console& term, const status_command_options& o) {
   const auto to = resolve(o.connection, term);
   if (!to) return term.fail(to.error());
   const auto flags = flags_to_reach(*to, o.connection, term);
+  const auto began = std::chrono::steady_clock::now();
   const auto report = gather_status(settings_for(*to), {o.timeout, flags});
   if (!report) return fail(term, report.error());
+  const bool is_late =
+      may_need_more_time(*report, 2 * (std::chrono::steady_clock::now() - began) >= o.timeout);
   if (o.as_json) {
     term.line(print(status_as_json(*report)));
   } else {
     auto screen = screen_of(term);
     screen.command_for_all = pessoa_command({"status", "--all"}, flags);
     if (o.all) screen.lines.reset();
+    if (is_late && screen.lines > 1U) --*screen.lines;
     term.write(status_as_text(*report, screen));
   }
+  term.flush();
+  if (is_late) term.say("if the cluster is only slow or distant, raise --timeout");
   if (report->is_ok()) return exit_ok;
   return report->worst() == status_severity::hidden ? exit_denied : exit_unhealthy;
 }
