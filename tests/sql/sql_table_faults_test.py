@@ -1,4 +1,4 @@
-"""Continuous queries over tables: bad rows, withdrawn results, limits, changed statements, notices and previews."""
+"""Continuous queries over tables: bad rows, withdrawn results, limits, changed statements and topics, notices and previews."""
 import signal
 import unittest
 
@@ -7,6 +7,12 @@ from tier import long_test
 from world import BINARY, PATIENCE
 
 SOURCE = "FROM orders o JOIN customers c ON c.id = o.customer"
+TOTALS = "INSERT INTO out SELECT g, count(*) AS n FROM t GROUP BY g"
+JOIN = f"INSERT INTO out SELECT c.land {SOURCE}"
+
+
+def totals(**counts):
+    return {f'{{"g":"{group}"}}': {"g": group, "n": n} for group, n in counts.items()}
 
 
 class Faults(TableWorld):
@@ -110,6 +116,128 @@ class Faults(TableWorld):
         self.until(lambda: not is_stalled(), "the query runs again")
         self.ok("topic", "alter", "customers", "-c", "retention.ms=1", "-c", "segment.ms=500")
         self.await_log(worker, "were deleted without tombstones")
+
+    def await_failure(self, worker, pattern):
+        worker.is_ended = True
+        self.assertEqual(worker.process.wait(PATIENCE), 1, worker.log())
+        self.assertRegex(worker.log(), pattern)
+        self.assertEqual(self.ok("streams", "describe", "sql-out", "--output", "json").json()["condition"], "failed")
+
+    def start_totals(self):
+        self.table("t", [("1", {"g": "a"}), ("2", {"g": "b"})])
+        worker = self.insert(TOTALS)
+        self.await_output("out", totals(a=1, b=1))
+        return worker
+
+    @long_test
+    def test_an_output_that_is_deleted_under_a_worker_stops_it_and_is_filled_again(self):
+        worker = self.start_totals()
+        worker.process.send_signal(signal.SIGSTOP)
+        self.ok("topic", "delete", "out", "--yes")
+        self.table("out")
+        self.put("t", [("3", {"g": "a"})])
+        worker.process.send_signal(signal.SIGCONT)
+        for _ in ("created again", "deleted while the query is idle"):
+            self.await_failure(worker, "(?s)output topic out was deleted.*writes all results")
+            worker = self.insert(TOTALS)
+            self.await_output("out", totals(a=2, b=1))
+            self.ok("topic", "delete", "out", "--yes")
+
+    @long_test
+    def test_an_output_is_accepted_from_a_backup_only_with_its_rows(self):
+        self.end([self.start_totals()])
+        self.ok("backup", self.path("backup"))
+        self.start(self.path("second"))
+        self.ok("restore", self.path("backup"))
+        self.put("t", [("2", None)])
+        worker = self.insert(TOTALS)
+        self.await_output("out", totals(a=1))
+        self.end([worker])
+        self.ok("topic", "delete", "out", "--yes")
+        self.ok("restore", self.path("backup"), "--topic", "out")
+        for _ in range(2):
+            self.fails(1, "(?s)out was not restored together with .*delete the output topic and start again", "sql", TOTALS)
+        self.ok("topic", "delete", "out", "--yes")
+        self.insert(TOTALS)
+        self.await_output("out", totals(a=1))
+
+    @long_test
+    def test_a_join_refuses_another_table_with_as_many_partitions(self):
+        def fill(topic, partitions):
+            self.table(topic, partitions=2)
+            for key, partition in zip("12", partitions):
+                self.produce(topic, [{"customer": 1}], "-k", key, "-p", partition)
+
+        results = {key: {"land": "PT"} for key in "12"}
+        self.table("customers", [("1", {"id": 1, "land": "PT"})])
+        fill("orders", "01")
+        worker = self.insert(JOIN)
+        self.await_output("out", results)
+        self.end([worker])
+        self.ok("topic", "delete", "orders", "--yes")
+        for topic in ("orders", "others"):
+            fill(topic, "10")
+            self.fails(1, f"(?s)topic {topic} is not the one.*delete the output topic out.*streams reset sql-out",
+                       "sql", JOIN.replace("orders", topic))
+        self.ok("topic", "delete", "out", "--yes")
+        self.ok("streams", "reset", "sql-out", "--yes")
+        self.insert(JOIN)
+        self.await_output("out", results)
+
+    def test_the_remedy_for_a_bad_version_of_a_row_gives_the_exact_result(self):
+        self.table("t", [("1", {"n": 1}), ("2", {"n": "n/a"}), ("2", {"n": 2})])
+        statement = "INSERT INTO out SELECT sum(n) FROM t"
+        seek = "group seek sql-out --topic t --partition 0 --to 2"
+        self.fails(1, f"change the statement, or give --on-bad-record .*correct or delete the row.*pessoa {seek}", "sql", statement)
+        self.ok(*seek.split())
+        self.insert(statement)
+        self.await_output("out", {"{}": {"sum": 3}})
+
+    @long_test
+    def test_rows_of_a_former_table_are_not_missing(self):
+        self.table("t", [("1", {"n": "n/a"}), ("2", {"n": 0})])
+        self.table("k", [("1", {"n": 2})])
+        statement = "INSERT INTO out SELECT 6 / sum(n)::int AS x FROM "
+        worker = self.insert(statement + "t", "--on-bad-record", "skip")
+        self.await_log(worker, "division by zero")
+        self.await_missing("sql-out", 1, 1)
+        status = self.run_command("status").out.decode()
+        self.end([worker])
+        worker = self.insert(statement + "k", "--on-bad-record", "skip")
+        self.await_output("out", {"{}": {"x": 3}})
+        self.await_missing("sql-out", 0, 0)
+        self.end([worker])
+        self.await_missing("sql-out", 0, 0)
+        self.assertRegex(status, r"1 bad row of a table, and\s+cannot\s+compute\s+1\s+result")
+
+    @long_test
+    def test_an_aggregate_refuses_an_output_that_has_gained_partitions(self):
+        refusal = "(?s)out has 3 partitions instead of 1.*delete the output topic"
+        worker = self.start_totals()
+        self.ok("topic", "alter", "out", "-p", "3")
+        self.await_failure(worker, refusal)
+        self.fails(1, refusal, "sql", TOTALS)
+        self.ok("topic", "delete", "out", "--yes")
+        self.table("out", partitions=3)
+        self.insert(TOTALS)
+        self.await_output("out", totals(a=1, b=1))
+
+    @long_test
+    def test_a_join_warns_of_an_output_that_has_gained_partitions_and_its_revisions_win(self):
+        self.table("orders", [(str(i), {"customer": 1}) for i in range(20)], 2)
+        self.table("customers", [("1", {"id": 1, "land": "PT"})])
+        worker = self.insert(JOIN)
+        self.await_written("out", 20)
+        self.ok("topic", "alter", "out", "-p", "3")
+        self.end([worker])
+        self.put("customers", [("1", {"id": 1, "land": "SE"})])
+        worker = self.insert(JOIN)
+        self.await_written("out", 40)
+        self.assertEqual(self.column("SELECT land FROM out"), ["SE"] * 20)
+        self.assertIn("warning: the output topic out has 3 partitions instead of 2", worker.log())
+        self.ok("topic", "alter", "out", "-p", "4")
+        self.await_log(worker, "warning: the output topic out has 4 partitions instead of 3")
+        self.check_running()
 
     def test_a_preview_follows_both_tables(self):
         self.table("orders", [("1", {"customer": 1, "n": "1.50"}), ("2", {"customer": 1, "n": 2})], 2)
