@@ -117,9 +117,9 @@ class Faults(TableWorld):
         self.ok("topic", "alter", "customers", "-c", "retention.ms=1", "-c", "segment.ms=500")
         self.await_log(worker, "were deleted without tombstones")
 
-    def await_failure(self, worker, pattern):
+    def await_failure(self, worker, status, pattern):
         worker.is_ended = True
-        self.assertEqual(worker.process.wait(PATIENCE), 1, worker.log())
+        self.assertEqual(worker.process.wait(PATIENCE), status, worker.log())
         self.assertRegex(worker.log(), pattern)
         self.assertEqual(self.ok("streams", "describe", "sql-out", "--output", "json").json()["condition"], "failed")
 
@@ -138,7 +138,7 @@ class Faults(TableWorld):
         self.put("t", [("3", {"g": "a"})])
         worker.process.send_signal(signal.SIGCONT)
         for _ in ("created again", "deleted while the query is idle"):
-            self.await_failure(worker, "(?s)output topic out was deleted.*writes all results")
+            self.await_failure(worker, 4, "(?s)output topic out was deleted.*writes all results")
             worker = self.insert(TOTALS)
             self.await_output("out", totals(a=2, b=1))
             self.ok("topic", "delete", "out", "--yes")
@@ -195,27 +195,31 @@ class Faults(TableWorld):
 
     @long_test
     def test_rows_of_a_former_table_are_not_missing(self):
+        self.table("customers", [("1", {"id": 1, "land": "PT"})])
+        self.table("orders", [("1", {"customer": 1}), ("2", "no JSON")])
+        self.table("others", [("3", {"customer": 1})])
+        for topic, key, missing in (("orders", "1", 1), ("others", "3", 0)):
+            worker = self.insert(JOIN.replace("orders", topic), "--on-bad-record", "skip")
+            self.await_output("out", {key: {"land": "PT"}})
+            self.await_missing("sql-out", missing, 0)
+            self.end([worker])
+        self.await_missing("sql-out", 0, 0)
+
+    @long_test
+    def test_the_status_names_missing_rows_and_missing_results(self):
         self.table("t", [("1", {"n": "n/a"}), ("2", {"n": 0})])
-        self.table("k", [("1", {"n": 2})])
-        statement = "INSERT INTO out SELECT 6 / sum(n)::int AS x FROM "
-        worker = self.insert(statement + "t", "--on-bad-record", "skip")
+        worker = self.insert("INSERT INTO out SELECT 6 / sum(n)::int AS x FROM t", "--on-bad-record", "skip")
         self.await_log(worker, "division by zero")
         self.await_missing("sql-out", 1, 1)
-        status = self.run_command("status").out.decode()
-        self.end([worker])
-        worker = self.insert(statement + "k", "--on-bad-record", "skip")
-        self.await_output("out", {"{}": {"x": 3}})
-        self.await_missing("sql-out", 0, 0)
-        self.end([worker])
-        self.await_missing("sql-out", 0, 0)
-        self.assertRegex(status, r"1 bad row of a table, and\s+cannot\s+compute\s+1\s+result")
+        self.until(lambda: "leaves out 1 bad row of a table, and cannot compute 1 result" in self.run_command("status").out.decode(),
+                   "the status names both")
 
     @long_test
     def test_an_aggregate_refuses_an_output_that_has_gained_partitions(self):
         refusal = "(?s)out has 3 partitions instead of 1.*delete the output topic"
         worker = self.start_totals()
         self.ok("topic", "alter", "out", "-p", "3")
-        self.await_failure(worker, refusal)
+        self.await_failure(worker, 1, refusal)
         self.fails(1, refusal, "sql", TOTALS)
         self.ok("topic", "delete", "out", "--yes")
         self.table("out", partitions=3)
