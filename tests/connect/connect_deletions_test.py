@@ -11,7 +11,7 @@ from unittest import mock
 import world
 from connect_servers import Postgres
 from search_stand_in import SearchStandIn
-from sink_history import SinkHistory
+from sink_history import SinkHistory, kafka_text
 from tier import long_test
 from world import BINARY, PATIENCE
 
@@ -357,6 +357,20 @@ class OtherReaders(ForgetfulTopic):
     def test_accepting_deletions_excludes_a_new_offset(self):
         self.fails(2, "--to is required", "group", "seek", "g")
         self.fails(2, "keeps the offsets", "group", "seek", "g", "--to", "end", "--accept-missed-deletions")
+
+    def test_accepting_deletions_leaves_the_offsets_of_kafka_clients_alone(self):
+        accept = "group", "seek", "g", "--accept-missed-deletions"
+        for topic in "theirs", "ours":
+            self.ok("topic", "create", topic, "-p", "1")
+        self.ok("group", "seek", "other", "--topic", "ours", "--to", "start")  # creates the topic of offsets
+        self.ask_kafka(8, 6, kafka_text("g") + struct.pack(">i", -1) + kafka_text("") + struct.pack(">i", 1) + kafka_text("theirs")
+                       + struct.pack(">iiqi", 1, 0, 0, -1) + kafka_text("pessoas notes"))
+        with self.subTest("topic"):
+            self.fails(1, "no committed offsets in topic ours", *accept, "--topic", "ours")
+        self.fails(1, "no offsets of a sink or stream application", *accept)
+        self.ok("group", "seek", "g", "--topic", "ours", "--to", "start")
+        self.assertIn(b"left out theirs-0", self.ok(*accept).err)
+        self.fails(1, "no offsets of a sink or stream application", *accept, "--topic", "theirs")  # they still have no mark
 
     def test_a_queue_worker_says_how_many_offsets_are_lost(self):
         self.ok("topic", "create", "jobs", "-p", "1")

@@ -5,6 +5,7 @@ import signal
 import subprocess
 import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from browser import Browser
@@ -292,6 +293,89 @@ class Reports(StatusWorld):
         command = self.report(*PATIENT, env={"PESSOA_BOOTSTRAP": ""})["findings"][-1]["command"]
         self.assertIn("--profile near", command)
         self.assertEqual(self.paste(command).status, 0)
+
+
+class Losses(StatusWorld):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.ok("topic", "create", "orders", "-p", "1")
+
+    def delete_records(self, topic, before):
+        with Connection(self.node.kafka) as connection:
+            answer = connection.ask("delete_records", None, name=topic, partition_index=0, offset=before, timeout_ms=1000 * PATIENCE)
+        self.assertEqual(answer["error_code"], [0])
+
+    def assert_warns(self, pattern):
+        """Returns how the finding's command has ended."""
+        report = self.report(*PATIENT)
+        found = [each for each in report["findings"] if re.search(pattern, each["message"])]
+        self.assertEqual((report["ok"], len(found)), (True, 1), report)
+        return self.paste(found[0]["command"])
+
+    def test_a_sink_whose_topic_is_deleted_has_failed(self):
+        self.write("orders", ["a"])
+        Path(self.path("connect.toml")).write_text(f'[sink.files]\ntype = "file"\ntopics = ["orders"]\ndirectory = "{self.path("out")}"\n')
+        worker = self.spawn("connect", "run", self.path("connect.toml"))
+        self.until(lambda: b"running" in self.run_command("connect", "status", "files").out, "the sink")
+        self.ok("topic", "delete", "orders", "--yes")
+        with self.subTest("status"):
+            self.assertRegex(self.run_command("status", "--all", *PATIENT).out.decode(),
+                             "failed +connector files .*topic orders does not exist")
+        self.assertIn(b"its topic orders does not exist", self.ok("connect", "status", "files").out)
+        self.assertEqual(self.ok("connect", "status", "--output", "json").json()["connectors"][0]["missingTopics"], ["orders"])
+        self.ok("topic", "create", "orders", "-p", "1")
+        self.assertNotIn(b"its topic", self.run_command("status", *PATIENT).out)
+        worker.terminate()
+        worker.wait(PATIENCE)
+
+    def test_records_that_were_deleted_unread_are_a_warning(self):
+        self.write("orders", ["a", "b", "c"])
+        self.ok("queue", "create", "mail", "--from", "orders")
+        self.ok("queue", "seek", "mail", "--to", "start")
+        self.ok("group", "seek", "billing", "--topic", "orders", "--to", "1")
+        self.ok("group", "seek", "audit", "--topic", "orders", "--to", "end")
+        self.delete_records("orders", 3)
+        with self.subTest("queue"):
+            self.assertIn(b"expired  3", self.assert_warns("queue mail has lost up to 3 unfinished jobs").out)
+        described = self.assert_warns("group billing has no members, and has lost up to 2 unread records")
+        self.assertIn(b"deleted unread", described.err)
+        self.ok("group", "seek", "billing", "--to", "start")
+        self.assertEqual(self.report(*PATIENT)["parts"]["groups"], "ok")
+
+    def test_dead_jobs_fail_only_while_a_letter_is_left(self):
+        self.write("orders", ["a", "b"])
+        self.ok("queue", "work", "mail", "--from", "orders", "-e", "--", "sh", "-c", "exit 65")
+        self.delete_records("mail.dead", 1)
+        listed = self.paste(self.finding("failed", "queue mail has 2 dead jobs")["command"])
+        with self.subTest("hint"):
+            self.assertIn(b"pessoa queue retry", listed.err)
+        for name, status, lose in [("retention", 0, lambda: self.delete_records("mail.dead", 2)),
+                                   ("deleted", 4, lambda: self.ok("topic", "delete", "mail.dead", "--yes")),
+                                   ("created again", 0, lambda: self.ok("topic", "create", "mail.dead"))]:
+            with self.subTest(name):
+                lose()
+                self.assert_warns("queue mail cannot retry 2 dead jobs, because the letters are gone")
+                retry = self.run_command("queue", "retry", "mail")
+                self.assertEqual(retry.status, status, retry)
+                self.assertRegex(retry.err.decode(), "2 dead records; records whose letters are gone stay dead")
+
+    def test_only_a_late_report_names_the_timeout(self):
+        self.assertNotIn(b"--timeout", self.ok("status", *PATIENT).err)
+        self.assertIn(b"raise --timeout", self.run_command("status", "--timeout", "1ms").err)
+        self.node.end()
+        self.assertNotIn(b"--timeout", self.run_command("status", *PATIENT).err)
+
+    @long_test
+    def test_the_console_finds_a_failed_query_among_a_thousand_topics(self):
+        self.write("orders", [{"amount": "12,50"}])
+        self.assertNotEqual(self.spawn("sql", "INSERT INTO totals SELECT amount * 2 AS twice FROM orders").wait(PATIENCE), 0)
+        api = self.start_console()
+        with ThreadPoolExecutor(16) as pool:
+            list(pool.map(lambda n: api.call("POST", "topics", {"name": f"topic-{n}", "partitions": 1}), range(1000)))
+        api.get("throughput")
+        self.assertEqual(api.get("status?timeoutSeconds=30")["parts"]["queries"], "failed")
+        self.assertIn(b"\npessoa_status_ok 0\n", api.request("GET", "status/metrics?timeoutSeconds=30").body)
 
 
 class Rights(StatusWorld, SecuredWorld):
