@@ -211,8 +211,8 @@ class Faults(TableWorld):
         worker = self.insert("INSERT INTO out SELECT 6 / sum(n)::int AS x FROM t", "--on-bad-record", "skip")
         self.await_log(worker, "division by zero")
         self.await_missing("sql-out", 1, 1)
-        self.until(lambda: "leaves out 1 bad row of a table, and cannot compute 1 result" in self.run_command("status").out.decode(),
-                   "the status names both")
+        both = "leaves out 1 bad row of a table, and cannot compute 1 result"
+        self.wait(lambda: both not in (text := " ".join(self.run_command("status").out.decode().split())) and text)
 
     @long_test
     def test_an_aggregate_refuses_an_output_that_has_gained_partitions(self):
