@@ -86,7 +86,7 @@ def compare_builds(world: World, options: argparse.Namespace, results: dict[str,
             for each, program, words in zip(rates, (BINARY, options.builds), (our_words, their_words)):
                 target = f"out{time.monotonic_ns()}"
                 each.append(options.records / cpu_seconds(world, [program, "sql", *(word.format(target) for word in words)], target, count))
-        our_rate, their_rate = map(statistics.median, rates)
+        our_rate, their_rate = (statistics.median(each) for each in rates)
         print(f"{name:15} {our_rate:9,.0f} records per CPU second, the other build {their_rate:9,.0f}  {our_rate / their_rate:.2f}",
               flush=True)
 
