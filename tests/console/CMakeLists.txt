@@ -7,6 +7,7 @@ foreach(file api guards login pages details query queues mirrors schemas failove
 endforeach()
 set_property(TEST console.mirrors console.dashboard APPEND PROPERTY ENVIRONMENT "PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp")
 set_property(TEST console.mirrors console.dashboard PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/third_party/python")
+set_property(TEST console.status PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/chaos")
 set_tests_properties(console.failover PROPERTIES RESOURCE_LOCK default-ports) # it runs `pessoa dev up`
 pessoa_long_tests(console.simulation)
 pessoa_starts(pessoa-streams console.streams console.api console.details console.status)
