@@ -13,7 +13,7 @@ TEST_CASE("tables: a changed joined row revises the rows that looked for it", "[
   CHECK(results(driver) == texts{"1=null@1", "2=null@2"});
   table.move("ana", "PT");
   driver.process();
-  CHECK(results(driver) == texts{"1=PT:5@1"});
+  CHECK(results(driver) == texts{"1=PT:5@2"}); // later than the result that it replaces
   table.move("ana", "PT");
   driver.process();
   CHECK(results(driver).empty());
