@@ -39,4 +39,5 @@ pessoa_library(pessoa_cli_mirror PRECOMPILED pessoa_cli_headers
     topic_rules.cpp
     foreign_schemas.cpp
     log_anchor.cpp
+    offset_gate.cpp
   LINK pessoa_cli_backup pessoa_cli_mirror_source)

@@ -3,6 +3,7 @@
 
 #include "mirror/group_offsets.hpp"
 #include "mirror/mirror_context.hpp"
+#include "mirror/offset_gate.hpp"
 
 namespace pessoa::cli {
 
@@ -19,7 +20,8 @@ struct group_outcome {
 
 struct group_pass {
   std::vector<group_outcome> groups;
-  std::vector<std::string> notes; // groups that are left alone, and why
+  std::vector<std::string> notes;        // groups that are left alone, and why
+  std::optional<std::string> stall = {}; // why no group has got newer offsets for a long time
 };
 
 inline constexpr const char* new_queue_advice =
@@ -31,20 +33,30 @@ class group_copier {
 public:
   explicit group_copier(mirror_context& mirror) : mirror_(mirror) {}
 
-  // The last pass renews equal offsets, and copies none that an open transaction may replace.
+  // The last pass renews equal offsets, and copies none that an open transaction may replace. The others
+  // copy only offsets whose results are in the copies.
   client::result<group_pass> copy(bool is_last);
 
 private:
-  using copied_ends = std::map<client::topic_partition, int64_t>;
+  struct copied_range {
+    int64_t start = 0, end = 0;
+  };
+  using copied_ranges = std::map<client::topic_partition, copied_range>;
+  using present_topics = std::map<std::string, client::topic_info>;
   struct known_group {
     group_offsets offsets;
     std::chrono::steady_clock::time_point copied_at;
   };
 
-  client::result<copied_ends> verified_ends();
+  copied_ranges verified_ranges(const source_metadata& source);
+  offsets_by_partition awaited_ends(const source_metadata& source, const present_topics& present);
+  void advance_gate(source_moment now, group_pass& out);
+  void take_offsets(const source_group_offsets& source, const copied_ranges& ranges, bool is_last,
+                    group_outcome& group) const;
   client::result<void> write_group(group_outcome& group, bool renews);
 
   mirror_context& mirror_;
+  offset_gate gate_;
   std::map<std::string, known_group> groups_; // also deleted ones, which may return with lower offsets
 };
 

@@ -7,7 +7,7 @@ namespace pessoa::cli {
 
 struct source_offset {
   client::group_offset offset;
-  int64_t copied = 0; // the end of the partition's copy
+  int64_t copied = 0; // the end of the partition's copy, or less while results are missing
 };
 
 struct offset_changes {

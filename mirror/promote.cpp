@@ -49,6 +49,12 @@ client::result<void> promote_by_force(console& term, const promote_options& o, p
     return with_hint({ec::not_found, "no selected mirror is still to be promoted"},
                      o.from.empty() ? "'pessoa topic list' shows the mirrors; -b names the destination"
                                     : "give --from as 'pessoa mirror status' shows it, or leave it out");
+  if (std::ranges::any_of(out.last.partitions, [](const mirrored_partition& one) {
+        return one.report && one.report->state != mirror_state::copying;
+      }))
+    out.notes.emplace_back(
+        "group offsets have not waited for the records that a stopped or incomplete copy lacks: "
+        "move the groups that write there back with 'pessoa group seek'");
   out.notes.push_back(joined("any queues of the source are not copied: ", new_queue_advice));
   return finish_mirrors(cluster, std::move(topics), o.selection, {}, out);
 }

@@ -76,6 +76,7 @@ void keep_copying_groups(mirror_context& mirror) {
     if (pass) {
       for (const auto& group : pass->groups)
         if (group.problem) all.emplace_back(ec::timed_out, group.problem->message);
+      if (pass->stall) all.emplace_back(ec::timed_out, *pass->stall);
     } else {
       all.emplace_back(ec::timed_out, "group offsets: " + reason_of(pass.error()));
     }

@@ -56,6 +56,10 @@ public:
 
 private:
   void note_problem(const std::string& name, client::error why) {
+    if (!is_transient(why)) {
+      const std::lock_guard lock{mirror_.mutex};
+      mirror_.refused_topics.insert(name);
+    }
     why.message = "topic " + name + ": " + reason_of(why);
     why.last_causes.clear();
     out_.problems.push_back(std::move(why));
