@@ -5,9 +5,32 @@
 #include "client/call_admin.hpp"
 #include "client/rpc/group_calls.hpp"
 #include "client/rpc/place_questions.hpp"
+#include "client/sought_epochs.hpp"
+#include "schema/mirror_report.hpp"
 #include "schema/wire/access_codec.hpp"
 
 namespace pessoa::client {
+
+namespace {
+
+// Leaders do not answer consumers during a restore, but its records are written, so the present epoch covers them all. Offsets
+// in a topic from a bucket, which is its own origin, need none: no election can lose the records before them.
+result<void> add_restored_epochs(const cluster& of, std::vector<sought_offset>& wanted) {
+  topic_info topic;
+  for (auto& each : wanted) {
+    if (each.epoch >= 0) continue;
+    if (topic.name != each.at.topic) {
+      PESSOA_TRY(topic, of.topic(each.at.topic));
+    }
+    const bool is_from_bucket = !topic.origins.empty() && topic.origins.front().id == topic.id;
+    const auto index = static_cast<size_t>(each.at.partition);
+    if (topic.restoring && !topic.mirror && !is_from_bucket && index < topic.partitions.size())
+      each.epoch = topic.partitions[index].epoch;
+  }
+  return {};
+}
+
+} // namespace
 
 result<std::unique_ptr<held_cluster>> held_cluster::begin(const cluster& on) {
   auto hold = std::make_shared<backup_hold>(*on.internals()->core);
@@ -116,6 +139,10 @@ result<void> backup_access::restore_group(const std::string& group,
   std::vector<sought_offset> wanted;
   for (const auto& [at, committed, metadata] : offsets)
     wanted.push_back({at, committed, metadata});
+  if (!is_mirror_group(group)) { // whose offsets are reports, and must not wait for a leader
+    add_epochs(cluster_, wanted);
+    PESSOA_CHECK(add_restored_epochs(cluster_, wanted));
+  }
   PESSOA_CHECK(cluster_.internals()->wait<bool>(
       [group, wanted](engine& core) { return seek_group(core, group, wanted); }));
   return {};
