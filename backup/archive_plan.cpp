@@ -3,6 +3,7 @@
 #include "backup/report.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
+#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -61,21 +62,38 @@ newest_offsets(const std::vector<archived_groups>& objects) {
   return out;
 }
 
+// Offsets and records are uploaded independently, and the archive does not say which topics a group writes.
+std::string warning_of_skipped_input(std::vector<std::string> groups) {
+  constexpr size_t names_max = 50;
+  const auto count = groups.size();
+  if (count > names_max) {
+    groups.resize(names_max);
+    groups.push_back(joined("and ", count - names_max, " more in 'pessoa group list'"));
+  }
+  return joined(counted(count, "group"),
+                " may be past input whose results were not uploaded: ", join(groups, ", "),
+                ". Before you start one that writes to topics, find the input of its last restored results, "
+                "and move it back there with 'pessoa group seek GROUP --topic TOPIC --to @TIME'");
+}
+
 void plan_archived_groups(const std::vector<archived_groups>& objects, archive_plan& plan) {
   std::map<topic_id, const found_topic*> by_id;
   for (const auto& found : plan.topics)
     by_id.emplace(found.topic.id, &found);
+  std::vector<std::string> advanced;
   for (const auto& [group, offsets] : newest_offsets(objects)) {
     if (group.empty()) {
       plan.notes.emplace_back("the offsets of the group without a name are left out");
       continue;
     }
     uint64_t lowered = 0;
+    bool has_read = false;
     for (const auto& one : offsets) {
       const auto found = by_id.find(one.partition.topic);
       const auto index = static_cast<size_t>(one.partition.index.value());
       if (found == by_id.end() || index >= found->second->partitions.size() || one.next < offset{0}) continue;
       const auto end = found->second->partitions[index].origin.end;
+      has_read |= std::min(one.next, end) > found->second->partitions[index].origin.start;
       if (one.next > end) ++lowered;
       plan.groups[group].push_back({{found->second->topic.name, one.partition.index.value()},
                                     std::min(one.next, end).value(),
@@ -84,7 +102,9 @@ void plan_archived_groups(const std::vector<archived_groups>& objects, archive_p
     if (lowered > 0)
       plan.notes.push_back(joined("group ", pessoa::quoted(group), " was beyond the uploaded records in ",
                                   counted(lowered, "partition"), ": it continues at their end"));
+    if (has_read) advanced.push_back(pessoa::quoted(group));
   }
+  if (!advanced.empty()) plan.notes.push_back(warning_of_skipped_input(std::move(advanced)));
 }
 
 void note_archive_limits(archive_plan& plan) {
@@ -109,9 +129,6 @@ void note_archive_limits(archive_plan& plan) {
   if (plan.groups.empty())
     plan.notes.emplace_back("the archive has no group offsets for these topics: consumers begin where their "
                             "auto.offset.reset says, unless 'pessoa group seek' moves them");
-  else
-    plan.notes.emplace_back("a group may be past records whose results were not uploaded: if it writes to "
-                            "other topics, move it back with 'pessoa group seek GROUP --to @TIME'");
   plan.notes.emplace_back(
       "queues, transactional ids, users, access rules and quotas are left out: the bucket "
       "does not have them. A new queue delivers the finished jobs again, unless 'pessoa queue seek' moves "
