@@ -10,7 +10,8 @@ namespace pessoa::cli {
 
 namespace {
 
-constexpr std::chrono::seconds idle_round_interval{1}, stall_time{10}, start_check_interval{10};
+constexpr std::chrono::seconds idle_round_interval{1}, stall_time{10}, start_check_interval{10},
+    unmatched_report_interval{60};
 
 bool is_temporary(const client::error& why) {
   if (why.code == ec::unknown_topic || why.code == ec::unknown_topic_id) return false;
@@ -69,7 +70,8 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
 followed_tables::followed_tables(client::cluster cluster, planned_query query, client::consumer source,
                                  options given)
     : cluster_(std::move(cluster)), query_(std::move(query)), source_(std::move(source)),
-      skips_bad_records_(given.skips_bad_records), memory_(given.memory_bytes, "or raise --memory"),
+      skips_bad_records_(given.skips_bad_records), row_wait_(given.row_wait),
+      memory_(given.memory_bytes, "or raise --memory"),
       decoding_(query_.decoding, [this](const std::string& text) { note_warning(text); }) {
   if (given.reports_changes)
     changes_ = std::make_shared<streams::detail::join_changes>([this] { request_round(); });
@@ -97,6 +99,17 @@ bool followed_tables::admits(const client::received& record) {
   wanted_[record.partition] = record.offset + 1;
   wake_.notify_one();
   return false;
+}
+
+bool followed_tables::may_wait(const client::received& record) const {
+  const auto end = waited_.find(record.partition);
+  return row_wait_.count() > 0 && (end == waited_.end() || record.offset >= end->second);
+}
+
+void followed_tables::note_unmatched(size_t source, const client::received& record) {
+  ++unmatched_;
+  unmatched_source_ = source;
+  last_unmatched_ = {record.partition, record.offset};
 }
 
 void followed_tables::request_round() {
@@ -127,6 +140,16 @@ std::vector<std::string> followed_tables::take_warnings() {
     reported_bad_records_ = bad_records_;
     warnings_.push_back("bad rows left out of joined tables: " + format_count(bad_records_)
                         + " so far, the last in " + last_bad_record_);
+  }
+  if (const auto now = std::chrono::steady_clock::now();
+      unmatched_ > reported_unmatched_ && now >= unmatched_report_due_) {
+    reported_unmatched_ = unmatched_;
+    unmatched_report_due_ = now + unmatched_report_interval;
+    warnings_.push_back(
+        joined("records without a matching row: ", format_count(unmatched_), " so far, the last in ",
+               sql::describe(query_.topics.front().name, last_unmatched_), ", which found none in ",
+               query_.topics[unmatched_source_].name, "; a later row does not change their results",
+               row_wait_.count() > 0 ? "" : ", but --grace lets them wait for it"));
   }
   return std::exchange(warnings_, {});
 }
@@ -165,6 +188,7 @@ void followed_tables::follow(const std::stop_token& stop) {
 }
 
 client::result<void> followed_tables::run_round(const std::stop_token& stop) {
+  const auto began = std::chrono::steady_clock::now();
   // A record that the worker has seen is committed, whatever a node that is behind says of its partition.
   auto ends = [this] {
     const auto held = lock();
@@ -197,6 +221,7 @@ client::result<void> followed_tables::run_round(const std::stop_token& stop) {
   for (const auto& [partition, end] : ends)
     admitted_[partition] = std::max(admitted_[partition], end);
   std::erase_if(wanted_, [this](const auto& each) { return each.second <= admitted_[each.first]; });
+  advance_waits(began);
   is_loaded_ = true;
   wait_reason_.clear();
   round_ended_at_ = std::chrono::steady_clock::now();
@@ -237,6 +262,18 @@ client::result<void> followed_tables::reload(table& stale, const client::error& 
                " times; raise its delete.retention.ms above the time that a worker may be away or "
                "needs to read it"));
   return {};
+}
+
+// Requires: the lock. Rounds that end close together share an entry, so that a long wait needs no more memory.
+void followed_tables::advance_waits(std::chrono::steady_clock::time_point round_began) {
+  constexpr int entries_per_wait = 16;
+  for (; !waiting_.empty() && waiting_.front().until <= round_began; waiting_.pop_front())
+    waited_ = std::move(waiting_.front().ends);
+  if (row_wait_.count() <= 0) return;
+  const auto until = std::chrono::steady_clock::now() + row_wait_;
+  if (waiting_.empty() || waiting_.back().until < until)
+    waiting_.push_back({until + row_wait_ / entries_per_wait});
+  waiting_.back().ends = admitted_;
 }
 
 // A worker that starts later would lack the rows that this one keeps.

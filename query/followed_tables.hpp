@@ -2,6 +2,7 @@
 //
 // It works in rounds: it notes the stable ends of the query's first source, reads each table to its high watermarks, and only
 // then admits the source's records below those ends. So a record sees every row that was committed before it or with it.
+// A record without a match can be held back until a round that began `row_wait` after the one that admitted it.
 //
 // For a query that revises its results, each round ends by reporting the join keys whose rows have changed.
 #pragma once
@@ -11,7 +12,9 @@
 #include "query/topic_reader.hpp"
 #include "sql/execution/row_table.hpp"
 
+#include <chrono>
 #include <condition_variable>
+#include <deque>
 #include <mutex>
 #include <thread>
 
@@ -24,6 +27,7 @@ public:
     bool skips_bad_records = false;
     // It then also loads a table again whose deletions it has missed, and does not fail.
     bool reports_changes = false;
+    std::chrono::milliseconds row_wait{0};
   };
 
   // Requires: the query joins tables.
@@ -34,6 +38,10 @@ public:
   [[nodiscard]] bool is_loaded() const;
   // The gate of the first source. A record that it holds back starts a round.
   bool admits(const client::received& record);
+  // Whether an admitted record may still wait for a matching row. Requires: the lock.
+  [[nodiscard]] bool may_wait(const client::received& record) const;
+  // The record has gone on without a row of this source. Requires: the lock.
+  void note_unmatched(size_t source, const client::received& record);
 
   // For the sources behind the first. They may be read only with the lock.
   [[nodiscard]] std::vector<const sql::row_table*> tables() const;
@@ -59,6 +67,12 @@ private:
     std::vector<client::offset_range> first_ranges = {};
   };
 
+  using partition_ends = std::map<int32_t, int64_t>;
+  struct waiting_ends {
+    std::chrono::steady_clock::time_point until;
+    partition_ends ends = {};
+  };
+
   followed_tables(client::cluster cluster, planned_query query, client::consumer source, options given);
   client::result<topic_reader> open_reader(size_t source);
   void request_round();
@@ -66,6 +80,7 @@ private:
   client::result<void> run_round(const std::stop_token& stop);
   client::result<void> catch_up(table& behind, const std::stop_token& stop);
   client::result<void> reload(table& stale, const client::error& cause);
+  void advance_waits(std::chrono::steady_clock::time_point round_began);
   void watch_starts();
   void note_change(size_t source, const std::string& join_key);
   void report_changes();
@@ -77,6 +92,7 @@ private:
   planned_query query_;
   client::consumer source_; // for its last stable offsets: an open transaction may still write rows
   bool skips_bad_records_;
+  std::chrono::milliseconds row_wait_;
   sql::memory_budget memory_;
   record_decoding decoding_;
   std::vector<table> tables_;
@@ -87,7 +103,12 @@ private:
 
   mutable std::mutex mutex_; // for the tables' rows, and all that follows
   std::condition_variable_any wake_;
-  std::map<int32_t, int64_t> admitted_, wanted_; // ends, by partition
+  partition_ends admitted_, wanted_, waited_;
+  std::deque<waiting_ends> waiting_;
+  uint64_t unmatched_ = 0, reported_unmatched_ = 0;
+  size_t unmatched_source_ = 0; // of the last
+  sql::record_origin last_unmatched_;
+  std::chrono::steady_clock::time_point unmatched_report_due_;
   bool is_loaded_ = false, is_round_wanted_ = false;
   uint64_t bad_records_ = 0, reported_bad_records_ = 0;
   std::string wait_reason_; // empty after a round has ended

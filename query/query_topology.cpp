@@ -22,6 +22,7 @@ query_topology::query_topology(const sql::plan& of, const std::string& applicati
 }
 
 void query_topology::record_statement(std::string_view text, sql::rule_set rules) {
+  rules_ = rules;
   bool is_quoted = false;
   std::string compact;
   for (const char c : text) {

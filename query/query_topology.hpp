@@ -59,6 +59,7 @@ protected:
   stream_schemas& schemas_;
   std::vector<sql::row_reader> readers_; // of the sources that are inputs of the application
   sql::row_mapper mapper_;
+  sql::rule_set rules_ = sql::rule_set::current;
   sql::source_row row_; // the last that was read
   streams::topology app_;
 };

@@ -1,7 +1,9 @@
 #include "query/topology.hpp"
 
+#include "query/part_decoder.hpp"
 #include "sql/text/time_text.hpp"
 #include "sql/values/value_codec.hpp"
+#include "streams/core/bad_row.hpp"
 
 namespace pessoa::cli {
 
@@ -13,7 +15,8 @@ constexpr size_t record_results_bytes_max = 64 << 20;
 
 sql_topology::sql_topology(const sql::plan& of, const std::string& application, const std::string& target,
                            std::chrono::milliseconds grace, followed_tables* tables, stream_schemas& schemas)
-    : query_topology(of, application, tables, schemas), grace_(grace) {
+    : query_topology(of, application, tables, schemas), grace_(grace),
+      trial_reader_(of, 0, make_part_decoder(schemas.decoding)) {
   const auto mapped = of.stream_join ? join_streams() : read_first_source();
   (of.grouping ? aggregate(mapped) : mapped)
       .map(&item::value)
@@ -51,13 +54,42 @@ sql_topology::items sql_topology::read_first_source() {
                                                .decode =
                                                    [this](const client::received& record) {
                                                      return stopping_worker(
-                                                         [&] { return decode_first_source(record); });
+                                                         [&] { return decode_or_refuse_row(record); });
                                                    },
                                                .skips_null_values = !plan_.sources.front().is_table,
                                                .gate = gate_of(0),
                                                .is_table = plan_.sources.front().is_table};
+  if (tables_ != nullptr)
+    options.gate = [this, admits = options.gate](const client::received& record) {
+      return admits(record) && !awaits_row(record);
+    };
   return app_.read<streams::unkeyed, decoded<item>>(plan_.sources.front().topic, std::move(options))
       .flat_map(&decoded<item>::items);
+}
+
+// Decoding meets a failure again, and reports it.
+bool sql_topology::awaits_row(const client::received& record) {
+  if (const auto held = lock_tables(); !record.value || !tables_->may_wait(record)) return false;
+  try {
+    if (!trial_reader_.read(record, row_)) return false;
+    const auto held = lock_tables();
+    mapper_.map(row_, [](const sql::values&) {});
+    return mapper_.unmatched_source().has_value();
+  } catch (const sql::data_error&) {
+    return false;
+  } catch (const sql::query_failure&) {
+    return false;
+  }
+}
+
+sql_topology::decoded<sql_topology::item> sql_topology::decode_or_refuse_row(const client::received& record) {
+  try {
+    return decode_first_source(record);
+  } catch (const sql::data_error& e) {
+    if (!plan_.sources.front().is_table || !record.key || !record.value) throw;
+    if (rules_ == sql::rule_set::current) throw streams::bad_row{e.what()};
+    throw sql::data_error{std::string{e.what()} + "; the row's earlier result stays in the output"};
+  }
 }
 
 sql_topology::decoded<sql_topology::item> sql_topology::decode_first_source(const client::received& record) {
@@ -78,6 +110,8 @@ sql_topology::decoded<sql_topology::item> sql_topology::decode_first_source(cons
         throw sql::data_error{"its results have more than " + std::to_string(record_results_bytes_max >> 20)
                               + " MiB"};
     });
+    if (const auto source = mapper_.unmatched_source(); source && !is_table)
+      tables_->note_unmatched(*source, record);
   }
   if (window != nullptr && out.items.empty()) out.time = time_of_dropped(window->time, 0, record);
   if (is_table) check_one_result(out.items.size());

@@ -41,6 +41,8 @@ private:
   using items = streams::stream<streams::unkeyed, item>;
 
   items read_first_source();
+  bool awaits_row(const client::received& record);
+  decoded<item> decode_or_refuse_row(const client::received& record);
   decoded<item> decode_first_source(const client::received& record);
   items join_streams();
   decoded<side_row> decode_side(size_t source, const client::received& record);
@@ -52,6 +54,7 @@ private:
   [[nodiscard]] std::vector<item> result_of(const stored_group& state, sql::window_bounds window) const;
 
   std::chrono::milliseconds grace_;
+  sql::row_reader trial_reader_; // for records at the gate, which the first source's warnings must not count
   sql::values group_input_;
 };
 

@@ -26,8 +26,7 @@ void member_spellings::respell(values& columns) {
       watch_constants(member, *text, *number);
       if (is_matched && matches_by_value(member, *text, *number))
         cell = make_respelt(*text, std::string{*number});
-    } else if (auto time =
-                   is_matched && plan_.matches_spellings() ? normal_time(*text, plan_.zone) : std::nullopt) {
+    } else if (auto time = is_matched ? normal_time(*text, plan_.zone) : std::nullopt) {
       cell = make_respelt(*text, std::move(*time));
     }
   }

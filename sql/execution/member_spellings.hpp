@@ -1,7 +1,7 @@
 // Lets a number or a time in text match its other spellings, as "5" does "5.00", before any expression reads the row.
 //
-// A continuous query cannot see all values of a member. Over a stream it compares the text, and warns. One that revises its
-// results takes numbers by value, as a query that ends does if the member has only numbers.
+// A continuous query cannot see all values of a member. Over a stream it compares numbers as text, and warns. One that
+// revises its results takes numbers by value, as a query that ends does if the member has only numbers.
 #pragma once
 
 #include "sql/execution/empty_cells.hpp"

@@ -9,6 +9,18 @@
 
 namespace pessoa::sql {
 
+namespace {
+
+// False under the first rules. Requires: a key is a member.
+bool respells_times(const plan& of) {
+  for (const auto& source : of.sources)
+    for (const auto& each : source.fields)
+      if (each.use.is_matched) return true;
+  return false;
+}
+
+} // namespace
+
 values make_item(const plan& of, const row& in) {
   return of.grouping ? make_group_input(*of.grouping, in) : make_result(of, in);
 }
@@ -43,6 +55,7 @@ auto row_mapper::naming_records(Work work) {
 void row_mapper::map(const source_row& first, const item_sink& add) {
   row_ = {};
   origins_ = {};
+  unmatched_source_.reset();
   place(0, &first);
   // These still concern one record.
   if (plan_.stream_join) {
@@ -60,7 +73,7 @@ void row_mapper::watch_keys(const values& item) {
   for (size_t i = 0; i < keys; ++i)
     watch_key(spellings_[i], item[i]);
   for (size_t i = 0; grouping && !plan_.matches_spellings() && i < keys; ++i)
-    if (grouping->keys[i].of == type::member) watch_time(spellings_[i], item[i]);
+    if (grouping->keys[i].of == type::member && !respells_times(plan_)) watch_time(spellings_[i], item[i]);
   // The input of count(DISTINCT x) is a key already, and no longer tells numbers from text.
   bool counts_distinct = false;
   for (size_t i = 0; grouping && i < grouping->totals.size(); ++i)
@@ -84,7 +97,7 @@ void row_mapper::watch_key(key_spellings& seen, const value& key) {
                  "count them together";
 }
 
-// A continuous query groups times by their text. Those of one form and offset are equal only if their text is.
+// The first rules group times by their text. Those of one form and offset are equal only if their text is.
 void row_mapper::watch_time(key_spellings& seen, const value& key) {
   const auto* text = std::get_if<std::string>(&key);
   if (text == nullptr || !parse_calendar_time(*text)) return;
@@ -126,6 +139,7 @@ void row_mapper::join_from(size_t source, const item_sink& add) {
       has_match = true;
       join_from(source + 1, add);
     });
+    if (!has_match) unmatched_source_ = source;
   }
   place(source, nullptr);
   if (!has_match && joined.is_left_join) join_from(source + 1, add);

@@ -30,6 +30,9 @@ public:
   // Throws data_error for a bad record, possibly after some of its items, and query_failure.
   void map(const source_row& first, const item_sink& add);
 
+  // A source in which the last map() has looked up a key, and found no match.
+  [[nodiscard]] std::optional<size_t> unmatched_source() const { return unmatched_source_; }
+
   // For a join of streams whose rows are kept elsewhere. `second` is null where a left join has no match. Both throw
   // query_failure.
   [[nodiscard]] bool matches(const source_row& first, const source_row& second);
@@ -59,6 +62,7 @@ private:
   lookup_sink on_lookup_;
   row row_{};
   std::array<std::optional<record_origin>, sources_max> origins_;
+  std::optional<size_t> unmatched_source_;
   std::vector<key_spellings> spellings_; // of the keys, then of the first source's columns
   uint32_t probed_ = 0,
            settled_ = 0; // a bit for each source; settled by a key that is not NULL, or by a warning

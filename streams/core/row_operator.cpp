@@ -1,6 +1,5 @@
 #include "streams/core/row_operator.hpp"
 
-#include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
 #include "streams/core/key_sample.hpp"
 #include "streams/core/remedies.hpp"
@@ -25,7 +24,7 @@ std::string pass_version(const task_context& context) {
 
 void reject_row(task_context& context, const std::string& reason) {
   try {
-    context.reject(ec::invalid_record, "it cannot be decoded: " + reason, error_reason::record_not_decodable);
+    context.reject_undecodable(reason);
   } catch (task_failure& failure) {
     const bool is_sql = context.options.of->graph.tags.contains(statement_tag);
     auto& why = failure.why;

@@ -1,7 +1,10 @@
 #include "streams/core/task_context.hpp"
 
+#include "schema/base/murmur2.hpp"
 #include "schema/error_reasons.hpp"
+#include "schema/topic_config.hpp"
 #include "streams/core/remedies.hpp"
+#include "streams/core/statement_tag.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -75,6 +78,13 @@ void task_context::reject(ec code, std::string reason, error_reason cause) {
   if (const auto record = provenance_for_letters()) write_dead_letter(*record, reason);
 }
 
+// The decoders of SQL and of the command also evaluate expressions, and their messages are complete.
+void task_context::reject_undecodable(const std::string& reason) {
+  reject(ec::invalid_record,
+         options.of->graph.tags.contains(statement_tag) ? reason : "it cannot be decoded: " + reason,
+         error_reason::record_not_decodable);
+}
+
 void task_context::note_late(bool is_handled) {
   if (const auto record = provenance_for_letters(); record && !is_handled && !is_counted(counts.late))
     write_dead_letter(*record, "it is late: event time had moved on by more than the grace");
@@ -115,7 +125,26 @@ void task_context::write_dead_letter(const provenance& record, const std::string
   out.add({.topic = &options.of->dead_letter_topic, .cause = present}, record.key, record.value, headers);
 }
 
+// Of the partitions that have one key, at most one is the expected one. So this misses no split key, whichever workers have them.
+void task_context::check_key_partition() {
+  const auto partitions = options.task_counts[options.stage];
+  if (partitions == 1 || has_misplaced_key_ || original == nullptr || !original->key
+      || stage().inputs[present.input].written_by)
+    return;
+  const auto expected = partition_of_key(as_bytes(*original->key), partitions).value();
+  if (expected == options.partition) return;
+  has_misplaced_key_ = true;
+  warnings["misplaced key"] =
+      joined("warning: ", describe(present), ": the default partitioner of Pessoa and Java puts the key ",
+             pessoa::quoted(printable(std::string{*original->key})), " into partition ", expected,
+             ". Unless all producers of the inputs agree on another partitioner, a key can have two results "
+             "or miss its matches; ",
+             options.of->graph.tags.contains(statement_tag) ? "--key key" : "key_by()",
+             " brings its records together");
+}
+
 bool task_context::admits(const std::optional<std::string_view>& key, const void* value) {
+  if (value != nullptr) check_key_partition();
   if (!key || value == nullptr)
     count(counts.nulls);
   else if (key->size() > key_bytes_max)

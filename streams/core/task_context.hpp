@@ -63,12 +63,16 @@ public:
   void count(record_counts::skipped& kind) const { kind = {kind.count + 1, present}; }
   // Applies the policy to the record in hand. Throws task_failure if that is to stop.
   void reject(ec code, std::string reason, error_reason cause);
+  // Likewise, for the exception of a source's decoder.
+  void reject_undecodable(const std::string& reason);
   // Counts the record in hand as late. Unless the application handles it, it becomes a dead letter under that policy.
   void note_late(bool is_handled);
   // Of the record in hand. None unless there is one, and the policy is to keep dead letters.
   [[nodiscard]] std::optional<provenance> provenance_for_letters() const;
   // Whether an operator with state can take a record with this key and value. Counts or rejects it otherwise.
   bool admits(const std::optional<std::string_view>& key, const void* value);
+  // For an operator that looks up the key of the record in hand. Warns once if that came from an unexpected partition.
+  void check_key_partition();
 
   // Records that were written together reach the upstream tasks at different moments. Without this wait, the first task
   // to leave idleness would make the records of the others late.
@@ -93,6 +97,8 @@ private:
     return kind.count > 0 && kind.last.input == present.input && kind.last.offset == present.offset;
   }
   void write_dead_letter(const provenance& record, const std::string& reason);
+
+  bool has_misplaced_key_ = false;
 };
 
 } // namespace pessoa::streams

@@ -1,6 +1,7 @@
 #include "streams/core/task_input.hpp"
 
 #include "schema/error_reasons.hpp"
+#include "streams/core/bad_row.hpp"
 
 namespace pessoa::streams {
 
@@ -78,9 +79,13 @@ bool task_input::decode_record(const client::received& record, timestamp wall) {
   detail::source_node::decoded decoded;
   try {
     decoded = node_.decode(record);
+  } catch (const bad_row& e) {
+    context_.reject_undecodable(e.what());
+    auto tombstone = record;
+    tombstone.value.reset();
+    decoded = node_.decode(tombstone);
   } catch (const std::exception& e) {
-    context_.reject(ec::invalid_record, std::string{"it cannot be decoded: "} + e.what(),
-                    error_reason::record_not_decodable);
+    context_.reject_undecodable(e.what());
     return false;
   }
   // A repartitioned record was judged upstream, by another machine's clock.

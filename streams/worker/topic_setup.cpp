@@ -2,7 +2,9 @@
 
 #include "client/rpc/admin_calls.hpp"
 #include "client/rpc/group_calls.hpp"
+#include "client/rpc/place_questions.hpp"
 #include "client/rpc/transaction_calls.hpp"
+#include "client/scan.hpp"
 #include "client/worker/record_writer.hpp"
 #include "streams/core/statement_tag.hpp"
 #include "streams/worker/restored_topics.hpp"
@@ -63,6 +65,9 @@ public:
     }
     if (!recorded_.names.empty()) PESSOA_CO_CHECK(check_restored_together(home.topic.info));
     PESSOA_AWAIT_CHECK(ensure_outputs(home.topic.info));
+    for (const auto& each : plan_.stages)
+      for (const auto& input : each.inputs)
+        if (!each.has_rows && reads_table_again(input)) PESSOA_AWAIT_CHECK(warn_of_lost_offsets(input.topic));
     PESSOA_AWAIT_CHECK(delete_forgotten());
     client::record_writer writer{cluster_};
     PESSOA_AWAIT_CHECK(writer.write(record_topic, recorded_.changes_to(wanted_)));
@@ -198,6 +203,50 @@ private:
           "warning: the application has offsets in the restored topic ", found->at.topic,
           " and no state, so its results leave out the records before them; to include them, stop it and ",
           start_over()));
+    co_return result<void>{};
+  }
+
+  [[nodiscard]] bool reads_table_again(const stage_input& input) const {
+    const auto& source = std::get<detail::source_node>(plan_.graph.nodes[input.node].kind);
+    return !input.written_by && source.sees_tombstones && (source.is_table || input.feeds_table)
+           && is_recorded(input.topic) && client::is_compacted(layout_.topics.at(input.topic).info);
+  }
+
+  routine<bool> has_results() {
+    std::vector<client::place_question> questions;
+    for (const auto& output : layout_.outputs) {
+      PESSOA_AWAIT_TRY(const auto found, find_topic(cluster_, output.name));
+      for (const auto& each : found.info.partitions)
+        questions.push_back({{output.name, each.index}, client::at_end{}});
+    }
+    auto asking = cluster_.call<std::vector<client::place_found>>(
+        [questions](engine& core) { return client::find_places(core, questions); });
+    PESSOA_AWAIT_TRY(const auto ends, std::move(asking));
+    co_return std::ranges::any_of(ends, [](const auto& each) { return each.offset.value_or(0) > 0; });
+  }
+
+  // Only the offsets tell which tombstones the application has read.
+  routine<void> warn_of_lost_offsets(std::string table) {
+    std::vector<client::topic_partition> partitions;
+    for (const auto& each : layout_.topics.at(table).info.partitions)
+      partitions.push_back({table, each.index});
+    auto reading = cluster_.call<std::vector<client::group_position>>(
+        [group = plan_.application(), partitions](engine& core) {
+          return client::stable_offsets(core, group, partitions);
+        });
+    PESSOA_AWAIT_TRY(const auto offsets, std::move(reading));
+    if (std::ranges::any_of(offsets, [](const auto& each) { return each.offset >= 0; }))
+      co_return result<void>{};
+    PESSOA_AWAIT_TRY(const bool is_running, has_workers());
+    if (is_running) co_return result<void>{};
+    PESSOA_AWAIT_TRY(const bool has_written, has_results());
+    if (has_written)
+      options_.log(
+          joined("warning: the application has run before, but has no offsets in the table ", table,
+                 ", as when they have expired or were deleted. Its earlier results keep the deleted keys "
+                 "whose tombstones compaction has removed; for exact results, stop it, delete the output "
+                 "topics, and ",
+                 start_over()));
     co_return result<void>{};
   }
 

@@ -152,7 +152,7 @@ void add_sql(command root, invocation& inv) {
                   "Of times without a zone, of dates and of windows of days, such as Europe/Lisbon (UTC)");
   root.add_flag("--follow", o->follows, "Run a SELECT continuously, and print what an INSERT would write");
   root.add_parsed("--grace", o->continuous.grace, parse_duration,
-                  "How long continuous windows and joins of streams wait for records that are out of order");
+                  "How long continuous windows and joins wait for records that are out of order");
   root.add_text("--name", o->continuous.name, "The application id of an INSERT (sql-TOPIC)");
   add_decode_option(root, o->schemas.decode);
   add_encode_options(root, o->schemas.encode);

@@ -23,6 +23,7 @@ using std::chrono::steady_clock;
 
 constexpr const char* preview_name = "sql-preview";
 constexpr auto quiet_time = 3s, silent_loading_time = 1s;
+constexpr std::chrono::milliseconds windowed_row_wait_max = 5s;
 constexpr size_t worker_memory_bytes_min = 16 << 20;
 
 std::string application_of(const continuous_options& options, const std::string& target) {
@@ -31,6 +32,17 @@ std::string application_of(const continuous_options& options, const std::string&
 
 bool has_closing_windows(const sql::plan& plan) {
   return plan.window() != nullptr && !plan.revises_results();
+}
+
+bool joins_stream_with_tables(const sql::plan& plan) {
+  return plan.sources.size() > 1 && !plan.sources.front().is_table && !plan.stream_join;
+}
+
+// The grace of a window is event time, and may be days. A record that waits holds up its partition.
+std::chrono::milliseconds row_wait_of(const sql::plan& plan, const continuous_options& options) {
+  if (!options.grace || !joins_stream_with_tables(plan)) return 0ms;
+  if (!has_closing_windows(plan)) return *options.grace;
+  return options.rules == sql::rule_set::current ? std::min(*options.grace, windowed_row_wait_max) : 0ms;
 }
 
 void warn_of_compacted_target(const client::cluster& cluster, const std::string& target, console& term) {
@@ -90,8 +102,9 @@ public:
 private:
   client::result<void> load_tables(bool reports_changes) {
     if (plan_.sources.size() < 2 || plan_.stream_join) return {};
-    const followed_tables::options wanted{
-        memory_bytes_, flags_.settings.on_bad_record != streams::bad_record_policy::stop, reports_changes};
+    const followed_tables::options wanted{memory_bytes_,
+                                          flags_.settings.on_bad_record != streams::bad_record_policy::stop,
+                                          reports_changes, row_wait_of(plan_, options_)};
     PESSOA_TRY(tables_, followed_tables::start(cluster_, query_, wanted));
     const auto began = steady_clock::now();
     for (bool has_said = false; !tables_->is_loaded() && signals_.wait_for(5ms);) {
@@ -246,9 +259,12 @@ int run_continuous(const client::cluster& cluster, const planned_query& query, c
     return term.refuse(
         exit_usage, "a continuous window or join of streams needs --grace",
         "say how long it waits for records that are out of order, such as --grace 10s or --grace 0s");
-  if (!has_event_time && (options.grace || options.worker.settings.close_when_idle)) {
+  const bool has_needless_grace = options.grace && !joins_stream_with_tables(*query.plan);
+  if (!has_event_time && (has_needless_grace || options.worker.settings.close_when_idle)) {
     if (!query.plan->revises_results() || !query.plan->grouping)
-      return term.usage("--grace and --close-when-idle need a window or a join of streams", "pessoa sql");
+      return term.usage(has_needless_grace ? "--grace needs a window, or a join that begins with a stream"
+                                           : "--close-when-idle needs a window or a join of streams",
+                        "pessoa sql");
     term.say("--grace and --close-when-idle have no effect on an aggregate of a table: no window closes, and "
              "no row is late");
   }

@@ -55,8 +55,6 @@ namespace pessoa::cli {
 
 namespace {
 
-constexpr const char *repartition_name = "by-key", *totals_name = "totals";
-
 number number_of(const sql_value& value, const std::string& flag) {
   if (const auto* text = std::get_if<sql_text>(&value))
     throw std::runtime_error{flag + " gives the text " + pessoa::quoted(text->bytes)
@@ -359,20 +357,21 @@ void write_results(const streams::stream<K, evaluated>& input, const pipeline_op
   if (options.session) {
     auto merge = [columns](numbers& state, const numbers& later) { columns.merge(state, later); };
     const auto sessions = records.window(streams::session{*options.session, *options.grace});
-    write(sessions.aggregate(totals_name, columns.initial(), add, merge).final().map(window_as_json));
+    write(
+        sessions.aggregate(pipeline_totals_name, columns.initial(), add, merge).final().map(window_as_json));
   } else if (options.window) {
     const auto windows =
         records
             .window(
                 streams::hopping{*options.window, options.advance.value_or(*options.window), *options.grace},
                 options.calendar)
-            .aggregate(totals_name, columns.initial(), add);
+            .aggregate(pipeline_totals_name, columns.initial(), add);
     write((options.emit == "updates" ? windows.updates() : windows.final()).map(window_as_json));
   } else {
     auto as_json = [columns, &schemas](const numbers& state) {
       return encoded_totals(schemas, "{" + columns.members(state) + "}");
     };
-    write(records.aggregate(totals_name, columns.initial(), add).updates().map(as_json));
+    write(records.aggregate(pipeline_totals_name, columns.initial(), add).updates().map(as_json));
   }
 }
 
@@ -387,6 +386,8 @@ std::optional<std::string> find_contradiction(const pipeline_options& o) {
     return "--time-zone and --time-unit need --time";
   if (o.deletes_unmatched && (!o.where || o.key || !o.aggregates.empty()))
     return "--delete-unmatched needs --where, and a copy that keeps its keys: no --key and no aggregate";
+  if (o.trusts_partitions && (o.key || o.aggregates.empty()))
+    return "--no-repartition needs an aggregate, and no --key";
   if (o.window && o.session) return "choose --window or --session";
   if (windowed && o.aggregates.empty())
     return "a window needs an aggregate: --count, --sum, --min, --max or --mean";
@@ -467,14 +468,23 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
     input = input.merge(read(options.from[i]));
   const auto kept = input.filter(&evaluated::kept);
   if (!options.aggregates.empty())
-    app.tag(totals_name, schemas.with_key_encoding(describe_aggregates(options)));
+    app.tag(pipeline_totals_name, schemas.with_key_encoding(describe_aggregates(options)));
+  if (options.repartitions) {
+    const auto own_key = [](const std::optional<std::string>& key, const evaluated& record) {
+      return record.payload ? key : std::nullopt;
+    };
+    app.tag(pipeline_repartition_name, "the record's own key");
+    write_results(kept.key_by(pipeline_repartition_name, own_key), options, to, schemas);
+    return app;
+  }
   if (!options.key) {
     write_results(kept, options, to, schemas);
     return app;
   }
   const auto key = "key " + *options.key;
-  app.tag(repartition_name, find_column_uses(*options.key).reads_key ? schemas.with_key_decoding(key) : key);
-  write_results(kept.key_by(repartition_name, &evaluated::key), options, to, schemas);
+  app.tag(pipeline_repartition_name,
+          find_column_uses(*options.key).reads_key ? schemas.with_key_decoding(key) : key);
+  write_results(kept.key_by(pipeline_repartition_name, &evaluated::key), options, to, schemas);
   return app;
 }
 

@@ -13,6 +13,9 @@
 
 namespace pessoa::cli {
 
+// The names of stored state.
+inline constexpr const char *pipeline_repartition_name = "by-key", *pipeline_totals_name = "totals";
+
 struct pipeline_options {
   using span = std::optional<std::chrono::milliseconds>;
 
@@ -29,6 +32,8 @@ struct pipeline_options {
   schema_flags schemas;
   std::optional<repeat_policy> repeated_rows;
   bool deletes_unmatched = false;
+  bool trusts_partitions = false; // --no-repartition
+  bool repartitions = false;      // by the records' own keys, for aggregates without `key`
   std::optional<streams::detail::day_calendar> calendar; // of the windows
 };
 

@@ -57,6 +57,7 @@ std::string pipeline_as_command(const pipeline_options& options, const std::stri
   add("--where", options.where);
   if (options.deletes_unmatched) out += " --delete-unmatched";
   add("--key", options.key);
+  if (options.trusts_partitions) out += " --no-repartition";
   add("--time", options.time);
   if (!options.time_zone.name().empty()) add("--time-zone", options.time_zone.name());
   if (options.time_unit) add("--time-unit", time_units[static_cast<size_t>(*options.time_unit)]);

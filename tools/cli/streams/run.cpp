@@ -40,7 +40,7 @@ client::result<void> choose_calendar(const client::cluster& cluster, run_options
   if (pipeline.window->count() % sql::ms_per_day == 0 && advance % sql::ms_per_day == 0) {
     PESSOA_TRY(const auto earlier,
                o.to ? find_earlier_runs(cluster, pipeline.application, term) : streams::topology_record{});
-    const auto totals = earlier.names.find("totals");
+    const auto totals = earlier.names.find(pipeline_totals_name);
     follows_zone = totals == earlier.names.end()
                        ? pipeline.counts_days
                        : totals->second.definition.find(streams::calendar_prefix) != std::string::npos;
@@ -55,6 +55,22 @@ client::result<void> choose_calendar(const client::cluster& cluster, run_options
   }
   if (const auto warning = follows_zone ? std::nullopt : sql::warn_of_utc_windows(zone, advance))
     term.warn(*warning);
+  return {};
+}
+
+// Producers may disagree on a key's partition. An application keeps the choice with which its state has begun.
+client::result<void> choose_repartition(const client::cluster& cluster, run_options& o, console& term) {
+  auto& pipeline = o.pipeline;
+  if (pipeline.aggregates.empty() || pipeline.key || pipeline.trusts_partitions) return {};
+  PESSOA_TRY(const auto earlier,
+             o.to ? find_earlier_runs(cluster, pipeline.application, term) : streams::topology_record{});
+  const auto may_split_keys = [&cluster](const std::string& name) {
+    const auto input = cluster.topic(name); // the worker reports a failure
+    return !input || input->partitions.size() > 1;
+  };
+  pipeline.repartitions = earlier.names.contains(pipeline_totals_name)
+                              ? earlier.names.contains(pipeline_repartition_name)
+                              : std::ranges::any_of(pipeline.from, may_split_keys);
   return {};
 }
 
@@ -88,8 +104,6 @@ int run_application(console& term, run_options o) {
   if (contradiction) return term.usage(*contradiction, "pessoa streams run");
   const auto to = o.to.value_or("pessoa-streams-preview");
   const warning_sink warn = [&term](const std::string& text) { term.warn(text); };
-  const bool groups_by_partition = !o.pipeline.aggregates.empty() && !o.pipeline.key;
-  const auto keys = groups_by_partition ? std::make_shared<key_sample>(warn) : nullptr;
   const auto absences = std::make_shared<absence_watch>(warn);
   if (const auto valid = check_expressions(o.pipeline); !valid)
     return term.refuse(exit_usage, valid.error().message, valid.error().hint);
@@ -110,8 +124,12 @@ int run_application(console& term, run_options o) {
   const auto opened = open_record_schemas(o.pipeline.schemas, *cluster, term, o.to.value_or(""));
   if (!opened) return fail(term, reported(opened.error()));
   auto prepared = choose_calendar(*cluster, o, term);
+  if (prepared) prepared = choose_repartition(*cluster, o, term);
   if (prepared) prepared = prepare_filtered_copy(*cluster, o, term);
   if (!prepared) return fail_at_runtime(term, reported(prepared.error()));
+  const bool groups_by_partition =
+      !o.pipeline.aggregates.empty() && !o.pipeline.key && !o.pipeline.repartitions;
+  const auto keys = groups_by_partition ? std::make_shared<key_sample>(warn) : nullptr;
   const interrupts signals;
   stream_schemas schemas{*opened, warn};
   if (!o.to) schemas.preview_signals = &signals;
@@ -137,6 +155,8 @@ void add_pipeline_flags(command app, pipeline_options& o) {
       "--delete-unmatched", o.deletes_unmatched,
       "Write a tombstone for a record that fails --where, so that the copy of a table loses that row");
   app.add_text("--key", o.key, "EXPR for the new key, by which records are grouped (the record's key)");
+  app.add_flag("--no-repartition", o.trusts_partitions,
+               "Aggregate each input partition by itself, which is faster, but wrong if a key is in two");
   app.add_text(
       "--time", o.time,
       "EXPR for the event time: a date with a time, or a number since 1970 (the record's timestamp)");
