@@ -416,11 +416,15 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
     if (!read)
       context_.options.log(joined("warning: this user may not read topic ", name,
                                   ", so another source that writes it can go unnoticed"));
-    if (!at.had_positions && writers.contains(context_.of().name))
-      context_.options.log(
-          joined("warning: topic ", name,
-                 " has rows from before the reset, and readers that count or append get them again"));
     PESSOA_AWAIT_CHECK(check_sole_source(context_, name, info.id, writers));
+    if (!at.had_positions && !writers.empty()) {
+      at.positions[joined(refill_prefix, name)] = earlier_rows_request;
+      context_.options.log(joined(
+          "warning: topic ", name,
+          " has rows from before the reset, so the snapshot's rows get the header again or maybe-again; "
+          "the topic keeps the rows that were deleted meanwhile until you run: pessoa connect snapshot FILE ",
+          context_.of().name));
+    }
   }
   const bool is_refilled = at.tables && info.restore_source == 0 && !at.written_ids[name].empty()
                            && at.written_ids[name] != info.id;

@@ -5,6 +5,9 @@
 
 namespace pessoa::connect {
 
+// The value of a request under refill_prefix for a topic that is older than the source's positions, as after a reset.
+inline constexpr std::string_view earlier_rows_request = "earlier rows";
+
 class table_topics {
 public:
   explicit table_topics(const positions& committed);

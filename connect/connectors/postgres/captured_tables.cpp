@@ -1,6 +1,7 @@
 #include "connect/connectors/postgres/captured_tables.hpp"
 
 #include "connect/runtime/stored_state.hpp"
+#include "connect/runtime/table_topics.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/topic_config.hpp"
@@ -27,6 +28,16 @@ bool has_line(const std::string& lines, const std::string& line) {
 
 std::string command_for(const std::string& connector, const captured_table& table) {
   return snapshot_command(connector) + " --table " + quoted_for_shell(table.given);
+}
+
+// Earlier keys may have had another form, and a sink could take their tombstones for those of present rows. So there is no sweep.
+snapshot_need need_for_refill(std::string_view request) {
+  if (request != earlier_rows_request)
+    return {.cause = "its topic was created again", .all_rows = true, .lacks_history = true};
+  return with_missed_changes({.cause = "its topic has earlier rows",
+                              .all_rows = true,
+                              .writes_equal_rows = true,
+                              .lacks_history = true});
 }
 
 void describe(captured_table& table, const table_description& present) {
@@ -117,8 +128,7 @@ void captured_tables::take_requests(const positions& committed) {
     unsaved_[key] = std::nullopt;
     for (auto& table : tables_)
       if (key.starts_with(refill_prefix)) {
-        if (key.substr(refill_prefix.size()) == table.topic)
-          table.add_need({.cause = "its topic was created again", .all_rows = true, .lacks_history = true});
+        if (key.substr(refill_prefix.size()) == table.topic) table.add_need(need_for_refill(names));
       } else if (key.starts_with(loss_prefix)) {
         if (key.substr(loss_prefix.size()) == table.topic)
           table.add_need(with_missed_changes({"its topic has lost records", true, true}));

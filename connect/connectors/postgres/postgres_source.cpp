@@ -95,7 +95,10 @@ public:
     position_.timeline = at_->log.timeline;
     if (at_->needs_new_slot) return replace_slot();
     if (const auto& slot = at_->slot; slot && position_.in != phase::streaming) resume_snapshot(*slot);
-    return {};
+    const bool has_needs =
+        std::ranges::any_of(tables(), [](const captured_table& table) { return bool{table.need}; });
+    return is_claimed_ && position_.in == phase::claimed && has_needs ? skip_first_snapshot()
+                                                                      : result<void>{};
   }
 
   result<source_batch> read(size_t bytes, std::chrono::milliseconds wait) override {
@@ -156,6 +159,13 @@ private:
       table.add_need(with_missed_changes({"its first snapshot was interrupted", true}));
   }
 
+  // The first snapshot does not compare its rows with the topics, so later snapshots take its place.
+  result<void> skip_first_snapshot() {
+    for (auto& table : tables())
+      if (!table.need) table.add_need(with_missed_changes({"it is new to the connector", true}));
+    return create_streaming_slot();
+  }
+
   // -- the slot ---
 
   void begin_at(pgoutput::lsn start) {
@@ -175,6 +185,15 @@ private:
     return {};
   }
 
+  result<void> create_streaming_slot() {
+    PESSOA_TRY(auto replication, take_replication_connection());
+    PESSOA_CHECK(create_slot(replication, "NOEXPORT_SNAPSHOT"));
+    at_->replication = std::move(replication);
+    position_.system = at_->log.system;
+    position_.in = phase::streaming;
+    return {};
+  }
+
   result<bool> drop_slot(pg_connection& server) {
     PESSOA_TRY(const auto slot, find_slot(server, slot_));
     if (slot)
@@ -188,11 +207,7 @@ private:
     stream_.reset();
     has_replaced_slot_ = true;
     PESSOA_CHECK(drop_slot(at_->observer));
-    PESSOA_TRY(auto replication, take_replication_connection());
-    PESSOA_CHECK(create_slot(replication, "NOEXPORT_SNAPSHOT"));
-    at_->replication = std::move(replication);
-    position_.system = at_->log.system;
-    position_.in = phase::streaming;
+    PESSOA_CHECK(create_streaming_slot());
     next_.warnings.push_back("slot " + slot_ + " could not be continued, and begins again at "
                              + pgoutput::lsn_text(slot_start_));
     return {};
