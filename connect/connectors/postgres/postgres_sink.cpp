@@ -290,7 +290,10 @@ private:
       to.undescribed_since.reset();
       if (!plan->report.problems.empty()) return as_one_error(plan->report);
       to.is_ready = plan->changes.empty();
-      if (to.is_ready) return {};
+      if (to.is_ready) {
+        warn_of_former_columns(to);
+        return {};
+      }
       if (plan->changes == applied)
         return blocked(applied.front().statement + " has had no effect",
                        "change the table yourself, and leave create out");
@@ -303,6 +306,15 @@ private:
       report_changes(partition, to, done);
     }
     return unavailable(to.table.name + " keeps changing");
+  }
+
+  void warn_of_former_columns(const target& to) {
+    for (const auto& column : to.table.columns)
+      if (to.source && to.source->former_columns.contains(column.name))
+        events_.warnings.push_back(joined("the source's table no longer has the column ",
+                                          quote_identifier(column.name), ", and ", to.table.name,
+                                          " keeps its old values; if nobody needs them, run: ALTER TABLE ",
+                                          to.table.name, " DROP COLUMN ", quote_identifier(column.name)));
   }
 
   void report_changes(const sink_partition& partition, const target& to,
@@ -332,9 +344,9 @@ private:
   // -- writing ---
 
   // With a description, the plan has compared the types.
-  [[nodiscard]] bool refuses_rounding(const target& to, const sink_batch& batch) const {
-    if (warns_of_rounding_) return !to.has_rounded && !has_tombstones(batch);
-    return !to.source && !rules_.allows_rounding;
+  [[nodiscard]] rounding_check rounding_check_for(const target& to) const {
+    if (warns_of_rounding_) return to.has_rounded ? rounding_check::none : rounding_check::rows;
+    return to.source || rules_.allows_rounding ? rounding_check::none : rounding_check::rows_and_deletions;
   }
 
   // A source commits a description no later than the first record that needs it.
@@ -389,7 +401,7 @@ private:
 
   result<refusal> transact(target& to, const sink_batch& batch, const std::set<size_t>& left_out) {
     PESSOA_CHECK(begin(to, batch));
-    row_writer writer{*server_, to.table, to.source, refuses_rounding(to, batch), decoded_};
+    row_writer writer{*server_, to.table, to.source, rounding_check_for(to), decoded_};
     return writer.store(batch.records, left_out, to.seen_fields);
   }
 
@@ -397,7 +409,7 @@ private:
     const auto superseded = superseded_records(batch, *to.source);
     if (superseded.empty() && !has_tombstones(batch)) return before;
     PESSOA_CHECK(begin(to, batch));
-    row_writer writer{*server_, to.table, to.source, false, decoded_};
+    row_writer writer{*server_, to.table, to.source, rounding_check::none, decoded_};
     PESSOA_TRY(const auto left_out, writer.find_dispensable(batch.records, superseded));
     if (left_out.empty()) return before;
     PESSOA_TRY(auto outcome, transact(to, batch, left_out));

@@ -118,13 +118,40 @@ std::vector<size_t> find_json_nulls(const target_table& table, const std::vector
   return out;
 }
 
+std::string given_value(size_t field) { return joined("given.c", field); }
+
+// SQL: whether the value `stored`, of a rounding type, means the same as `text`, from which it was read.
+std::string keeps_value(std::string_view type, const std::string& text, const std::string& stored) {
+  if (type == "varchar" || type == "name") return joined("length(", text, ") = length(", stored, "::text)");
+  if (type == "money") {
+    const auto digits = [](const std::string& amount) {
+      return joined("btrim(regexp_replace(", amount, "::text, '[^0-9]', '', 'g'), '0')");
+    };
+    return joined(digits(text), " = ", digits(stored));
+  }
+  if (type == "float4" || type == "float8") {
+    // Programs print a float with the fewest digits that identify it, or with a fixed number, or widen it first.
+    const bool is_single = type == "float4";
+    return joined("CASE WHEN ", text, " = ", stored, "::text OR ", text,
+                  R"( !~ '^\s*[-+]?[0-9.]+([eE][-+]?[0-9]{1,3})?\s*$' THEN true ELSE )", text,
+                  "::numeric IN (", stored, "::text::numeric, ", stored, "::numeric, to_char(", stored,
+                  "::float8, '9.", std::string(is_single ? 8 : 16, '9'), "EEEE')::numeric)",
+                  is_single ? joined(" OR ", text, "::float8 = ", stored, "::float8") : "", " END");
+  }
+  const auto exact_type = type == "date" ? "timestamp" : type == "timestamp" ? "timestamptz" : type;
+  const auto is_equal = joined(text, "::", exact_type, " = ", stored);
+  if (type == "numeric") return is_equal;
+  // No type has a finer unit than the microsecond.
+  return joined(is_equal, " AND ", text, R"( !~* '[:t][0-9]+\.[0-9]{6}0*[1-9]|\.[0-9]{6}0*[1-9][0-9]*\s*s')");
+}
+
 } // namespace
 
 row_writer::row_writer(pg_connection& server, const target_table& table,
-                       const std::optional<table_description>& source, bool refuses_rounding,
+                       const std::optional<table_description>& source, rounding_check checks,
                        record_parts decoded)
     : server_(server), table_(table), source_(source), is_described_(table.columns.size()),
-      was_given_(table.columns.size()), refuses_rounding_(refuses_rounding), decoded_(decoded) {
+      was_given_(table.columns.size()), checks_(checks), decoded_(decoded) {
   if (!source) return;
   for (const auto& column : source->columns)
     if (const auto found = table.index_of.find(column.name); found != table.index_of.end())
@@ -253,36 +280,42 @@ std::vector<row_writer::statement> row_writer::statements_for(const std::vector<
 // -- SQL ---
 
 bool row_writer::may_round(size_t field) const {
-  return refuses_rounding_ && !table_.columns[field].exact_type.empty();
+  return checks_ != rounding_check::none && !table_.columns[field].rounding_type.empty();
 }
 
 // Two spellings of a key are two keys of the topic, and the old one's tombstone can follow the new one's row.
 bool row_writer::minds_spelling(size_t field) const { return source_ && table_.columns[field].has_spellings; }
 
-// The relation `given`: cN for column N of the table, and the row's place from 1 on. A value that may be rounded stays text.
+// The relation `given`: cN for column N of the table, tN for its text if it may be rounded, and the row's place from 1 on.
 std::string row_writer::given_rows(const statement& of) const {
-  std::vector<std::string> definitions;
-  std::string aliases, selected;
+  std::vector<std::string> definitions, text_definitions;
+  std::string aliases, text_aliases, selected;
   for (const auto field : of.fields) {
     const auto& column = table_.columns[field];
     const auto alias = joined('c', field);
     const auto nulls = of.json_nulls.find(field);
     const bool has_nulls = nulls != of.json_nulls.end();
     const auto& type = has_nulls ? column.base_type : column.type; // a domain may refuse NULL
-    definitions.push_back(quote_identifier(column.name) + ' ' + (may_round(field) ? "text" : type));
+    definitions.push_back(quote_identifier(column.name) + ' ' + type);
     aliases += alias + ", ";
+    if (may_round(field)) {
+      text_definitions.push_back(quote_identifier(column.name)
+                                 + (column.rounding_type.ends_with("[]") ? " text[]" : " text"));
+      text_aliases += joined('t', field, ", ");
+    }
     if (has_nulls)
       selected += joined("(CASE WHEN place = ANY ('{", cli::join(nulls->second, ","), "}') THEN 'null' ELSE ",
                          alias, " END)::", column.type, " AS ");
     selected += alias + ", ";
   }
-  const auto rows = joined("ROWS FROM (json_to_recordset($1) AS (", cli::join(definitions, ", "),
-                           ")) WITH ORDINALITY AS given(", aliases, "place)");
-  return of.json_nulls.empty() ? rows : joined("(SELECT ", selected, "place FROM ", rows, ") AS given");
-}
-
-std::string row_writer::given_value(size_t field) const {
-  return "given.c" + std::to_string(field) + (may_round(field) ? "::" + table_.columns[field].type : "");
+  auto sets = joined("json_to_recordset($1) AS (", cli::join(definitions, ", "), ')');
+  if (!text_definitions.empty())
+    sets += joined(", json_to_recordset($1) AS (", cli::join(text_definitions, ", "), ')');
+  const auto rows =
+      joined("ROWS FROM (", sets, ") WITH ORDINALITY AS given(", aliases, text_aliases, "place)");
+  return of.json_nulls.empty()
+             ? rows
+             : joined("(SELECT ", selected, text_aliases, "place FROM ", rows, ") AS given");
 }
 
 std::string row_writer::given_values(const statement& of) const {
@@ -293,8 +326,13 @@ std::string row_writer::given_values(const statement& of) const {
 }
 
 std::string row_writer::is_exact(size_t field) const {
-  return joined("(given.c", field, "::", table_.columns[field].exact_type, " IS NOT DISTINCT FROM ",
-                given_value(field), ')');
+  const std::string_view type = table_.columns[field].rounding_type;
+  const auto text = joined("given.t", field);
+  if (!type.ends_with("[]"))
+    return joined("coalesce(", keeps_value(type, text, given_value(field)), ", true)");
+  return joined("(NOT EXISTS (SELECT FROM unnest(", text, ", ", given_value(field),
+                ") AS element(t, c) WHERE NOT (",
+                keeps_value(type.substr(0, type.size() - 2), "element.t", "element.c"), ")))");
 }
 
 std::string row_writer::same_key() const {
@@ -304,7 +342,8 @@ std::string row_writer::same_key() const {
     conditions.push_back(joined(stored, " = ", given_value(field)));
     if (minds_spelling(field))
       conditions.push_back(joined("concat(", stored, R"() COLLATE "C" = concat()", given_value(field), ')'));
-    if (may_round(field)) conditions.push_back(is_exact(field));
+    if (may_round(field) && checks_ == rounding_check::rows_and_deletions)
+      conditions.push_back(is_exact(field));
   }
   return cli::join(conditions, " AND ");
 }
@@ -344,7 +383,7 @@ result<rejections> row_writer::find_rounded(const statement& done) {
   for (const auto field : done.fields) {
     if (!may_round(field)) continue;
     PESSOA_TRY(const auto rows,
-               server_.query(joined("SELECT place, given.c", field, ", ", given_value(field), " FROM ",
+               server_.query(joined("SELECT place, given.t", field, ", ", given_value(field), " FROM ",
                                     given_rows(done), " WHERE NOT ", is_exact(field)),
                              {done.rows}));
     for (int i = 0; i < rows.size(); ++i)

@@ -22,11 +22,17 @@ struct refusal {
   std::string column = {}; // of a missing value, if the server names it
 };
 
+enum class rounding_check : uint8_t {
+  none,
+  rows,               // a row is refused if a value would be rounded
+  rows_and_deletions, // and a tombstone whose key would be rounded deletes nothing
+};
+
 class row_writer {
 public:
   // `source` describes the records, if it has a value.
   row_writer(pg_connection& server, const target_table& table, const std::optional<table_description>& source,
-             bool refuses_rounding, record_parts decoded);
+             rounding_check checks, record_parts decoded);
 
   // Within a transaction, which it commits, or rolls back for a refusal. An error is the destination's fault.
   // The names of the columns that the records have are added to `seen`.
@@ -65,7 +71,6 @@ private:
   [[nodiscard]] bool minds_spelling(size_t field) const;
   [[nodiscard]] std::string given_rows(const statement& of) const;
   [[nodiscard]] std::string given_values(const statement& of) const;
-  [[nodiscard]] std::string given_value(size_t field) const;
   [[nodiscard]] std::string is_exact(size_t field) const;
   [[nodiscard]] std::string same_key() const;
   [[nodiscard]] std::string upsert(const statement& of) const;
@@ -87,7 +92,7 @@ private:
   const target_table& table_;
   const std::optional<table_description>& source_;
   std::vector<bool> is_described_, was_given_; // by column
-  bool refuses_rounding_;
+  rounding_check checks_;
   record_parts decoded_;
   bool has_found_rounding_ = false;
 };

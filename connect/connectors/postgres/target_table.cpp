@@ -40,9 +40,15 @@ std::string target_query() {
 
 constexpr const char* target_columns_query = R"(
   SELECT attname, format_type(atttypid, atttypmod), format_type(base.id, base.modifier),
-         CASE WHEN base.id = 'date'::regtype THEN 'timestamp' WHEN base.id = 'timestamp'::regtype THEN 'timestamptz'
-              WHEN base.modifier >= 0 AND base.id = ANY ('{numeric,time,timetz,timestamptz,interval}'::regtype[])
-              THEN format_type(base.id, NULL) END,
+         (WITH RECURSIVE elements(id, modifier, brackets) AS (
+            SELECT base.id, base.modifier, ''::text
+            UNION ALL SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, CASE typtype WHEN 'd' THEN typtypmod ELSE modifier END,
+                             CASE typtype WHEN 'd' THEN brackets ELSE brackets || '[]' END
+                      FROM elements JOIN pg_type t ON t.oid = id WHERE typtype = 'd' OR typcategory = 'A')
+          SELECT typname::text || brackets FROM elements JOIN pg_type t ON t.oid = id
+          WHERE brackets IN ('', '[]')
+            AND (id = ANY ('{float4,float8,money,name,date,time,timetz,timestamp,timestamptz,interval}'::regtype[])
+                 OR (modifier >= 0 AND id = ANY ('{numeric,varchar}'::regtype[])))),
          base.is_enum, attgenerated <> '', attidentity = 'a',
          (attnotnull OR base.is_not_null) AND NOT atthasdef AND attidentity = '' AND own.typdefault IS NULL,
          EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisprimary AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])),

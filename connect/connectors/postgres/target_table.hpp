@@ -9,8 +9,8 @@ namespace pessoa::connect {
 struct target_table {
   struct column {
     std::string name, type;
-    std::string base_type;  // of a domain; else the same
-    std::string exact_type; // for a type that rounds its input: one that does not
+    std::string base_type;     // of a domain; else the same
+    std::string rounding_type; // if the type can round its input: its name in pg_type, and [] for an array
     bool is_enum = false, is_generated = false, is_always_identity = false;
     bool is_required = false;      // NOT NULL, without a default
     bool has_spellings = false;    // equal values can have different texts, as 1 and 1.0
