@@ -160,6 +160,8 @@ struct sink_runner::session {
   client::deletion_watch deletions = client::deletion_watch::resume(std::nullopt); // as it is committed
   std::optional<client::missed_deletions> missed;
   std::string mark_key; // in the state topic
+  bool has_foreign_offset =
+      false; // the group's offset lacks the mark, so it does not tell what the sink has read
   bool at_end = false;
   int64_t from = 0, next = 0; // the offsets that are gathered
   std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
@@ -216,7 +218,11 @@ routine<void> sink_runner::open(session& at) {
   PESSOA_CO_TRY(const auto stored, opened);
   at.from = at.next = stored.value_or(group_offset);
   PESSOA_AWAIT_CHECK(check_position(at, stored.has_value()));
-  if (at.from < group_offset) at.deletions.note_move(group_offset, at.from); // the destination was set back
+  if (at.has_foreign_offset) {
+    if (!stored) at.deletions.note_move(1, at.from); // it is only known to have read a record
+  } else if (at.from < group_offset) {
+    at.deletions.note_move(group_offset, at.from); // the destination was set back
+  }
   if (at.from != group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
   at.reader.emplace(context_.cluster, at_, at.topic, at.from, at.epoch, at.deletions);
   co_return result<void>{};
@@ -398,6 +404,7 @@ void sink_runner::recover_mark(session& at, int64_t offset, bool is_at_start) co
   const auto saved = share_->marks.find(at.mark_key);
   if (saved == share_->marks.end()) return;
   at.deletions = client::deletion_watch::from_metadata(saved->second);
+  at.has_foreign_offset = !is_at_start;
   if (is_at_start) at.deletions.note_move(1, offset); // it is only known to have read a record
 }
 
