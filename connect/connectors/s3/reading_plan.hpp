@@ -19,6 +19,12 @@ public:
   virtual void listing_ended(source_batch& /*batch*/) {}
   // None: it waits for an object that has failed. Then, and after an error, it is left until the next listing.
   virtual result<std::optional<object_place>> begin(const s3_object& object, source_batch& batch) = 0;
+  // For each line, before convert(). False: it is only compared with an earlier version of the object.
+  virtual bool takes(const source_record& /*line*/) { return true; }
+  // After some lines, before advance(). True: they differ from the earlier version, and the object must be begun again.
+  virtual bool must_restart(const s3_object& /*object*/, bool /*finished*/, source_batch& /*batch*/) {
+    return false;
+  }
   virtual void convert(source_record& line) = 0;
   virtual void advance(const object_reader& reader, bool finished, source_batch& batch) = 0;
   [[nodiscard]] virtual size_t line_bytes_max() const { return default_line_bytes_max; }

@@ -32,6 +32,17 @@ aws_login read_login(settings& given, const std::string& region, const std::stri
   return login;
 }
 
+// The bucket's name goes in front of the host's.
+bool read_host_addressing(settings& given, const std::string& url) {
+  if (given.choice("addressing", {"path", "host"}) != "host") return false;
+  const auto parsed = parse_http_url(url);
+  if (parsed
+      && (parsed->authority.starts_with('[')
+          || parsed->authority.find_first_not_of("0123456789.:") == std::string::npos))
+    given.refuse("addressing", R"(cannot be "host" if url has an IP address; use "path", or a host's name)");
+  return true;
+}
+
 } // namespace
 
 s3_client::s3_client(settings& given)
@@ -40,7 +51,7 @@ s3_client::s3_client(settings& given)
       url_(read_base_url(given, s3_endpoint::amazon_url(region_))),
       access_key_(given.text_or_secret("access_key")), secret_key_(given.secret("secret_key")),
       session_token_(given.secret("session_token")), login_(read_login(given, region_, url_)),
-      endpoint_(url_, bucket_, given.choice("addressing", {"path", "host"}) == "host", region_) {
+      endpoint_(url_, bucket_, read_host_addressing(given, url_), region_) {
   if (access_key_ || session_token_) given.require("secret_key");
   if (secret_key_) given.require("access_key");
   if (login_.provider.empty()) return;

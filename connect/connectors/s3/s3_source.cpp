@@ -5,12 +5,14 @@
 #include "connect/connectors/names.hpp"
 #include "connect/connectors/s3/object_reader.hpp"
 #include "connect/connectors/s3/reading_plan.hpp"
+#include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/murmur2.hpp"
 #include "schema/base/result.hpp"
 #include "schema/base/text.hpp"
 
 #include <deque>
+#include <sstream>
 
 namespace pessoa::connect {
 
@@ -27,6 +29,25 @@ bool is_description_of_a_sink(const std::string& key) {
          });
 }
 
+// Of the lines that were read from an object. It is stored under a key of its own, which earlier releases delete, and its first
+// word keeps them from warning of that.
+struct line_digest {
+  int64_t count = 0;
+  uint32_t checksum = 0;
+
+  void add(std::string_view line) {
+    ++count;
+    checksum = crc32c(as_bytes(std::string_view{"\n"}), crc32c(as_bytes(line), checksum));
+  }
+  [[nodiscard]] std::string encode() const { return joined("done ", count, ' ', checksum); }
+  static std::optional<line_digest> decode(const std::string& text) {
+    std::istringstream in{text.substr(text.find(' ') + 1)};
+    line_digest out;
+    return in >> out.count >> out.checksum ? std::optional{out} : std::nullopt;
+  }
+  friend bool operator==(const line_digest&, const line_digest&) = default;
+};
+
 // An object's position is "TAKEN ETAG", or "done ETAG". It is forgotten with the object. TAKEN has the prefix "x" if the object
 // is compressed and its name does not say so.
 class plain_plan final : public reading_plan {
@@ -42,6 +63,8 @@ public:
     const auto position = stored.find(key_of(object));
     if (position == stored.end()) return true;
     listed_.insert(position->first);
+    if (const auto digest = stored.find(digest_key_of(object)); digest != stored.end())
+      listed_.insert(digest->first);
     return !position->second.starts_with("done ") || !object.has_etag(etag_in(position->second));
   }
 
@@ -59,15 +82,38 @@ public:
 
   result<std::optional<object_place>> begin(const s3_object& object, source_batch& batch) override {
     object_place from;
+    read_ = line_digest{};
+    expected_.reset();
     if (const auto position = stored.find(key_of(object)); position != stored.end()) {
       const auto taken = position->second.substr(0, position->second.find(' '));
       const bool is_marked = taken.starts_with('x');
-      if (object.has_etag(etag_in(position->second)))
+      const auto found = stored.find(digest_key_of(object));
+      const auto digest = found == stored.end() ? std::nullopt : line_digest::decode(found->second);
+      if (object.has_etag(etag_in(position->second))) {
         from = {parse_offset(taken.substr(is_marked ? 1 : 0)).value_or(0), is_marked};
-      else
+        read_ = digest;
+      } else if (digest) {
+        expected_ = digest;
+        expects_end_ = taken == "done";
+      } else {
         batch.warnings.push_back(position->first + " was replaced, and is read from its start");
+      }
     }
     return std::optional{from};
+  }
+
+  bool takes(const source_record& line) override {
+    if (!expects_end_ && expected_ == read_) expected_.reset();
+    if (read_) read_->add(line.record.value ? *line.record.value : std::string_view{});
+    return !expected_;
+  }
+
+  bool must_restart(const s3_object& object, bool finished, source_batch& batch) override {
+    if (!expected_ || !read_ || expected_ == read_ || (!finished && read_->count < expected_->count))
+      return false;
+    stored.erase(digest_key_of(object));
+    batch.positions[digest_key_of(object)] = std::nullopt;
+    return true;
   }
 
   void convert(source_record& line) override {
@@ -78,15 +124,21 @@ public:
   void advance(const object_reader& reader, bool finished, source_batch& batch) override {
     const auto taken = finished ? "done" : joined(reader.hides_compression() ? "x" : "", reader.taken());
     store(key_of(reader.object()), taken + ' ' + reader.object().etag, batch);
+    if (read_) store(digest_key_of(reader.object()), read_->encode(), batch);
   }
 
 private:
   static std::string key_of(const s3_object& object) { return "object/" + object.key; }
+  static std::string digest_key_of(const s3_object& object) { return "lines/" + object.key; }
   static std::string etag_in(const std::string& position) { return position.substr(position.find(' ') + 1); }
 
   std::string topic_;
   bool has_records_;
   std::set<std::string_view> listed_; // keys of `stored`
+  // -- of the object that is being read ---
+  std::optional<line_digest> read_;     // none: an earlier release has read its first lines
+  std::optional<line_digest> expected_; // of its earlier version, while they are compared
+  bool expects_end_ = false;            // that version was read to its end
 };
 
 class s3_source final : public source {
@@ -215,6 +267,7 @@ private:
     auto& reader = *reader_;
     batch.origin = client_.name_of(reader.object().key) + ", byte";
     const line_splitter::emit add = [&](source_record line) {
+      if (!plan_->takes(line)) return;
       plan_->convert(line);
       batch.add(std::move(line));
     };
@@ -224,6 +277,12 @@ private:
          ++pieces)
       got = reader.read(add);
     const bool is_finished = got && *got == finished;
+    if (got && plan_->must_restart(reader.object(), is_finished, batch)) {
+      queued_bytes_ += reader.object().size;
+      queue_.push_front(reader.object());
+      reader_.reset();
+      return {};
+    }
     if (is_finished || !batch.records.empty()) plan_->advance(reader, is_finished, batch);
     if (!got) return got.error();
     if (*got == gone) {
