@@ -48,6 +48,22 @@ bool seeks_its_copy(const tailed_file& file) {
          && !file.is_quiet(copy_search_time);
 }
 
+// With # for each number, and without the suffix of a compression.
+std::string name_pattern(std::string_view name) {
+  std::string out;
+  for (const char c : without_compression_suffix(name))
+    if (c < '0' || c > '9')
+      out += c;
+    else if (!out.ends_with('#'))
+      out += '#';
+  return out;
+}
+
+// For paths with one pattern: by their dates or numbers.
+bool has_lower_numbers(const std::string& a, const std::string& b) {
+  return a.size() != b.size() ? a.size() < b.size() : a < b;
+}
+
 bool is_control(char c) { return c > 0 && c < ' ' && c != '\t' && c != '\n' && c != '\r' && c != '\x1b'; }
 bool is_high(char c) { return static_cast<unsigned char>(c) >= 0x80; }
 
@@ -95,8 +111,7 @@ void file_tracker::scan(source_batch& batch) {
   judge_new_files();
   // A file that was found to be a copy is evidence too.
   if (adopt_strangers()) is_undecided_ = true;
-  for (auto each = gaps_.begin(); each != gaps_.end();)
-    each = --each->second.scans_left > 0 ? std::next(each) : gaps_.erase(each);
+  age_gaps();
   for (const auto& file : files_) {
     if (file->was_the_log && file->content && !file->matches && !is_in_family(file->at))
       warn_of_unread_rotations(*file);
@@ -130,6 +145,8 @@ void file_tracker::discover() {
     if (!match && (!there || there->id() != id)) note_path(*file, file->content->current_path());
   }
   gather_families();
+  for (const auto& [id, found] : matching)
+    if (!matches_glob(found.path)) discover_passed_targets(found, matching);
   // A log comes before its rotated forms.
   std::map<std::pair<size_t, std::string>, const found_file*> by_length;
   for (const auto& [id, found] : matching)
@@ -140,6 +157,43 @@ void file_tracker::discover() {
       join_family(*file);
     }
   discover_rotated();
+}
+
+// A symbolic link may have pointed to other files between its last known target and this one.
+void file_tracker::discover_passed_targets(const found_file& target,
+                                           const std::map<file_id, found_file>& matching) {
+  const auto directory = directory_in(target.path);
+  const auto pattern = name_pattern(name_in(target.path));
+  std::set<std::string, std::less<>> known;
+  const file_position* former = nullptr;
+  for (const auto& file : files_) {
+    const auto& at = file->at;
+    if (at.path == target.path) return;
+    if (directory_in(at.path) != directory || name_pattern(name_in(at.path)) != pattern) continue;
+    known.emplace(without_compression_suffix(name_in(at.path)));
+    if (file->matches || file->is_rotated() || matching.contains(at.status.id())) continue;
+    if (former == nullptr || at.status.modified_ns > former->status.modified_ns) former = &at;
+  }
+  if (former == nullptr) return;
+  for (const auto& entry : search_.list(directory).entries) {
+    const auto plain_name = without_compression_suffix(entry.name);
+    if (name_pattern(entry.name) != pattern || known.contains(plain_name)) continue;
+    const auto path = directory + entry.name;
+    const auto status = status_of(path);
+    if (!status || !status->is_regular || matching.contains(status->id()) || open_.contains(status->id())
+        || status->modified_ns < former->status.modified_ns)
+      continue;
+    if (plain_name == entry.name && has_lower_numbers(former->path, path)
+        && has_lower_numbers(path, target.path)) {
+      if (add({path, *status}, path) != nullptr)
+        warnings_.push_back(joined(path,
+                                   " matches no glob, and is read because a link has moved past it from ",
+                                   former->path, " to ", target.path));
+    } else if (status->size > 0) {
+      warnings_.push_back(joined(path, " is not read; if a link has pointed to it between ", former->path,
+                                 " and ", target.path, ", its lines are lost"));
+    }
+  }
 }
 
 void file_tracker::note_path(tailed_file& file, const std::string& path) {
@@ -412,8 +466,10 @@ void file_tracker::move_into(tailed_file& lost, file_match match) {
   const bool is_renamed = name_in(file.at.path) != name_in(at.path);
   if (!at.first_bytes && at.status.size == 0 && !file.is_rotated()
       && (has_its_directory(at) || at.status.inode == file.at.status.inode)
-      && !file.at.status.is_same_version(at.status))
+      && !file.at.status.is_same_version(at.status)) {
     note_gap(at.origin, at.status.modified_ns);
+    gaps_[at.origin].is_empty_again = file.at.status.size == 0 && file.at.status.is_same_file(at.status);
+  }
   if (at.first_bytes) {
     // The files that were rotated after this one have not been read.
     const bool was_newest = is_renamed && !lost.is_rotated();
@@ -500,6 +556,26 @@ bool file_tracker::matches_glob(const std::string& path) const {
 
 void file_tracker::note_gap(const std::string& origin, int64_t since_ns) {
   gaps_.try_emplace(origin, gap{since_ns, searches_min});
+}
+
+void file_tracker::age_gaps() {
+  for (auto& [origin, each] : gaps_) {
+    --each.scans_left;
+    const auto is_its_copy = [&log = origin, since_ns = each.since_ns](const auto& file) {
+      return file->content && file->at.origin == log && file->is_rotated() && !file->is_candidate
+             && (!file->is_stranger() || file->at.status.size == 0)
+             && file->at.status.modified_ns >= since_ns;
+    };
+    if (!each.is_empty_again || std::any_of(files_.begin(), files_.end(), is_its_copy)) continue;
+    is_undecided_ = is_undecided_ || each.scans_left > 0;
+    if (each.scans_left == 0)
+      warnings_.push_back(
+          joined(origin,
+                 " has changed since it was last seen, but is still empty, and no copy was found; if it "
+                 "was written and truncated, those lines are lost",
+                 use_renaming));
+  }
+  std::erase_if(gaps_, [](const auto& each) { return each.second.scans_left == 0; });
 }
 
 // True if there was any to adopt.

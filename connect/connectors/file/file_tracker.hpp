@@ -39,12 +39,14 @@ private:
   struct gap {
     int64_t since_ns = 0;
     int64_t scans_left = 0;
+    bool is_empty_again = false; // the log was empty, and only its time has changed
   };
 
   // -- discovery ---
   void gather_families();
   void discover();
   void discover_rotated();
+  void discover_passed_targets(const found_file& target, const std::map<file_id, found_file>& matching);
   void discover_candidates();
   void add_candidates_in(const std::string& directory, const std::vector<const tailed_file*>& lost);
   tailed_file* add(const found_file& found, const std::string& origin);
@@ -65,6 +67,7 @@ private:
 
   // -- files outside the globs ---
   void note_gap(const std::string& origin, int64_t since_ns);
+  void age_gaps();
   bool adopt_strangers();
   bool has_evidence(tailed_file& stranger, const std::vector<tailed_file*>& members);
   void warn_of_unread_rotations(const tailed_file& moved);

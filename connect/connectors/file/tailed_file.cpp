@@ -101,6 +101,9 @@ result<void> tailed_file::read_piece(source_batch& batch, const line_splitter::e
   const auto piece = before_hole(std::string_view{buffer}.substr(known), !lines_.has_unfinished());
   if (piece.empty()) return skip_hole(batch, add);
   at.known.extend(from, std::string_view{buffer}.substr(0, known + piece.size()));
+  if (lines_.after_unfinished() && !lines_.has_unfinished() && piece.front() != '\n' && piece.front() != '\r')
+    batch.warnings.push_back(joined(at.path, " continues at byte ", next,
+                                    " a line that was sent unfinished, so its parts are separate records"));
   lines_.feed(piece, add);
   return {};
 }
