@@ -1,4 +1,5 @@
 // Upserts and deletions. Each transaction first moves the partition's row of pessoa_offsets, which fences a worker that is late.
+#include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "connect/connectors/built_in.hpp"
 #include "connect/connectors/postgres/capture_rules.hpp"
@@ -126,7 +127,7 @@ private:
     bool is_ready = false, has_rounded = false;
     // By partition: lower offsets existed when the description was read, and when a refusal had the catalogue read.
     std::map<int32_t, int64_t> described_until, surveyed_until;
-    std::set<std::string> seen_fields;
+    topic_findings findings;
     std::optional<clock::time_point> undescribed_since;
   };
 
@@ -364,6 +365,7 @@ private:
     PESSOA_CHECK(connect());
     auto& to = targets_[batch.of.topic.name];
     PESSOA_CHECK(follow_description(to, batch));
+    to.findings.is_compacted = client::is_compacted(batch.of.topic);
     auto outcome = transact(to, batch, {});
     // A new right, policy or trigger does not change the table's version.
     if (const bool has_failed =
@@ -384,7 +386,21 @@ private:
     if (outcome && !outcome->records.empty() && to.source)
       outcome = transact_without_outdated(to, batch, *outcome);
     PESSOA_CHECK(outcome);
+    warn_of_findings(batch.of.topic.name, to);
     return outcome->records.empty() ? rejections{} : answer(to, batch, *outcome);
+  }
+
+  void warn_of_findings(const std::string& topic, const target& to) {
+    if (const auto& column = to.findings.reshaped_key; !column.empty())
+      events_.warnings.push_back(
+          joined("a record of topic ", topic, " has another ", quote_identifier(column),
+                 " in its key than in its value, so its tombstone can miss its row in ", to.table.name,
+                 " or delete another; give both the same value, as by grouping by the selected expression"));
+    if (const auto& column = to.findings.kept_column; !column.empty())
+      events_.warnings.push_back(
+          joined("a record of the compacted topic ", topic, " lacks the field ", quote_identifier(column),
+                 ", so its row in ", to.table.name,
+                 " keeps the earlier value; unless another program fills that column, send null for it"));
   }
 
   result<void> begin(target& to, const sink_batch& batch) {
@@ -401,15 +417,15 @@ private:
 
   result<refusal> transact(target& to, const sink_batch& batch, const std::set<size_t>& left_out) {
     PESSOA_CHECK(begin(to, batch));
-    row_writer writer{*server_, to.table, to.source, rounding_check_for(to), decoded_};
-    return writer.store(batch.records, left_out, to.seen_fields);
+    row_writer writer{*server_, to.table, to.source, rounding_check_for(to), decoded_, to.findings};
+    return writer.store(batch.records, left_out);
   }
 
   result<refusal> transact_without_outdated(target& to, const sink_batch& batch, const refusal& before) {
     const auto superseded = superseded_records(batch, *to.source);
     if (superseded.empty() && !has_tombstones(batch)) return before;
     PESSOA_CHECK(begin(to, batch));
-    row_writer writer{*server_, to.table, to.source, rounding_check::none, decoded_};
+    row_writer writer{*server_, to.table, to.source, rounding_check::none, decoded_, to.findings};
     PESSOA_TRY(const auto left_out, writer.find_dispensable(batch.records, superseded));
     if (left_out.empty()) return before;
     PESSOA_TRY(auto outcome, transact(to, batch, left_out));
@@ -431,9 +447,12 @@ private:
       return "drop that constraint or index, unless another topic or partition is about to satisfy it: a "
              "copy does not get its rows in "
              "the order of the source's changes";
+    if (why.is == refusal::cause::other_key)
+      return joined("add ", why.column, " to the primary key of ", to.table.name,
+                    ", or leave that out of the records' keys, as with max() instead of GROUP BY in a query");
     if (why.is != refusal::cause::missing_value) return {};
     for (const auto& column : to.table.columns)
-      if (column.is_required && !to.seen_fields.contains(column.name)
+      if (column.is_required && !to.findings.seen_fields.contains(column.name)
           && (why.column.empty() ? column.type != column.base_type : why.column == column.name))
         return "no record has had the field " + quote_identifier(column.name)
                + (to.source ? ": let that column be NULL"

@@ -81,6 +81,13 @@ std::optional<std::string> number_without_scale(std::string_view json) {
   return text;
 }
 
+// Of two JSON values, as a column would read them.
+bool is_same_value(std::string_view a, std::string_view b) {
+  if (a == b || cli::json_text(a) == cli::json_text(b)) return true;
+  const auto number = number_without_scale(a);
+  return number && number == number_without_scale(b);
+}
+
 bool has_schema_id(const std::optional<std::string_view>& bytes) {
   return bytes && pessoa::registry::framed_id(*bytes);
 }
@@ -149,9 +156,9 @@ std::string keeps_value(std::string_view type, const std::string& text, const st
 
 row_writer::row_writer(pg_connection& server, const target_table& table,
                        const std::optional<table_description>& source, rounding_check checks,
-                       record_parts decoded)
+                       record_parts decoded, topic_findings& findings)
     : server_(server), table_(table), source_(source), is_described_(table.columns.size()),
-      was_given_(table.columns.size()), checks_(checks), decoded_(decoded) {
+      was_given_(table.columns.size()), checks_(checks), decoded_(decoded), findings_(findings) {
   if (!source) return;
   for (const auto& column : source->columns)
     if (const auto found = table.index_of.find(column.name); found != table.index_of.end())
@@ -211,6 +218,34 @@ std::string row_writer::with_spelling_of_key(std::string object, const client::r
   return out + '}';
 }
 
+// A row is stored under the primary key in its value, and deleted under the one in its key. `values` has the record's JSON for
+// each column. Returns the key's columns beyond the primary key.
+std::vector<size_t> row_writer::inspect_key(const client::received& record,
+                                            const std::vector<std::string_view>& values) {
+  // Other keys may only choose a partition.
+  if (source_ || !record.key || !(findings_.is_compacted || record.key->starts_with('{'))) return {};
+  const auto key = key_object(record);
+  if (!key) return {};
+  std::vector<size_t> further;
+  std::set<size_t> of_primary_key;
+  std::string reshaped;
+  for (const auto& member : cli::json_members(*key)) {
+    const auto found = table_.index_of.find(member.name);
+    if (found == table_.index_of.end() || values[found->second].empty()) continue;
+    const auto field = found->second;
+    const auto& column = table_.columns[field];
+    if (std::ranges::count(table_.key, field) == 0) {
+      if (!column.is_generated && std::ranges::count(further, field) == 0) further.push_back(field);
+      continue;
+    }
+    of_primary_key.insert(field);
+    if (!holds_bytes(column) && !is_same_value(member.text, values[field])) reshaped = column.name;
+  }
+  if (of_primary_key.size() < table_.key.size()) return {}; // its tombstone is a bad record
+  if (findings_.reshaped_key.empty()) findings_.reshaped_key = reshaped;
+  return further;
+}
+
 result<row_writer::parsed_row> row_writer::parse(const client::received& record) {
   parsed_row out{.deletes = !record.value};
   if (has_schema_id(record.value)) return bad_row("its value has a schema id; set decode = true");
@@ -239,7 +274,11 @@ result<row_writer::parsed_row> row_writer::parse(const client::received& record)
   for (size_t i = 0; i < values.size(); ++i)
     PESSOA_CHECK(check_money(table_, i, values[i], record));
   out.json_nulls = find_json_nulls(table_, values, record);
-  if (out.deletes) out.fields = table_.key;
+  out.further_key = inspect_key(record, values);
+  if (out.deletes) {
+    out.fields = table_.key;
+    out.fields.insert(out.fields.end(), out.further_key.begin(), out.further_key.end());
+  }
   // A described column that the record lacks was added later, and is NULL in that row.
   for (size_t i = 0; i < values.size() && !out.deletes; ++i) {
     if (!values[i].empty()) was_given_[i] = true;
@@ -262,8 +301,8 @@ std::vector<row_writer::statement> row_writer::statements_for(const std::vector<
       continue;
     }
     if (out.empty() || row->deletes != out.back().deletes || row->fields != out.back().fields
-        || keys.contains(row->key)) {
-      out.push_back({row->deletes, std::move(row->fields)});
+        || row->further_key != out.back().further_key || keys.contains(row->key)) {
+      out.push_back({row->deletes, std::move(row->fields), std::move(row->further_key)});
       keys = {};
     }
     if (table_.has_key()) keys.insert(std::move(row->key));
@@ -376,6 +415,54 @@ std::string row_writer::deletion(const statement& of) const {
   return joined("DELETE FROM ", table_.name, " AS target USING ", given_rows(of), " WHERE ", same_key());
 }
 
+// -- rows that a statement is about to change ---
+
+// Records of two keys come in any order, so the tombstone of one could delete the row of the other.
+result<rejections> row_writer::find_other_key(const statement& next) {
+  if (next.further_key.empty()) return rejections{};
+  std::vector<std::string> names, stored, given;
+  for (const auto field : next.further_key) {
+    stored.push_back("target." + names.emplace_back(quote_identifier(table_.columns[field].name)));
+    given.push_back(given_value(field));
+  }
+  const auto in_table = joined("ROW(", cli::join(stored, ", "), ")::text");
+  const auto in_record = joined("ROW(", cli::join(given, ", "), ")::text");
+  PESSOA_TRY(const auto found,
+             server_.query(joined("SELECT place, ", in_record, ", ", in_table, " FROM ", table_.name,
+                                  " AS target, ", given_rows(next), " WHERE ", same_key(), " AND ", in_table,
+                                  R"( COLLATE "C" <> )", in_record, " ORDER BY place LIMIT 1"),
+                           {next.rows}));
+  if (found.size() == 0) return rejections{};
+  cause_ = refusal::cause::other_key;
+  cause_columns_ = cli::join(names, ", ");
+  return rejections{{next.records.at(static_cast<size_t>(found.number(0, 0) - 1)),
+                     joined("two keys of the topic meet in one row: the record has ", cause_columns_, " = ",
+                            pessoa::quoted(found.view(0, 1)), ", and the row with its primary key has ",
+                            pessoa::quoted(found.view(0, 2)))}};
+}
+
+// Compaction keeps only a key's last record, so the result depends on when it runs. A default may explain the value of a column
+// that no record has had.
+result<void> row_writer::note_kept_column(const statement& next) {
+  if (source_ || next.deletes || !table_.has_key() || !findings_.is_compacted
+      || !findings_.kept_column.empty())
+    return {};
+  std::string cases;
+  for (size_t field = 0; field < table_.columns.size(); ++field)
+    if (const auto& column = table_.columns[field];
+        std::ranges::count(next.fields, field) == 0 && !column.is_generated
+        && (!column.has_default || findings_.seen_fields.contains(column.name)))
+      cases += joined(" WHEN num_nonnulls(target.", quote_identifier(column.name), ") > 0 THEN ", field);
+  if (cases.empty()) return {};
+  PESSOA_TRY(const auto found,
+             server_.query(joined("SELECT coalesce(max(CASE", cases, " END), -1) FROM ", table_.name,
+                                  " AS target, ", given_rows(next), " WHERE ", same_key()),
+                           {next.rows}));
+  if (const auto field = found.number(0, 0); field >= 0)
+    findings_.kept_column = table_.columns.at(static_cast<size_t>(field)).name;
+  return {};
+}
+
 // -- rows that a statement has passed over ---
 
 result<rejections> row_writer::find_rounded(const statement& done) {
@@ -394,7 +481,7 @@ result<rejections> row_writer::find_rounded(const statement& done) {
   rejections out;
   for (auto& [index, reason] : reasons)
     out.push_back({index, std::move(reason)});
-  has_found_rounding_ = !out.empty();
+  if (!out.empty()) cause_ = refusal::cause::rounding;
   return out;
 }
 
@@ -444,6 +531,8 @@ result<rejections> row_writer::find_undeleted(const statement& done) {
 // -- storing ---
 
 result<rejections> row_writer::execute(const statement& next) {
+  if (auto met = find_other_key(next); !met || !met->empty()) return met;
+  PESSOA_CHECK(note_kept_column(next));
   PESSOA_TRY(const auto done, server_.query(next.deletes ? deletion(next) : upsert(next), {next.rows}));
   if (done.affected() >= next.records.size()) return rejections{};
   return next.deletes ? find_undeleted(next) : find_unwritten(next);
@@ -479,14 +568,14 @@ result<refusal> row_writer::judge(const error& failure, const statement* of, con
 }
 
 result<refusal> row_writer::store(const std::vector<client::received>& records,
-                                  const std::set<size_t>& left_out, std::set<std::string>& seen) {
+                                  const std::set<size_t>& left_out) {
   std::vector<size_t> chosen;
   for (size_t i = 0; i < records.size(); ++i)
     if (!left_out.contains(i)) chosen.push_back(i);
   rejections refused;
   const auto statements = statements_for(records, chosen, refused);
   for (size_t field = 0; field < was_given_.size(); ++field)
-    if (was_given_[field]) seen.insert(table_.columns[field].name);
+    if (was_given_[field]) findings_.seen_fields.insert(table_.columns[field].name);
   for (auto next = statements.begin(); next != statements.end() && refused.empty(); ++next) {
     auto passed_over = execute(*next);
     if (!passed_over) {
@@ -499,7 +588,7 @@ result<refusal> row_writer::store(const std::vector<client::received>& records,
   // Deferred constraints fail here.
   if (const auto ended = server_.query(refused.empty() ? "COMMIT" : "ROLLBACK"); !ended)
     return judge(ended.error(), nullptr, "ROLLBACK");
-  return refusal{std::move(refused), has_found_rounding_ ? refusal::cause::rounding : refusal::cause::record};
+  return refusal{std::move(refused), cause_, cause_columns_};
 }
 
 // -- records that a copy can do without ---

@@ -16,10 +16,20 @@ struct refusal {
     other_rows,        // a unique index, an exclusion constraint or a foreign key
     missing_value,     // in a column that is NOT NULL
     missing_partition, // of the table
+    other_key,         // the row with its primary key belongs to another key of the topic
   };
   rejections records; // empty: all are stored
   cause is = cause::record;
-  std::string column = {}; // of a missing value, if the server names it
+  std::string column =
+      {}; // of a missing value, if the server names it; of another key, those beyond the primary key
+};
+
+// Facts about the records of one topic, gathered over all its batches.
+struct topic_findings {
+  bool is_compacted = false;
+  std::set<std::string> seen_fields;
+  std::string reshaped_key; // a column of the primary key in which a record's key and value differ
+  std::string kept_column;  // one that a record lacked, and in which its row had a value
 };
 
 enum class rounding_check : uint8_t {
@@ -32,12 +42,10 @@ class row_writer {
 public:
   // `source` describes the records, if it has a value.
   row_writer(pg_connection& server, const target_table& table, const std::optional<table_description>& source,
-             rounding_check checks, record_parts decoded);
+             rounding_check checks, record_parts decoded, topic_findings& findings);
 
   // Within a transaction, which it commits, or rolls back for a refusal. An error is the destination's fault.
-  // The names of the columns that the records have are added to `seen`.
-  result<refusal> store(const std::vector<client::received>& records, const std::set<size_t>& left_out,
-                        std::set<std::string>& seen);
+  result<refusal> store(const std::vector<client::received>& records, const std::set<size_t>& left_out);
 
   // Within a transaction, which it rolls back. The refused records that a copy can do without: those in `superseded`, and
   // tombstones whose key no row can have. The search ends at the first other refusal.
@@ -50,11 +58,13 @@ private:
     std::vector<size_t> fields; // columns, in order
     std::string key;
     std::string object;
-    std::vector<size_t> json_nulls = {}; // columns whose null is JSON's
+    std::vector<size_t> json_nulls = {};  // columns whose null is JSON's
+    std::vector<size_t> further_key = {}; // fields that the record's key has, and the primary key lacks
   };
   struct statement {
     bool deletes = false;
     std::vector<size_t> fields;
+    std::vector<size_t> further_key;
     std::vector<size_t> records = {};
     std::string rows = "[";                                     // its parameter: a JSON array
     std::map<size_t, std::vector<std::string>> json_nulls = {}; // by column, the places of such rows
@@ -64,6 +74,8 @@ private:
   [[nodiscard]] result<std::string> key_object(const client::received& tombstone) const;
   [[nodiscard]] result<std::string> with_hex_bytes(std::string object) const;
   [[nodiscard]] std::string with_spelling_of_key(std::string object, const client::received& record) const;
+  std::vector<size_t> inspect_key(const client::received& record,
+                                  const std::vector<std::string_view>& values);
   std::vector<statement> statements_for(const std::vector<client::received>& records,
                                         std::span<const size_t> chosen, rejections& refused);
 
@@ -77,6 +89,8 @@ private:
   [[nodiscard]] std::string deletion(const statement& of) const;
 
   result<rejections> execute(const statement& next);
+  result<rejections> find_other_key(const statement& next);
+  result<void> note_kept_column(const statement& next);
   result<rejections> find_rounded(const statement& done);
   result<rejections> find_unwritten(const statement& done);
   result<rejections> find_undeleted(const statement& done);
@@ -94,7 +108,9 @@ private:
   std::vector<bool> is_described_, was_given_; // by column
   rounding_check checks_;
   record_parts decoded_;
-  bool has_found_rounding_ = false;
+  topic_findings& findings_;
+  refusal::cause cause_ = refusal::cause::record; // of rows that were passed over
+  std::string cause_columns_;
 };
 
 } // namespace pessoa::connect

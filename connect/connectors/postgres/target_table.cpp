@@ -61,7 +61,8 @@ constexpr const char* target_columns_query = R"(
             UNION SELECT unnest(ARRAY[t.typbasetype, t.typelem] || ARRAY(SELECT a.atttypid FROM pg_attribute a WHERE a.attrelid = t.typrelid)
                                 || ARRAY(SELECT rngsubtype FROM pg_range WHERE rngtypid = t.oid))
                   FROM types JOIN pg_type t ON t.oid = types.id)
-          SELECT (-1234567.891)::money::text FROM types WHERE types.id = 'money'::regtype)
+          SELECT (-1234567.891)::money::text FROM types WHERE types.id = 'money'::regtype),
+         atthasdef OR attidentity <> '' OR own.typdefault IS NOT NULL
   FROM pg_attribute JOIN pg_type own ON own.oid = atttypid, LATERAL (
     WITH RECURSIVE chain(id, modifier, is_not_null) AS (
       SELECT atttypid, atttypmod, false
@@ -95,7 +96,8 @@ result<target_table> target_table::find(pg_connection& server, const table_name&
     out.index_of[columns.text(i, 0)] = out.columns.size();
     out.columns.push_back({columns.text(i, 0), columns.text(i, 1), columns.text(i, 2), columns.text(i, 3),
                            columns.flag(i, 4), columns.flag(i, 5), columns.flag(i, 6), columns.flag(i, 7),
-                           columns.flag(i, 9), columns.text(i, 10), columns.text(i, 11)});
+                           columns.flag(i, 9), columns.text(i, 10), columns.text(i, 11),
+                           columns.flag(i, 12)});
   }
   return out;
 }

@@ -16,6 +16,7 @@ struct target_table {
     bool has_spellings = false;    // equal values can have different texts, as 1 and 1.0
     std::string views = {};        // the views that use it, or the tables of such rules
     std::string money_format = {}; // as in table_facts
+    bool has_default = false;
   };
 
   static result<target_table> find(pg_connection& server, const table_name& wanted);
