@@ -151,6 +151,26 @@ class PostgresSink(ForgetfulTopic):
                 self.is_blocked(self.sink, MISSED)
         self.assertEqual(self.rows(), [1, 2, 3])
 
+    def test_a_seek_of_a_deleted_group_is_judged_by_the_offset_in_the_database(self):
+        def seek_anew():
+            self.ok("group", "delete", "connect.copy", "--yes")
+            self.ok("group", "seek", "connect.copy", "--topic", "shop.t", "--to", "end")
+
+        self.create()
+        self.ok("topic", "alter", "shop.t", "-c", "cleanup.policy=delete")
+        self.put(1, 2, 3)
+        self.delete(3)
+        self.catch_up(self.sink)
+        self.ok("topic", "alter", "shop.t", "-c", "cleanup.policy=compact")
+        self.put(4)
+        self.catch_up(self.sink)
+        self.await_compaction(3)
+        seek_anew()
+        self.assertNotIn("tombstone", self.catch_up(self.sink))
+        self.delete_unseen(2)
+        seek_anew()
+        self.is_blocked(self.sink, MISSED)
+
     def test_a_sink_that_began_after_the_deletions_goes_on_in_the_middle(self):
         self.create()
         self.put(1, 2, 3, 4)
@@ -253,6 +273,18 @@ class OtherReaders(ForgetfulTopic):
         self.put(4)
         self.catch_up(sink)
         self.assertEqual(sorted(document["id"] for document in server.documents("t").values()), [1, 2, 4])
+
+    def test_a_seek_of_a_deleted_group_to_the_end_hides_no_missed_deletion(self):
+        server = SearchStandIn(self.addCleanup)
+        sink = {"sink.search": {"type": "elasticsearch", "topics": ["shop.t"], "url": server.url, "index": "t"}}
+        self.create()
+        self.put(1, 2)
+        self.catch_up(sink)
+        self.delete_unseen(2)
+        self.ok("group", "delete", "connect.search", "--yes")
+        self.ok("group", "seek", "connect.search", "--topic", "shop.t", "--to", "end")
+        self.follow(self.is_blocked(sink, MISSED).err, ACCEPTANCE)
+        self.catch_up(sink)
 
     @long_test
     def test_local_state_is_rebuilt_only_if_it_has_missed_deletions(self):

@@ -140,6 +140,33 @@ class OnPostgres(SinkWorld):
         self.assertIn("rounds values: column 'n' would store '2.005' as '2.01'", self.catch_up(self.sink()))
         self.assertEqual(self.sql("SELECT id, n, p FROM t ORDER BY id"), ["0|1.50|2.50", "9||", "10|1.01|", "11|2.01|"])
 
+    def test_rounding_is_noticed_in_floats_money_arrays_times_and_strings(self):
+        self.sql("""CREATE DOMAIN price AS numeric(6, 2); CREATE DOMAIN ratios AS real[];
+                    CREATE TABLE t (id int PRIMARY KEY, r real, d float8, m money, a numeric(6, 2)[], p price[], rs ratios,
+                                    at timestamptz, ats timestamp[], span interval, s varchar(2), ss varchar(2)[], n name)""")
+        exact = [("r", 0.1), ("r", "0.100000001"), ("r", 0.10000000149011612), ("r", "NaN"), ("r", None), ("d", 0.1 + 0.2), ("d", 1e23),
+                 ("d", "0.10000000000000001"), ("d", "-inf"), ("d", "0x10"), ("d", 5e-324), ("d", -0.0), ("m", "$1,200.50"), ("m", 0),
+                 ("m", -1.5), ("a", [[1.5, None], [2, 3]]), ("a", "{1.25}"), ("a", []), ("p", [1.5]), ("rs", [0.1, "NaN"]),
+                 ("at", "2026-01-02T03:04:05.123456000Z"), ("ats", ["2026-01-02 03:04:05.5"]), ("span", "1.1234567 days"),
+                 ("s", "é "), ("s", 12), ("ss", ["a ", None]), ("n", "x" * 63)]
+        changed = [("r", 0.123456789012), ("r", 16777217), ("d", 2**53 + 1), ("d", "0.12345678901234567891"), ("m", 1.005),
+                   ("m", "$0.001"), ("a", [[1, 2], [3, 1.005]]), ("a", "{1.005}"), ("p", [1.005]), ("rs", [16777217]),
+                   ("at", "2026-01-02T03:04:05.123456001Z"), ("ats", ["2026-01-02 03:04:05+01"]), ("span", "0.0000001 seconds"),
+                   ("s", "ab "), ("ss", ["ab "]), ("n", "x" * 64)]
+        self.put(*({"id": n, name: value} for n, (name, value) in enumerate(exact + changed)), {"id": 99, "s": "abc"})
+        self.catch_up(self.sink(allow_rounding=False, on_bad_record="dead-letter"))
+        self.assert_reasons({99: "too long", **{n: f"column '{name}' would store" for n, (name, _) in enumerate(changed, len(exact))}})
+        self.assertEqual(self.sql("SELECT count(*) FROM t"), [str(len(exact))])
+
+    def test_rounding_is_noticed_beside_a_tombstone_which_still_deletes_its_rounded_key(self):
+        self.sql("CREATE TABLE t (id numeric(6, 2) PRIMARY KEY, n numeric(6, 2)); INSERT INTO t VALUES (1.005), (2.005)")
+        tombstones = [(json.dumps({"id": key}), None) for key in (1.005, 2.005)]
+        self.put_records("shop.t", tombstones[0], (None, '{"id":3,"n":1}'))
+        self.assertNotIn("rounds values", self.catch_up(self.sink()))
+        self.put_records("shop.t", tombstones[1], (None, '{"id":4,"n":1.005}'))
+        self.assertIn("rounds values: column 'n'", self.catch_up(self.sink()))
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["3.00|1.00", "4.00|1.01"])
+
     def test_identity_columns_and_domains_with_defaults(self):
         self.sql("""CREATE DOMAIN label AS text NOT NULL DEFAULT 'none';
                     CREATE TABLE t (id int PRIMARY KEY, serial int GENERATED ALWAYS AS IDENTITY, v int, l label)""")
@@ -155,6 +182,44 @@ class OnPostgres(SinkWorld):
         self.put({"id": 1, "j": ["\0"]}, {"id": 2, "j": ["\ud800"]}, {"id": 3, "j": [1]})
         self.catch_up(self.sink(source="shop", on_bad_record="dead-letter"))
         self.assert_reasons({1: "22P05", 2: "not JSON"})
+
+    # -- keys and missing fields ---
+
+    def put_keyed(self, *records, topic="shop.t"):
+        self.put_records(topic, *((json.dumps(key), value and json.dumps(value)) for key, value in records))
+
+    def test_two_keys_that_meet_in_one_row_block_until_the_primary_key_is_wider(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, name text, total int)")
+        ana, al, bo = {"id": 1, "name": "Ana"}, {"id": 1, "name": "Al"}, {"id": 2, "name": "Bo"}
+        self.put_keyed((ana, {**ana, "total": 1}), (bo, bo), (ana, {**ana, "total": 2}), (bo, None), (al, {**al, "total": 2}), (ana, None))
+        sink = self.sink(on_bad_record="skip")
+        self.is_blocked(sink, '(?s)offset 4: two keys of the topic meet.*Al.*Ana.*add "name" to the primary key')
+        self.assertEqual(self.sql("TABLE t"), ["1|Ana|2"])
+        self.sql("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, name)")
+        self.assertNotIn("warning", self.catch_up(sink))
+        self.assertEqual(self.sql("TABLE t"), ["1|Al|2"])
+
+    def test_tombstone_does_not_delete_the_row_of_another_key(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, name text)")
+        self.put_keyed(({"id": 1, "name": "Al"},) * 2, ({"id": 1, "name": "Ana"}, None))
+        self.is_blocked(self.sink(), "offset 1: two keys of the topic meet")
+        self.assertEqual(self.sql("TABLE t"), ["1|Al"])
+
+    def test_key_that_differs_from_its_row_is_reported(self):
+        self.sql("CREATE TABLE t (id text PRIMARY KEY)")
+        self.put_keyed(({"id": 1}, {"id": "1"}), ({"other": "A"}, {"id": "a"}), ("B", {"id": "b"}))
+        self.assertNotIn("warning", self.catch_up(self.sink()))
+        self.put_keyed(({"id": "SE"}, {"id": "se"}))
+        self.assertIn('has another "id" in its key than in its value', self.catch_up(self.sink()))
+
+    def test_value_that_outlives_its_field_in_a_compacted_topic_is_reported(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, a text, b text, own int DEFAULT 7)")
+        self.ok("topic", "create", "shop.t", "-p", "1", "-c", "cleanup.policy=compact")
+        self.put_keyed(*(({"id": row["id"]}, row) for row in ({"id": 1, "a": "x"}, {"id": 1, "a": "y"}, {"id": 1, "a": "y", "b": "y"})))
+        self.assertNotIn("warning", self.catch_up(self.sink()))
+        self.put_keyed(({"id": 1}, {"id": 1, "a": "z"}))
+        self.assertIn('lacks the field "b", so its row', self.catch_up(self.sink()))
+        self.assertEqual(self.sql("TABLE t"), ["1|z|y|7"])
 
     # -- bad destinations ---
 
@@ -322,6 +387,15 @@ class OnPostgres(SinkWorld):
         self.put({"id": 1}, {"id": 2})
         self.catch_up(self.sink(source="shop"))
         self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1||1", "2||6"])
+
+    def test_column_that_the_source_has_dropped_is_named_until_the_target_drops_it(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, gone int, own int)")
+        self.describe("shop.t", {"id": "integer"}, former=["gone"])
+        self.put({"id": 1})
+        said = self.catch_up(self.sink(source="shop"))
+        self.assertEqual(said.count("keeps its old values"), 1, said)
+        self.sql(said.split("run: ")[1].splitlines()[0])
+        self.assertNotIn("warning", self.catch_up(self.sink(source="shop")))
 
     def test_new_types_apply_to_the_next_record_although_the_old_ones_take_it(self):
         columns = {"id": "integer", "x": "real", "zip": "integer", "s": "character varying(5)"}

@@ -52,6 +52,18 @@ class Repeats(CaptureWorld):
         self.fails(1, "may have sent", "sql", TOTAL + " WHERE header('again') IS NULL")
         self.assertEqual(self.total(" WHERE (header('maybe-again') IS NULL OR true)"), 31)
 
+    def test_the_first_snapshot_after_a_reset_marks_the_rows_that_it_repeats(self):
+        self.await_free_slot()
+        self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
+        self.sql("UPDATE t SET v = 21 WHERE id = 2; INSERT INTO copy VALUES (5, 50)")
+        source = self.source(tables=["t", "copy"])
+        self.catch_up(source)
+        self.sql("INSERT INTO t VALUES (3, 30)")
+        self.catch_up(source)
+        for topic, expected in (("shop.t", [(10,), (20,), (10, "again"), (21, "maybe-again"), (30,)]), ("shop.copy", [(50,)])):
+            self.assertEqual([(json.loads(each["value"])["v"], *(name for name in each["headers"] if "again" in name))
+                              for each in self.records(topic)], expected)
+
     def migrate(self):
         self.sql("ALTER TABLE t ADD w int DEFAULT 7; ALTER TABLE copy ADD w int; INSERT INTO t VALUES (3, 30)")
         self.catch_up(self.source())

@@ -119,6 +119,52 @@ class RotatedNames(ConnectWorld):
         self.run_once("app.log")
         self.expect("a", "b")
 
+    def test_lines_of_an_empty_log_that_are_truncated_unseen_are_reported(self):
+        for log in ("app.log", "kept.log", "idle.log"):
+            self.write(log)
+        self.run_once("*.log")
+        for log in ("app.log", "kept.log"):
+            self.write(log, log)
+        shutil.copyfile(self.logs / "kept.log", self.logs / "kept.log.1")
+        for log in ("app.log", "kept.log"):
+            os.truncate(self.logs / log, 0)
+        said = self.run_once("*.log")
+        self.assertRegex(said, "app.log has changed .* those lines are lost")
+        self.assertEqual(said.count("lost"), 1, said)
+        self.expect("kept.log")
+        self.assertNotIn("warning", self.run_once("*.log"))
+
+    def test_files_that_a_link_has_passed_are_read_or_reported(self):
+        def point_to(name):
+            self.write(name, name)
+            (self.logs / "current").unlink(missing_ok=True)
+            (self.logs / "current").symlink_to(name)
+
+        for name in ("day-7.log", "day-8.log"):
+            point_to(name)
+        self.run_once("current")
+        self.write("other-9.log", "foreign")
+        for name in ("day-9.log", "day-10.log", "day-11.log", "day-12.log"):
+            point_to(name)
+        self.move("day-10.log", "day-10.log.gz")
+        said = self.run_once("current")
+        self.assertEqual(self.values("logs"), ["day-8.log", "day-9.log", "day-11.log", "day-12.log"])
+        self.assertRegex(said, "day-10.log.gz is not read; .* lost")
+        point_to("day-13.log")
+        self.assertNotIn("warning", self.run_once("current"))
+        self.assertEqual(self.values("logs")[4:], ["day-13.log"])
+
+    def test_line_that_goes_on_after_it_was_sent_is_reported(self):
+        for log in ("split.log", "whole.log"):
+            (self.logs / log).write_text("start")
+            os.utime(self.logs / log, (1, 1))
+        self.run_once("*.log")
+        self.write("split.log", "end")
+        self.write("whole.log", "", "next")
+        said = self.run_once("*.log")
+        self.assertRegex(said, "split.log continues at byte 5 a line")
+        self.assertNotIn("whole.log", said)
+
     def test_missed_rotation_to_the_name_of_a_sibling_is_reported(self):
         self.write("app.log", "a")
         self.run_once("app.log")

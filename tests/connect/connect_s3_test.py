@@ -271,6 +271,46 @@ class WithFaults(S3World):
         self.catch_up(self.connector("source.lake", topic="lake"))
         self.assertEqual(self.values("lake"), ["once"])
 
+    def upload(self, key, content):
+        """With a new ETag each time, as under KMS encryption."""
+        self.server.put(self.prefix + key, content)
+        objects = self.server.buckets["bucket"]
+        objects[self.prefix + key] = objects[self.prefix + key]._replace(etag=f'"{len(self.server.requests)}"')
+
+    def test_object_with_a_new_etag_is_read_again_only_if_its_lines_differ(self):
+        source = self.connector("source.lake", topic="lake")
+        versions = {"same": (b"a\nb", b"a\nb"), "packed": (gzip.compress(b"c\n", 1), gzip.compress(b"c\n", 9)),
+                    "other": (b"d\ne\n", b"d\nf\n"), "longer": (b"g\n", b"g\nh\n"), "shorter": (b"i\nj\n", b"i\n"),
+                    "joined": (b"k\nl\n", b"kl\n\n")}
+        for version, replaced in ((0, 0), (1, 4), (1, 0)):
+            for key, contents in versions.items():
+                self.upload(key, contents[version])
+            said = self.catch_up(source)
+            self.assertCountEqual(self.values("lake"), [*"abcdegijkl", *([*"dfghi", "kl", ""] if version else [])])
+            self.assertEqual(said.count("was replaced"), replaced, said)
+        self.server.buckets["bucket"].clear()
+        self.assertNotIn("was deleted", self.catch_up(source))
+        stored = {each["key"]: each["value"] for each in self.records("connect.lake")}
+        self.assertEqual([key for key, value in stored.items() if key.startswith("position/") and value], [])
+
+    def test_object_that_gets_a_new_etag_while_it_is_read_is_continued(self):
+        source = self.connector("source.lake", topic="lake")
+        lines = [f"{n} {'x' * 50_000}" for n in range(100)]
+        self.upload("large", "\n".join(lines).encode())
+        self.server.fault = lambda request: request.headers.get("Range", "").startswith("bytes=4") and refusal(403, "AccessDenied")
+        self.is_blocked(source, "AccessDenied")
+        self.assertTrue(0 < len(self.values("lake")) < len(lines))
+        self.server.fault = None
+        for _ in range(2):
+            self.upload("large", "\n".join(lines).encode())
+            self.catch_up(source)
+            self.assertEqual([value.split()[0] for value in self.values("lake")], [line.split()[0] for line in lines])
+
+    def test_host_addressing_refuses_an_ip_address(self):
+        for url in (self.server.url.replace("127.0.0.1", "[::1]"), self.server.url):
+            sink = self.connector("sink.lake", topics="orders", addressing="host", url=url)
+            self.fails(2, "addressing cannot be .* IP address", "connect", "check", self.config(sink))
+
     def test_wrong_region_is_named(self):
         self.server.fault = lambda _: refusal(301, "PermanentRedirect", {"x-amz-bucket-region": "eu-west-1"})
         self.check_finds(self.connector("source.lake", topic="lake"), 'set region = "eu-west-1"')
