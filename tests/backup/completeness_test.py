@@ -149,4 +149,4 @@ class Completeness(BackupWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -182,4 +182,4 @@ class ExclusiveRestore(BackupWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

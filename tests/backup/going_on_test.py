@@ -301,4 +301,4 @@ class Connectors(BackupWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -100,4 +100,4 @@ class Transfers(BackupWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

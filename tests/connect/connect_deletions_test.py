@@ -418,4 +418,4 @@ class OtherReaders(ForgetfulTopic):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -341,4 +341,4 @@ class FileIdentity(ConnectWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

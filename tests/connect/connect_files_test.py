@@ -286,4 +286,4 @@ class Files(ConnectWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

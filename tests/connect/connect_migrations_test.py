@@ -261,4 +261,4 @@ class Migrations(CaptureWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

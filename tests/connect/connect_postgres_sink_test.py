@@ -507,4 +507,4 @@ class OnPostgres(SinkWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -267,4 +267,4 @@ class OnPostgres(CaptureWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -191,4 +191,4 @@ class Repeats(CaptureWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

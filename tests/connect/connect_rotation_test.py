@@ -247,4 +247,4 @@ class Rotation(ConnectWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -441,4 +441,4 @@ class InDirectory(ConnectWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -348,4 +348,4 @@ class WithFaults(SearchWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

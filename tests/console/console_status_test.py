@@ -403,4 +403,4 @@ class Rights(StatusWorld, SecuredWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

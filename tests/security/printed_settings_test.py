@@ -63,4 +63,4 @@ class PrintedSettings(SecuredWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -194,4 +194,4 @@ class GeneratedQueries(TableWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -154,4 +154,4 @@ class Sources(MirrorWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -312,4 +312,4 @@ class OlderDisks(Orders):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)
