@@ -53,6 +53,21 @@ set(environment PESSOA_BIN=$<TARGET_FILE:pessoa> PESSOA_OLD_CONNECT=${connect_17
 add_test(NAME "chaos: upgrade of sinks" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/connect/connect_upgrade_test.py)
 set_tests_properties("chaos: upgrade of sinks" PROPERTIES FIXTURES_REQUIRED released_connectors TIMEOUT 600 LABELS "chaos;long"
   ENVIRONMENT "${environment}")
+# Two cases of other folders' tests need the node of an earlier release, and are skipped there.
+add_test(NAME "chaos: the node of ed998e20 is built" COMMAND ${CMAKE_SOURCE_DIR}/scripts/build-release ed998e20 pessoa)
+set_tests_properties("chaos: the node of ed998e20 is built" PROPERTIES FIXTURES_SETUP older_node RUN_SERIAL ON TIMEOUT 7200 LABELS "chaos;long")
+string(JOIN : path ${CMAKE_SOURCE_DIR}/tests/system ${CMAKE_SOURCE_DIR}/tests/connect ${CMAKE_CURRENT_SOURCE_DIR}
+  ${CMAKE_SOURCE_DIR}/tests/security ${CMAKE_SOURCE_DIR}/kafka ${CMAKE_SOURCE_DIR}/third_party/python)
+set(environment PESSOA_BIN=$<TARGET_FILE:pessoa> PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp PYTHONPATH=${path})
+add_test(NAME "chaos: upgrade of deletion marks" COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tests/connect/connect_deletions_test.py
+  PostgresSink.test_the_mark_of_an_earlier_release_only_causes_a_warning)
+set_tests_properties("chaos: upgrade of deletion marks" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 600 LABELS "chaos;long"
+  ENVIRONMENT "${environment};PESSOA_OLD_BIN=${CMAKE_SOURCE_DIR}/build/releases/17c1c2f/build/release/pessoa")
+add_test(NAME "chaos: restore beside an older node" COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tests/backup/exclusive_restore_test.py
+  ExclusiveRestore.test_the_leader_takes_a_marker_only_after_the_restore)
+set_tests_properties("chaos: restore beside an older node" PROPERTIES FIXTURES_REQUIRED older_node TIMEOUT 600 LABELS "chaos;long"
+  ENVIRONMENT "${environment};PESSOA_OLD_BIN=${CMAKE_SOURCE_DIR}/build/releases/ed998e20/build/release/pessoa")
+set_tests_properties("chaos: upgrade of deletion marks" "chaos: restore beside an older node" PROPERTIES FAIL_REGULAR_EXPRESSION skipped=)
 add_test(NAME "chaos: forming" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/forming_test.py)
 add_test(NAME "chaos: kubernetes" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_test.py) # Debian's has yaml
 set_tests_properties("chaos: forming" "chaos: kubernetes" PROPERTIES

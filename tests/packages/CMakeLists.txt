@@ -1,4 +1,4 @@
-# What users install, from nothing to a record read back: the Debian package, the archive, the image, the wheel, the shop, the C++ client.
+# What users install, from nothing to a record read back: the Debian package, the archive, the image, the wheel, pip, the shop, the C++ client.
 # All but the last run in a Debian of our own, which needs root and, once, a network; without them they say so and are skipped.
 if(PESSOA_SANITIZE)
   return()
@@ -25,6 +25,9 @@ packages_test("the image, and three containers that find each other" NEEDS debia
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/image_test.py ${debian} ${CMAKE_BINARY_DIR})
 packages_test("the wheel runs the README's program without a compiler" NEEDS debian_root debian_packages
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py ${debian} ${packages})
+packages_test("pip installs from a git URL" NEEDS debian_root
+  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/pip_test.py ${debian})
+set_tests_properties("packages: pip installs from a git URL" PROPERTIES TIMEOUT 3600 RUN_SERIAL ON) # it compiles the client
 packages_test("the shop runs from them" NEEDS debian_root debian_packages
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_shop_test.py ${debian} ${packages})
 # An archive needs the glibc of the system that made it, or a later one.
