@@ -8,4 +8,6 @@ endforeach()
 add_test(NAME "scripts: a red run ends with its reasons"
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/failure_summary_test.py)
 set_tests_properties("scripts: a red run ends with its reasons" PROPERTIES TIMEOUT 120 LABELS scripts)
+add_test(NAME "scripts: release-check" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/release_check_test.py)
+set_tests_properties("scripts: release-check" PROPERTIES TIMEOUT 300 LABELS scripts)
 pessoa_long_tests("scripts: demo")

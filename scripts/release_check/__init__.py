@@ -1,0 +1,1 @@
+"""The code of scripts/release-check. stages.py lists the stages, and command.py runs them."""

@@ -1,0 +1,58 @@
+"""One run of a stage: its commands run in the clone, write to its log, and count towards its time."""
+from __future__ import annotations
+
+import math
+import os
+import re
+import shlex
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from .processes import Exit, Processes
+from .records import Record
+
+
+class Aborted(Exception):
+    """The stage cannot go on. Its record has the failure."""
+
+
+class Run:
+    def __init__(self, processes: Processes, clone: Path, record: Record) -> None:
+        self.processes, self.clone, self.record = processes, clone, record
+        self.saved_at = time.monotonic()
+
+    def save(self) -> None:
+        now = time.monotonic()
+        self.record.seconds += now - self.saved_at
+        self.saved_at = now
+        self.record.save()
+
+    def count(self, parts: list[str]) -> None:
+        """Saves how many of the stage's parts have passed."""
+        self.record.done, self.record.total = len(set(parts) & set(self.record.passed)), len(set(parts))
+        self.save()
+
+    def command(self, line: str, on_line: Callable[[str], None] = lambda _: None, timeout_seconds: float = math.inf) -> Exit:
+        """The line has a shell's quotes, and may begin with NAME=VALUE. Our other variables are unset, since many shorten a test."""
+        environment = {name: value for name, value in os.environ.items()
+                       if not name.startswith("PESSOA_") or name == "PESSOA_SKIP_PACKAGES"}
+        words = shlex.split(line)
+        while variable := re.fullmatch(r"(\w+)=(.*)", words[0]):
+            environment[variable[1]] = variable[2]
+            del words[0]
+        with self.record.log.open("a") as log:
+            print(f"\nrelease-check: {time.strftime('%F %T')}: {line[:200]}", file=log)
+        return self.processes.run(words, self.clone, environment, self.record.log, on_line, timeout_seconds)
+
+    def require(self, line: str) -> str:
+        """Returns the output of a command without which the stage cannot go on."""
+        output: list[str] = []
+        if problem := self.command(line, output.append).problem:
+            raise self.abort(line, problem)
+        self.record.add_pass(line)
+        return "\n".join(output)
+
+    def abort(self, line: str, reason: str) -> Aborted:
+        self.record.add_failure(line, reason, line)
+        return Aborted()
