@@ -7,6 +7,7 @@
 #include "connect/runtime/stored_state.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/formats/text_encoding.hpp"
@@ -289,7 +290,7 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
 std::string config_file::with_path(std::string text) const {
   constexpr std::string_view placeholder = "FILE";
   if (path.empty()) return text;
-  const auto word = quoted_for_shell(path);
+  const auto word = shell_word(path);
   for (const auto* verb : {"reset", "snapshot", "acknowledge"}) {
     const auto command = joined("pessoa connect ", verb, ' '), wanted = joined(command, placeholder, ' ');
     for (auto at = text.find(wanted); at != std::string::npos; at = text.find(wanted, at + 1)) {

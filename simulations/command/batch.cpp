@@ -3,6 +3,7 @@
 #include "simulations/command/batch.hpp"
 
 #include "schema/base/assert.hpp"
+#include "schema/base/shell_word.hpp"
 #include "simulations/command/lists.hpp"
 #include "simulations/command/report.hpp"
 #include "simulations/command/shrink.hpp"
@@ -97,17 +98,6 @@ void on_crash(int number) {
   if (::write(2, crash_note, size) < 0) std::_Exit(3);
   std::signal(number, SIG_DFL);
   std::raise(number);
-}
-
-std::string as_shell_word(const std::string& text) {
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || std::strchr("_-+=:,./@", c) != nullptr;
-  };
-  if (std::ranges::all_of(text, is_plain)) return text;
-  std::string word = "'";
-  for (const char c : text)
-    word += c == '\'' ? R"('\'')" : std::string{c};
-  return word + '\'';
 }
 
 void write_report(const std::string& path, const std::string& text, board& shared) {
@@ -233,7 +223,7 @@ judged judge_seed(const batch_options& options, uint64_t seed) {
 
 std::string replay_command(const batch_options& options, uint64_t seed) {
   auto out = "pessoa simulate --seed " + std::to_string(seed);
-  if (!options.scenario_argument.empty()) out += " --scenario " + as_shell_word(options.scenario_argument);
+  if (!options.scenario_argument.empty()) out += " --scenario " + shell_word(options.scenario_argument);
   if (!options.plant.empty()) out += " --plant " + options.plant;
   return out;
 }

@@ -1,6 +1,7 @@
 #include "sql/parser/duckdb_command.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "sql/text/local_days.hpp"
@@ -16,13 +17,6 @@
 namespace pessoa::sql {
 
 namespace {
-
-std::string as_shell_word(std::string_view text) {
-  std::string out = "'";
-  for (const char c : text)
-    out += c == '\'' ? "'\\''" : std::string(1, c);
-  return out += '\'';
-}
 
 std::string_view without_quotes(std::string_view token) {
   const bool is_quoted = token.size() >= 2 && (token.front() == '"' || token.front() == '\'');
@@ -57,11 +51,11 @@ public:
       const auto file = view + ".pessoa.csv";
       exports +=
           joined("pessoa sql --output csv --exact-cells ",
-                 as_shell_word(joined("SELECT *", record_columns(), " FROM ", source)), " > ", file, " && ");
+                 shell_word(joined("SELECT *", record_columns(), " FROM ", source)), " > ", file, " && ");
       views += joined("CREATE VIEW \"", view, "\" AS FROM read_csv($$", file,
                       "$$, header = true, sample_size = -1); ");
     }
-    return exports + "duckdb -c " + as_shell_word(views + query);
+    return exports + "duckdb -c " + shell_word(views + query);
   }
 
 private:

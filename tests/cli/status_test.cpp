@@ -11,6 +11,7 @@
 
 using namespace pessoa::cli;
 using Catch::Matchers::Contains;
+using pessoa::shell_word;
 
 namespace {
 

@@ -4,6 +4,7 @@
 #include "connect/runtime/table_topics.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/program/values.hpp"
 
@@ -27,7 +28,7 @@ bool has_line(const std::string& lines, const std::string& line) {
 }
 
 std::string command_for(const std::string& connector, const captured_table& table) {
-  return snapshot_command(connector) + " --table " + quoted_for_shell(table.given);
+  return snapshot_command(connector) + " --table " + shell_word(table.given);
 }
 
 // Earlier keys may have had another form, and a sink could take their tombstones for those of present rows. So there is no sweep.

@@ -1,13 +1,12 @@
 #include "tools/cli/streams/pipeline_text.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
+#include "schema/base/shell_word.hpp"
 
-#include <algorithm>
-#include <cctype>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string_view>
 #include <utility>
 
 namespace pessoa::cli {
@@ -16,16 +15,9 @@ namespace {
 
 // Expressions are full of single quotes, so double ones are used where a shell takes them literally.
 std::string as_shell_word(const std::string& text) {
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0
-           || std::string_view{"_@%+=:,./-"}.find(static_cast<char>(c)) != std::string_view::npos;
-  };
-  if (!text.empty() && std::all_of(text.begin(), text.end(), is_plain)) return text;
-  if (text.find_first_of("\"$`\\!") == std::string::npos) return '"' + text + '"';
-  std::string out = "'";
-  for (const char c : text)
-    out += c == '\'' ? "'\\''" : std::string(1, c);
-  return out + '\'';
+  const bool fits_double_quotes =
+      is_printable_line(text) && text.find_first_of("\"$`\\!") == std::string::npos;
+  return fits_double_quotes && text.find('\'') != std::string::npos ? '"' + text + '"' : shell_word(text);
 }
 
 // Days differ from 24 hours in a time zone.
