@@ -11,24 +11,35 @@ namespace pessoa::cli {
 
 namespace {
 
-// CLI11 takes a word such as "[a,b]" for a list, and splits it. A zero byte, which no argument can have, hides the last
-// bracket until the word has found its option.
+// CLI11 takes a word such as "[a,b]" for a list, and splits it. It takes "--name=" for "--name", whose value is the next word.
+// A zero byte, which no argument can have, hides the end of such a word until it has found its option.
+bool needs_word_guard(const std::string& word) {
+  return (word.starts_with('[') && word.ends_with(']'))
+         || (word.starts_with("--") && word.find('=') == word.size() - 1);
+}
+
 std::string without_word_guard(std::string word) {
   if (word.ends_with('\0')) word.pop_back();
   return word;
 }
 
+// A flag that takes no value is set by "--name=", as by "--name".
+std::string without_flag_guard(const std::string& word) { return word.starts_with('\0') ? "true" : word; }
+
 void remove_word_guards(CLI::App& app) {
   for (auto* option : app.get_options())
-    option->transform(without_word_guard);
+    if (option->get_expected_max() == 0)
+      option->transform(without_flag_guard);
+    else
+      option->transform(without_word_guard);
   for (auto* below : app.get_subcommands([](CLI::App*) { return true; }))
     remove_word_guards(*below);
 }
 
-void guard_bracketed_words(std::vector<std::string>& words, CLI::App& root) {
+void guard_words(std::vector<std::string>& words, CLI::App& root) {
   bool has_guards = false;
   for (auto& word : words) {
-    if (!word.starts_with('[') || !word.ends_with(']')) continue;
+    if (!needs_word_guard(word)) continue;
     word.push_back('\0');
     has_guards = true;
   }
@@ -213,7 +224,7 @@ parsed_line command_tree::parse(const std::vector<std::string>& arguments) {
   using enum parsed_line::outcome;
   // CLI11 takes the arguments from the back.
   std::vector<std::string> reversed{arguments.rbegin(), arguments.rend()};
-  guard_bracketed_words(reversed, *root_);
+  guard_words(reversed, *root_);
   parsed_line out;
   try {
     root_->parse(reversed);
