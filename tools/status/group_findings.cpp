@@ -38,18 +38,21 @@ void judge_queue(const examination& exam, const group_row& row, part_findings& i
   const status_subject queue{status_part::queues, "queue", id, {"queue", "describe"}};
   const auto dead = row.counts ? row.counts->dead : 0;
   if (row.are_letters_gone)
-    into.findings.push_back(exam.finding(status_severity::warning, queue,
-                                         "cannot retry " + counted_things(dead, "dead job")
-                                             + ", because the letters are gone from its dead-letter topic",
-                                         dead));
+    into.findings.push_back(exam.finding(
+        status_severity::warning, queue,
+        "cannot retry " + counted_things(dead, "dead job")
+            + ", because the letters are gone from its dead-letter topic, or are in an earlier one",
+        dead));
   else if (dead > 0 && row.has_dead_letter_topic)
     into.findings.push_back(exam.finding(status_severity::failed,
                                          {status_part::queues, "queue", id, {"queue", "dead"}},
                                          "has " + counted_things(dead, "dead job"), dead));
   else if (dead > 0) // nothing can retry them, so the count never falls
-    into.findings.push_back(exam.finding(
-        status_severity::warning, queue,
-        "has dropped " + counted_things(dead, "dead job") + ", because it has no dead-letter topic", dead));
+    into.findings.push_back(
+        exam.finding(status_severity::warning, queue,
+                     "has dropped " + counted_things(dead, "dead job")
+                         + ", because it has no dead-letter topic; an earlier one may have their letters",
+                     dead));
   if (const auto dying = row.counts ? row.counts->dying : 0; dying > 0)
     into.findings.push_back(exam.finding(status_severity::failed, queue,
                                          "has " + counted_things(dying, "dead job") + " without a letter yet",

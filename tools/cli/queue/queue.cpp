@@ -6,6 +6,7 @@
 #include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/group/group_list.hpp"
+#include "tools/cli/queue/queue_topics.hpp"
 #include "tools/common/program/table.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/queue_report.hpp"
@@ -69,6 +70,7 @@ int create_queue(console& term, const queue_options& o) {
     return term.refuse(exit_failed, "queue " + name + " exists already",
                        "pessoa queue alter changes its settings, and --if-not-exists accepts it as it is");
   term.say("queue " + name + (*is_new ? " is created" : " exists already, and is not changed"));
+  if (*is_new) warn_of_compacted_jobs(term, *cluster, o.queue.topics);
   if (!o.as_json) return exit_ok;
   const auto report = measure_queue(*cluster, name);
   if (!report) return fail_for_queue(term, report.error());
@@ -103,13 +105,20 @@ int alter_queue(console& term, const queue_options& o) {
   if (!cluster) return fail(term, cluster.error());
   announce(term, *cluster);
   const client::queue_admin admin{*cluster};
+  const auto before = admin.describe(o.queue.name);
   if (auto altered = admin.alter(o.queue.name, o.queue.config); !altered)
     return fail_for_queue(term, altered.error());
   term.say("queue " + o.queue.name + " is altered");
   // A user may have the right to alter it, and not to describe it.
-  if (const auto queue = admin.describe(o.queue.name))
-    for (const auto& [key, value] : queue->config)
-      if (o.queue.config.contains(key)) term.say("  " + key + " is " + (value.empty() ? "not set" : value));
+  const auto queue = admin.describe(o.queue.name);
+  if (!queue) return exit_ok;
+  for (const auto& [key, value] : queue->config)
+    if (o.queue.config.contains(key)) term.say("  " + key + " is " + (value.empty() ? "not set" : value));
+  if (const auto earlier = before ? letter_topic_of(*before) : "";
+      !earlier.empty() && earlier != letter_topic_of(*queue) && queue->counts().dead > 0)
+    term.warn(joined("the queue has ", number_of(queue->counts().dead, "dead job"),
+                     "; those with a letter in ", earlier,
+                     " can be listed and retried only after -c errors.deadletterqueue.topic.name=", earlier));
   return exit_ok;
 }
 

@@ -57,7 +57,8 @@ int show_dead_jobs(console& term, const queue_dead_options& o) {
   if (page->next)
     term.say(joined("there are more dead jobs; continue with --from-letter ", *page->next));
   else if (const auto rest = page->dead - std::ssize(page->jobs); o.first == 0 && rest > 0)
-    term.warn("found no letter in " + page->letter_topic + " for " + number_of(rest, "dead record"));
+    term.warn("found no letter in " + page->letter_topic + " for " + number_of(rest, "dead record")
+              + "; if the queue had another dead-letter topic, set that again");
   else if (page->jobs.empty() && !o.as_json)
     term.say("found no dead jobs");
   if (!page->jobs.empty() && !o.as_json)

@@ -54,8 +54,10 @@ int refuse_expired_letters(console& term, const client::retry_report& report) {
 }
 
 void warn_of_lost_letters(console& term, const std::string& letter_topic, int64_t count) {
-  term.warn("found no letter in " + letter_topic + " for " + number_of(count, "dead record")
-            + "; records whose letters are gone stay dead, and only 'pessoa queue seek' delivers them again");
+  term.warn(
+      "found no letter in " + letter_topic + " for " + number_of(count, "dead record")
+      + "; records whose letters are gone stay dead, and only 'pessoa queue seek' delivers them again, "
+        "with all later jobs. If the queue had another dead-letter topic, set that again instead, and retry");
 }
 
 int retry_queue(console& term, const queue_retry_options& o) {

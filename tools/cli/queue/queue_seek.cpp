@@ -1,7 +1,14 @@
 // pessoa queue seek NAME --to PLACE: lets a queue without workers go on somewhere else.
+#include "pessoa/dead_jobs.hpp"
 #include "tools/cli/group/group.hpp"
 #include "tools/cli/queue/queue.hpp"
+#include "tools/cli/queue/queue_topics.hpp"
 #include "tools/cli/records/consume.hpp"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <vector>
 
 namespace pessoa::cli {
 
@@ -26,6 +33,45 @@ client::result<seek_plan> plan_queue_seek(console& term, const client::cluster& 
   return plan;
 }
 
+// The seek delivers these records again, so their letters count as retried. Otherwise the jobs would still be listed as dead,
+// and a later retry would run them once more. Returns their number.
+client::result<int64_t> retry_covered_letters(const client::cluster& cluster, const std::string& queue,
+                                              const std::map<client::topic_partition, int64_t>& offsets) {
+  constexpr size_t page_jobs = 100'000;
+  int64_t retried = 0;
+  for (std::optional<int64_t> first = 0; first;) {
+    PESSOA_TRY(const auto page, client::list_dead_jobs(cluster, queue, *first, page_jobs));
+    std::vector<int64_t> letters;
+    for (const auto& job : page.jobs)
+      if (const auto sought = offsets.find(job.at); sought != offsets.end() && job.offset >= sought->second)
+        letters.push_back(job.letter);
+    PESSOA_TRY(const auto report, client::retry_dead_jobs(cluster, queue, letters));
+    if (report.left > 0)
+      return {ec::timed_out, "the queue has not taken " + number_of(report.left, "letter")};
+    retried += report.retried;
+    first = page.next;
+  }
+  return retried;
+}
+
+void revive_dead_jobs(console& term, const client::cluster& cluster, const client::queue_description& queue,
+                      const std::map<client::topic_partition, int64_t>& offsets) {
+  const auto has_dead_jobs = [&offsets](const client::queue_partition_description& each) {
+    return each.counts.dead > 0 && offsets.contains(each.at);
+  };
+  if (letter_topic_of(queue).empty()
+      || std::none_of(queue.partitions.begin(), queue.partitions.end(), has_dead_jobs))
+    return;
+  const auto retried = retry_covered_letters(cluster, queue.name, offsets);
+  if (!retried)
+    term.warn(
+        "dead jobs from the new offsets on are delivered again, but still count as dead: "
+        + retried.error().message
+        + "; run 'pessoa queue retry' before a worker starts, because a later retry would run them twice");
+  else if (*retried > 0)
+    term.say("the seek has put back " + number_of(*retried, "dead job"));
+}
+
 int seek_queue(console& term, const queue_seek_options& o) {
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
@@ -45,6 +91,7 @@ int seek_queue(console& term, const queue_seek_options& o) {
   if (!o.dry_run) {
     announce(term, *cluster);
     if (auto done = admin.seek(o.name, new_offsets(*plan)); !done) return fail_for_queue(term, done.error());
+    revive_dead_jobs(term, *cluster, *queue, new_offsets(*plan));
   }
   show_seek_plan(term, *plan, o.as_json);
   return exit_ok;
@@ -55,8 +102,9 @@ int seek_queue(console& term, const queue_seek_options& o) {
 void add_queue_seek(command queue, invocation& inv) {
   auto app = queue.add_subcommand("seek", "Reset the offsets of a queue without workers");
   auto o = std::make_shared<queue_seek_options>();
-  app.footer("Records before the new offset count as finished, and all from it on are delivered.\n"
-             + std::string{offset_help} + "Example: pessoa queue seek mail --to @-1h --dry-run");
+  app.footer(
+      "Records before the new offset count as finished, and all from it on are delivered, also dead ones.\n"
+      + std::string{offset_help} + "Example: pessoa queue seek mail --to @-1h --dry-run");
   add_queue_name(app, o->name);
   app.add_parsed("--to", o->target.to, parse_place_now, "The new offset, for every selected partition")
       .required();

@@ -4,6 +4,7 @@
 #include "tools/cli/queue/empty_watch.hpp"
 #include "tools/cli/queue/job_runner.hpp"
 #include "tools/cli/queue/queue.hpp"
+#include "tools/cli/queue/queue_topics.hpp"
 #include "tools/cli/records/periodic_request.hpp"
 #include "tools/common/program/values.hpp"
 #include "tools/common/schemas/record_schemas.hpp"
@@ -51,6 +52,7 @@ int run_jobs(console& term, const queue_work_options& o, const client::cluster& 
   job_runner runner{term,     worker,   processes,  {o.name, term.env(), o.program}, o.program.front(),
                     o.limits, decoding, relay.get()};
   term.say(joined("working on queue ", o.name, ": ", join(worker.topics(), ", ")));
+  warn_of_compacted_jobs(term, cluster, worker.topics());
   empty_watch watch{term, cluster, o.name, worker.topics()};
   std::optional<periodic_request> checks;
   if (o.until_empty)
