@@ -1,11 +1,14 @@
 #include "tools/common/formats/json_input.hpp"
 
 #include "schema/base/crypto.hpp"
+#include "schema/id_headers.hpp"
 #include "schema/remedies.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/common/formats/json_members.hpp"
 #include "tools/common/formats/record_json.hpp"
 #include "tools/common/program/values.hpp"
+
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 
@@ -82,6 +85,23 @@ result<timestamp> decode_timestamp(std::string_view value) {
   return *time;
 }
 
+bool names_schema(std::string_view member, bool of_key) {
+  return of_key ? member == "keySchemaId" || member == "keySchemaGuid"
+                : member == "valueSchemaId" || member == "valueSchemaGuid";
+}
+
+// The console's export has a decoded part as JSON inside a string, and names its schema in another member. The part becomes
+// what it is in the output of `consume --decode -f json`, but a string that could be taken for other JSON keeps its quotes.
+void unwrap_decoded_part(json_record& record, bool is_key) {
+  auto& text = is_key ? record.key : record.value;
+  auto& is_string = is_key ? record.has_string_key : record.has_string_value;
+  if (!text || !is_string || text->find('\0') != std::string::npos || !nlohmann::json::accept(*text)) return;
+  drop_id_header(record.headers, is_key);
+  auto content = text->starts_with('"') && text->ends_with('"') ? json_text(*text) : "null";
+  is_string = content != "null" && !content.starts_with('{') && !content.starts_with('[');
+  if (is_string) text = std::move(content);
+}
+
 result<void> decode_member(json_record& record, const json_member& member, remedy_wording wording) {
   auto& name = member.name;
   if (name == "value") {
@@ -101,7 +121,11 @@ result<void> decode_member(json_record& record, const json_member& member, remed
     auto index = parse_integer(member.text, 0, INT32_MAX, "a partition");
     if (!index) return invalid_json(index.error().message);
     record.partition = static_cast<int32_t>(*index);
-  } else if (name != "topic" && name != "offset") {
+  } else if (name == "keyError" || name == "valueError") {
+    return invalid_json("the export could not decode this record, as its " + name
+                        + " says; copy it from an export that is not decoded");
+  } else if (name != "topic" && name != "offset" && name != "keyWarning" && name != "valueWarning"
+             && !names_schema(name, true) && !names_schema(name, false)) {
     auto guess = nearest(name, {"topic", "partition", "offset", "timestamp", "key", "value", "headers"});
     return invalid_json("unknown field " + pessoa::quoted(name)
                         + (guess.empty() ? "" : " (did you mean " + guess + "?)") + plain_json_hint(wording));
@@ -140,6 +164,10 @@ result<json_record> parse_json_record(std::string_view text, remedy_wording word
   json_record record;
   for (auto& member : members)
     PESSOA_CHECK(decode_member(record, member, wording));
+  for (const bool is_key : {true, false})
+    if (std::any_of(members.begin(), members.end(),
+                    [is_key](const json_member& m) { return names_schema(m.name, is_key); }))
+      unwrap_decoded_part(record, is_key);
   return record;
 }
 

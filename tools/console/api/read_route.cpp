@@ -1,6 +1,7 @@
 // GET topics/T/records: one page with a cursor, or a stream that follows or exports.
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "tools/common/formats/json_members.hpp"
 #include "tools/console/api/record_filter.hpp"
 #include "tools/console/api/record_output.hpp"
 #include "tools/console/api/record_scan.hpp"
@@ -211,13 +212,22 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
   return response{200, std::move(body)};
 }
 
+// A key that was decoded to a string has no quotes in its cell, as with `consume -f csv`.
+void append_table_row(std::string& out, client::received record, bool has_decoded_key) {
+  const bool is_string = has_decoded_key && record.key.value_or("").starts_with('"');
+  const auto key = is_string ? json_text(*record.key) : "";
+  if (is_string) record.key = key;
+  append_csv_row(out, record);
+}
+
 // A large record is written at once, behind what `out` has. False: the caller has gone.
-bool append_streamed(std::string& out, const shown_record& shown, const read_options& options,
+bool append_streamed(std::string& out, const decoded_record& decoded, const read_options& options,
                      const record_scan& scan, const body_writer& write) {
+  const auto shown = to_shown(decoded, options);
   const auto& record = shown.record;
   if (options.format == "events") out += "id: " + scan.cursor() + "\ndata: ";
   if (options.format == "csv")
-    append_csv_row(out, record);
+    append_table_row(out, record, decoded.key.is_json() && !options.keeps_bytes);
   else if (options.preview_bytes || record.value.value_or("").size() <= chunk_bytes_max)
     append_record_line(out, shown, options.preview_bytes);
   else if (!write(std::exchange(out, {})) || !write_record_line(shown, write))
@@ -253,8 +263,7 @@ bool stream_records(record_scan& scan, read_options& options, bool follows, cons
       if (!judged) return fail(judged.error());
       if (const auto& why = judged->why_bad; why && options.on_bad_record == "report")
         chunk += notice_line(options, "badRecord", print({{"badRecord", *why}}) + '\n');
-      if (judged->is_returned && !append_streamed(chunk, to_shown(decoded, options), options, scan, write))
-        return false;
+      if (judged->is_returned && !append_streamed(chunk, decoded, options, scan, write)) return false;
       found += judged->is_returned ? 1 : 0;
     }
     if (scan.has_buffered() && chunk.size() < chunk_bytes_max) continue;
