@@ -197,6 +197,15 @@ private:
     return producer_.send(o_.topic, out, log_.expect(as_given));
   }
 
+  client::result<void> encode_json_string(const registry::record_encoder& by, std::string_view content,
+                                          std::string& bytes) {
+    if (!warned_of_null_ && loses_null_string(by, content)) {
+      warned_of_null_ = true;
+      term_.warn(null_string_warning);
+    }
+    return encode_string(by, content, bytes);
+  }
+
   // Nulls stay null.
   client::result<void> encode(const input_record& from, client::record_ref& record) {
     const auto naming = [](const char* part, client::result<void> encoded) -> client::result<void> {
@@ -206,13 +215,15 @@ private:
       return why;
     };
     if (const auto& by = encoders_.keys; by && record.key) {
-      PESSOA_CHECK(naming("key", (from.has_string_key ? encode_string : encode_key)(*by, *record.key, key_)));
+      PESSOA_CHECK(naming("key", !from.has_string_key ? encode_key(*by, *record.key, key_)
+                                 : o_.input.key_field ? encode_field_key(*by, *record.key, key_)
+                                                      : encode_json_string(*by, *record.key, key_)));
       record.key = key_;
     }
     if (const auto& by = encoders_.values; by && record.value) {
       PESSOA_CHECK(naming("value", o_.format->is(input_format::syntax::csv)
                                        ? rows_.encode(*by, *record.value, value_)
-                                   : from.has_string_value ? encode_string(*by, *record.value, value_)
+                                   : from.has_string_value ? encode_json_string(*by, *record.value, value_)
                                                            : by->encode(*record.value, value_)));
       record.value = value_;
     }
@@ -237,6 +248,7 @@ private:
   delivery_log log_;
   topic_encoders encoders_;
   csv_row_encoder rows_;
+  bool warned_of_null_ = false;
   std::vector<client::header_ref> headers_; // of the record at hand
   std::string key_, value_;                 // likewise, if they are encoded
   uint64_t records_ = 0;

@@ -123,6 +123,17 @@ client::result<void> encode_string(const registry::record_encoder& by, std::stri
   return as_string || !nlohmann::json::accept(content) ? as_string : by.encode(content, bytes);
 }
 
+bool loses_null_string(const registry::record_encoder& by, std::string_view content) {
+  std::string bytes;
+  return content == "null" && by.encode(content, bytes).ok() && encode_as_string(by, content, bytes).ok();
+}
+
+client::result<void> encode_field_key(const registry::record_encoder& by, std::string_view content,
+                                      std::string& bytes) {
+  auto as_string = encode_as_string(by, content, bytes);
+  return as_string ? as_string : encode_string(by, content, bytes);
+}
+
 client::result<void> csv_row_encoder::encode(const registry::record_encoder& by, std::string_view row,
                                              std::string& bytes) {
   auto cells = json_members(row);

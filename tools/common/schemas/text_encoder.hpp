@@ -18,6 +18,16 @@ client::result<void> encode_key(const registry::record_encoder& by, std::string_
 client::result<void> encode_string(const registry::record_encoder& by, std::string_view content,
                                    std::string& bytes);
 
+// Whether encode_string() takes this content for null, although the schema would also take it as a string.
+bool loses_null_string(const registry::record_encoder& by, std::string_view content);
+inline constexpr const char* null_string_warning =
+    "a key or value \"null\" is encoded as null, although its schema also allows that string; a decoded "
+    "record prints both alike";
+
+// The content of a string in a key field. It is read as JSON only if the schema refuses the string.
+client::result<void> encode_field_key(const registry::record_encoder& by, std::string_view content,
+                                      std::string& bytes);
+
 // The rows of a table, as JSON objects. In a column whose strings the schema refuses, cells such as 7 and true are taken as
 // JSON, and empty ones as null, or as absent where a JSON Schema refuses that. A column's name may differ from its field's in case.
 class csv_row_encoder {

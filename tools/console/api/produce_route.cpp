@@ -43,6 +43,12 @@ std::optional<std::string_view> text_of(const std::optional<byte_view>& bytes) {
 
 using warning_list = std::vector<std::string>;
 
+// None: off. Empty: the topic's own subject.
+std::optional<std::string> subject_parameter(const request& from, const std::string& name) {
+  const auto text = text_parameter(from, name).value_or("false");
+  return text == "false" ? std::nullopt : std::optional{text == "true" ? "" : text};
+}
+
 result<input_options> parse_input_options(const request& from) {
   input_options options{.key_field = text_parameter(from, "keyField"), .wording = remedy_wording::console};
   if (const auto text = text_parameter(from, "delimiter")) {
@@ -50,7 +56,7 @@ result<input_options> parse_input_options(const request& from) {
   }
   PESSOA_TRY(options.header_line, integer_parameter(from, "headerLine", 1, INT32_MAX));
   PESSOA_TRY(options.numbers, flag_parameter(from, "numbers"));
-  options.is_typed_later = from.query.contains("encode");
+  options.is_typed_later = subject_parameter(from, "encode").has_value();
   return options;
 }
 
@@ -105,12 +111,6 @@ result<warning_list> for_each_posted_record(const request& from, const record_si
   return warning_list{};
 }
 
-// None: off. Empty: the topic's own subject.
-std::optional<std::string> subject_parameter(const request& from, const std::string& name) {
-  const auto text = text_parameter(from, name).value_or("false");
-  return text == "false" ? std::nullopt : std::optional{text == "true" ? "" : text};
-}
-
 client::result<topic_encoders> find_encoders(const call& c, warning_list& warnings) {
   PESSOA_TRY(const bool has_literal_times, flag_parameter(c.http, "literalTimes"));
   const encode_options options{subject_parameter(c.http, "encode"), subject_parameter(c.http, "encodeKeys"),
@@ -138,19 +138,27 @@ result<warning_list> for_each_encoded_record(const request& from, const topic_en
         error{why.code, joined("the ", part, " of record ", number, " cannot be encoded: ", why.message),
               why.reason};
   };
+  const bool has_key_field = text_parameter(from, "keyField").has_value();
+  bool has_lost_null = false;
+  const auto encode_json_string = [&has_lost_null](const registry::record_encoder& encoder,
+                                                   std::string_view content, std::string& bytes) {
+    has_lost_null = has_lost_null || loses_null_string(encoder, content);
+    return encode_string(encoder, content, bytes);
+  };
   auto warnings = for_each_posted_record(from, [&](posted_record record) {
     if (failure) return;
     ++number;
     if (by.keys && record.key) {
-      if (const auto done = (record.has_string_key ? encode_string : encode_key)(*by.keys, *record.key, key);
-          !done)
-        return refuse("key", done.error());
+      const auto done = !record.has_string_key ? encode_key(*by.keys, *record.key, key)
+                        : has_key_field        ? encode_field_key(*by.keys, *record.key, key)
+                                               : encode_json_string(*by.keys, *record.key, key);
+      if (!done) return refuse("key", done.error());
       record.key = key;
     }
     if (by.values && record.value) {
       const auto done = has_rows                ? rows.encode(*by.values, *record.value, value)
                         : record.has_json_value ? by.values->encode(*record.value, value)
-                                                : encode_string(*by.values, *record.value, value);
+                                                : encode_json_string(*by.values, *record.value, value);
       if (!done) return refuse("value", done.error());
       record.value = value;
     }
@@ -161,6 +169,7 @@ result<warning_list> for_each_encoded_record(const request& from, const topic_en
     take(record);
   });
   if (failure) return *failure;
+  if (warnings && has_lost_null) warnings->emplace_back(null_string_warning);
   return warnings;
 }
 
