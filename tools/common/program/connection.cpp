@@ -49,6 +49,8 @@ result<setting_map> login_settings(const connection_options& options, const cons
 result<target> resolve_address(const connection_options& options, console& term,
                                const std::string& of_settings) {
   if (options.bootstrap) {
+    if (options.profile)
+      term.warn("--bootstrap wins over --profile " + *options.profile + ", whose login is not used either");
     PESSOA_CHECK(check_addresses(*options.bootstrap, "--bootstrap"));
     return target{*options.bootstrap, "--bootstrap", {}};
   }

@@ -11,8 +11,9 @@ namespace {
 client::result<status_report> gather_callers_status(const call& c) {
   PESSOA_TRY(const auto seconds, integer_parameter(c.http, "timeoutSeconds", 1, 30));
   const auto& settings = c.caller->cluster.settings();
-  status_options options{std::chrono::seconds{seconds.value_or(5)},
-                         {"-b", settings.get("bootstrap.servers").value()}};
+  status_options options{std::chrono::seconds{seconds.value_or(5)}, {}};
+  // On a secured cluster the commands need the login of the user's profile, which -b would leave out.
+  if (c.caller->user.empty()) options.connection_flags = {"-b", settings.get("bootstrap.servers").value()};
   // A fresh list of a large cluster takes much time and memory.
   if (c.caller->stale_topics())
     if (const auto rows = c.caller->topics()) options.topics = as_topic_infos(**rows);

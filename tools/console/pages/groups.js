@@ -14,6 +14,8 @@ const totalLag = ({offsets}) => offsets.some(each => each.lag === null) ? null :
 const oldestLag = ({offsets}) => offsets.some(each => each.lagSeconds === null) ? null : Math.max(0, ...offsets.map(each => each.lagSeconds));
 const topicsOf = ({offsets}) => [...new Set(offsets.map(each => each.topic))];
 
+// An id that begins with a dash would be taken for a flag.
+const groupCommand = (verb, id, ...flags) => pessoa('group', verb, id.startsWith('-') ? [flags, '--', id] : [id, flags]);
 const isExact = offsets => offsets.every(each => each.lagExact);
 const lagText = (lag, offsets) => recordCount(lag, isExact(offsets));
 
@@ -69,7 +71,7 @@ function resetOffsets(id, done) {
     title: 'Reset the offsets', action: 'Preview',
     fields: [h('div.row', field('To', input('to', {value: 'start', required: true}), 'start, end, an offset, -N, a time, or @-1h'),
       field('Topic', input('topic', {placeholder: 'all of the group'}))), preview],
-    command: ({to, topic}) => pessoa('group', 'seek', id, '--to', placeOf(to), topic && ['--topic', topic]),
+    command: ({to, topic}) => groupCommand('seek', id, '--to', placeOf(to), topic && ['--topic', topic]),
     oninput(go) {
       previewed = false;
       update(go, 'Preview');
@@ -93,7 +95,7 @@ function resetOffsets(id, done) {
 function deleteGroup(id) {
   confirmDeletion({
     title: 'Delete the group', name: id, warning: 'This deletes the committed offsets of the group. The records stay.',
-    command: () => pessoa('group', 'delete', id, '--yes'),
+    command: () => groupCommand('delete', id, '--yes'),
     async submit() {
       await send('DELETE', path`groups/${id}`);
       toast(`Group ${id} is deleted`);

@@ -5,7 +5,7 @@ import {count, pessoa, plural, shellWord} from './format.js';
 import {numberOrNothing, parsePairs} from './topics.js';
 import {checkbox, field, formDialog, input, notice, openDialog, select, toast} from './widgets.js';
 
-const IMPORT_BYTES_MAX = 16 << 20;
+const IMPORT_BYTES_MAX = 16 << 20, SHOWN_RECORD_LENGTH_MAX = 2000;
 
 // The parameters of the route, from the values of encodingFields().
 const encodingOf = ({encode, subject, message, encodeKeys}) => ({encode: encode && (subject || 'true'), message, encodeKeys});
@@ -56,12 +56,16 @@ export function produceRecord(topic, done) {
 }
 
 export function resendRecord({topic, partition, offset, key, value, headers}, done) {
+  const copyFor = target => ({key, value, headers, partition: target === topic ? partition : undefined});
+  const isLong = JSON.stringify(copyFor(topic)).length > SHOWN_RECORD_LENGTH_MAX;
+  const copyCommand = target => [pessoa('consume', topic, '-p', partition, '-o', `${offset}:${offset + 1}`, '-f', 'json'),
+    `jq -c '{key, value, headers${target === topic ? ', partition' : ''}}'`, pessoa('produce', target, '-f', 'json')].join(' | ');
   formDialog({
     title: 'Send the record again', action: 'Send',
     fields: [h('p', 'The copy has the same key, value and headers, byte for byte, and a new timestamp.'),
       field('To the topic', input('target', {value: topic, required: true}))],
-    command: ({target}) => `${pessoa('consume', topic, '-p', partition, '-o', `${offset}:${offset + 1}`, '-f', 'json')} | ${pessoa('produce', target, '-f', 'json')}`,
-    submit: ({target}) => store(target, {key, value, headers, partition: target === topic ? partition : undefined}, done),
+    command: ({target}) => isLong ? copyCommand(target) : produceCommand(target, copyFor(target)),
+    submit: ({target}) => store(target, copyFor(target), done),
   });
 }
 
