@@ -75,8 +75,11 @@ int verify(console& term, const verify_options& o) {
     }
   }
   print_totals(term, sum, o.as_json);
-  if (sum.problems.empty()) return exit_ok;
   term.flush();
+  if (sum.bucket && sum.bucket->objects > 0)
+    term.say("the records inside the objects were not checked; 'pessoa consume " + o.topic.value_or("TOPIC")
+             + " -o start -e > /dev/null' reads and checks those that only the bucket has");
+  if (sum.problems.empty()) return exit_ok;
   if (in_bucket > 0) term.say(remedy_for(*sum.bucket));
   if (sum.problems.size() > in_bucket)
     term.say(

@@ -16,8 +16,14 @@ struct elect_options {
   bool unclean = false, from_bucket = false, yes = false;
 };
 
-client::error explain_bucket_election(client::error why) {
+client::error explain_bucket_election(const client::admin& admin, const elect_options& o, client::error why) {
   if (why.code != ec::not_found && why.code != ec::corrupt_data) return with_bucket_hint(std::move(why));
+  // The node reads the bucket before it looks for a leader.
+  if (const auto found = admin.describe_topic(o.name))
+    for (const auto& partition : found->topic.partitions)
+      if (partition.index == o.partition && partition.leader >= 0)
+        return {ec::election_not_needed,
+                joined(o.name, "[", partition.index, "] has a leader, node ", partition.leader)};
   return with_hint(std::move(why),
                    "put the objects back, or remove a damaged newest one and the receipt that names it; "
                    "--unclean with --node begins the partition again without any");
@@ -31,7 +37,7 @@ int run_unclean_election(console& term, const elect_options& o) {
       term, o.connection,
       [&](const client::admin& admin) {
         auto done = admin.elect_unclean({o.name, *o.partition}, {o.node, !o.yes, o.from_bucket});
-        if (!done && o.from_bucket) done = explain_bucket_election(done.error());
+        if (!done && o.from_bucket) done = explain_bucket_election(admin, o, done.error());
         if (done && o.from_bucket && o.yes)
           done->notes.push_back("'pessoa cluster verify --bucket " + o.name
                                 + "' checks that no object is missing");

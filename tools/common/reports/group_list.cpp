@@ -215,10 +215,11 @@ client::result<group_list> gather_groups(const client::cluster& cluster, const g
 
 std::vector<std::string> describe_gaps(const group_list& list, const std::string& noun) {
   constexpr size_t causes_max = 10;
-  std::vector<const group_row*> denied, partly_hidden;
+  std::vector<const group_row*> denied, partly_hidden, overtaken;
   std::map<std::string, std::vector<const group_row*>> by_cause;
   for (const auto& row : list.rows) {
     if (row.hidden_topics > 0) partly_hidden.push_back(&row);
+    if (row.deleted_unread > 0) overtaken.push_back(&row);
     if (row.problem)
       (row.problem->code == ec::group_denied ? denied : by_cause[row.problem->message]).push_back(&row);
   }
@@ -234,6 +235,10 @@ std::vector<std::string> describe_gaps(const group_list& list, const std::string
   if (!partly_hidden.empty())
     out.push_back("the numbers of " + first_and_others(partly_hidden, noun)
                   + " leave out topics that you may not describe");
+  if (!overtaken.empty())
+    out.push_back(
+        "the lag of " + first_and_others(overtaken, noun)
+        + " leaves out records that were deleted before they were read; 'pessoa group describe' shows where");
   if (list.is_filtered) out.push_back("the list has only the " + noun + "s that you may describe");
   return out;
 }
@@ -241,6 +246,7 @@ std::vector<std::string> describe_gaps(const group_list& list, const std::string
 json group_row_as_json(const group_row& row) {
   auto out = group_summary_as_json(row.group);
   out["members"] = number_or_null(row.members);
+  out["deletedUnread"] = row.lag ? json(row.deleted_unread) : json(nullptr);
   out.update(row_lag_as_json(row));
   return out;
 }
