@@ -50,6 +50,37 @@ class Every(unittest.TestCase):
             self.assertIn("exec scripts/test", stream.read())
 
 
+class Wheel(unittest.TestCase):
+    """scripts/wheel in a tree of its own, with a pip that prints the project's version and fails."""
+
+    def version_for(self, *options):
+        with tempfile.TemporaryDirectory() as root:
+            python = os.path.join(root, "bin/python")
+            files = {"bin/python": '#!/bin/bash\ngrep ^version "${@: -1}/pyproject.toml"; exit 1\n', "bin/strip": "#!/bin/sh\n",
+                     "bin/git": "#!/bin/sh\necho +git1.abc\n", "built/CMakeCache.txt": f"Python_EXECUTABLE:FILEPATH={python}\n",
+                     "built/python/package/pessoa/_native.x.so": "", "third_party/wheel/auditwheel/x": "",
+                     "third_party/patchelf/bin/patchelf": "", "scripts/wheel": ""}
+            for name, text in files.items():
+                os.makedirs(os.path.dirname(path := os.path.join(root, name)), exist_ok=True)
+                with open(path, "w", encoding="utf-8") as stream:
+                    stream.write(text)
+                os.chmod(path, stat.S_IRWXU)
+            os.symlink(os.path.join(ROOT, "python"), os.path.join(root, "python"))
+            script = shutil.copy(os.path.join(ROOT, "scripts/wheel"), os.path.join(root, "scripts"))
+            return subprocess.run([script, "--from", "built", *options], capture_output=True, text=True, timeout=60,
+                                  env={**os.environ, "PATH": f"{root}/bin:{os.environ['PATH']}"}).stdout
+
+    def test_a_given_version_replaces_that_of_the_project_and_the_commit(self):
+        self.assertRegex(self.version_for(), r'^version = "[\d.]+\+git1.abc"\n$')
+        self.assertEqual(self.version_for("--version", "7.2.0"), 'version = "7.2.0"\n')
+        self.assertEqual(self.version_for("--version", "7.2.0~rc1"), 'version = "7.2.0-rc1"\n')
+
+    def test_a_version_that_pip_refuses_is_a_usage_error(self):
+        done = run("wheel", "--version", "7.2.0-final")
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("such as 1.2.3", done.stderr)
+
+
 class Build(unittest.TestCase):
     """scripts/build in a tree of its own, with a cmake that only writes down how it was called."""
 
