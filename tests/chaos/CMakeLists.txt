@@ -82,6 +82,8 @@ target_link_libraries(transfer PRIVATE pessoa_client)
 add_test(NAME "chaos: bank" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bank_test.py)
 set_tests_properties("chaos: bank" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_TRANSFER=$<TARGET_FILE:transfer>" TIMEOUT 1200 LABELS chaos)
+add_test(NAME "chaos: restarts of workers" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/supervised_test.py)
+set_tests_properties("chaos: restarts of workers" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 120 LABELS chaos)
 add_test(NAME "chaos: streams" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/stream_faults_test.py)
 set_tests_properties("chaos: streams" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 1200 LABELS chaos)
 add_test(NAME "chaos: mixed judge" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_judge_test.py)

@@ -20,6 +20,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from cluster import DIES_WITH_US, Cluster, Node, Trouble, environment, loopback_places, until
+from supervised import Worker, check_restarts
 
 ACCOUNTS, PARTITIONS = 100, 10
 TIMEOUT_SECONDS, GRACE_SECONDS = 10, 15  # the workers' transaction.timeout.ms, and how long a transaction may outlive it
@@ -38,32 +39,6 @@ def worker_command(kind: str, cluster: Cluster) -> list[str]:
     jars = os.environ["PESSOA_INTEROP_JAVA"]
     return ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
             "-cp", f"{jars}/*:{jars}", "Transfers", kafka]
-
-
-class Worker:
-    def __init__(self, command: list[str], log: Path) -> None:
-        self.command, self.log = command, log
-        self.process = self.launch()
-        self.resume_at: float | None = None
-
-    def launch(self) -> subprocess.Popen[bytes]:
-        with self.log.open("ab") as log:
-            return subprocess.Popen([*DIES_WITH_US, *self.command], stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment())
-
-    def pause(self, seconds: float) -> None:
-        self.process.send_signal(signal.SIGSTOP)
-        self.resume_at = time.monotonic() + seconds
-
-    def supervise(self) -> None:
-        if self.resume_at is not None and time.monotonic() > self.resume_at:
-            self.process.send_signal(signal.SIGCONT)
-            self.resume_at = None
-        if self.process.poll() is not None:
-            self.process = self.launch()
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
 
 
 class Bank:
@@ -201,6 +176,7 @@ class Bank:
         for kind in self.kinds:
             self.judge(kind)
         print(f"{self.transfers} transfers; {dict(self.faults)}; the oldest open transaction had {self.oldest_open:.0f} s")
+        check_restarts(self.workers, self.faults)
         if self.oldest_open > TIMEOUT_SECONDS + GRACE_SECONDS:
             raise Trouble("a transaction has outlived its timeout")
 

@@ -121,7 +121,7 @@ def run(world: World, faults: Sequence[Any], has_sites: bool, seconds: float, ch
     sessions = {client.name: client.sessions for client in world.all_clients if client.is_transactional}
     print(f"chaos: errors: {dict(history.errors)}")
     print(f"chaos: mixed: passed: {len(history.committed)} writes acknowledged, {len(history.aborted)} aborted, of {len(history.begun)}; "
-          f"sessions: {sessions}")
+          f"sessions: {sessions}; failed starts of the mirror: {world.mirror_restarts}")
 
 
 def main() -> int:

@@ -95,6 +95,7 @@ class World:
         self.places, self.site_flags = places, SITE_FLAGS if has_sites else ()
         self.clients: list[Client] = []  # that are running
         self.mirror: subprocess.Popen[bytes] | None = None
+        self.mirror_restarts = 0
         self.standby = Cluster(str(root), [])
         cleanup.callback(self.kill_mirror)
         self.start_cluster()
@@ -174,6 +175,7 @@ class World:
         if self.mirror is not None and (status := self.mirror.poll()) is not None:
             log = (self.root / "mirror.log").read_bytes()[self.mirror_log_start:]
             expect(status > 0 and b"shows the lag" not in log, f"the mirror ended with status {status}")
+            self.mirror_restarts += 1
             self.start_mirror()
 
     def at(self, site: str) -> list[Node]:

@@ -19,8 +19,8 @@ from collections import Counter
 from contextlib import ExitStack
 from pathlib import Path
 
-from bank_test import Worker
 from cluster import DIES_WITH_US, Cluster, Trouble, environment, loopback_places, until
+from supervised import Worker, check_restarts
 
 PARTITIONS, KEYS = 6, 50
 WINDOW_MS, GRACE_MS, SESSION_SECONDS = 1000, 500, 2
@@ -174,6 +174,7 @@ class Run:
             raise Trouble("the final sums are wrong")
         print(f"{len(self.events)} events; {found['totals'].total()} totals and {found['windows'].total()} windows equal the batch "
               f"computation; {dict(self.faults)}")
+        check_restarts(self.workers.values(), self.faults)
 
     def run(self, seconds: float, seed: int) -> None:
         stop = threading.Event()

@@ -19,10 +19,10 @@ from collections import Counter
 from contextlib import ExitStack
 from pathlib import Path
 
-from bank_test import Worker
 from cluster import DIES_WITH_US, Cluster, Trouble, loopback_places, until
 from connect_servers import Minio, Postgres, Search
 from connect_world import toml_text
+from supervised import Worker, check_restarts
 
 ROWS = 20_000
 WORKLOAD = f"""
@@ -175,6 +175,7 @@ class Run:
             raise Trouble(f"{trouble}: {self.differences()}\n{self.cluster.ask('connect', 'status')[1]}") from None
         changes = f"; {len(self.consume('accounts', '%o' + chr(10)))} changes" if "postgres" in self.servers else ""
         print(f"equal: {self.sizes}{changes}; {dict(self.faults)}")
+        check_restarts(self.workers, self.faults)
 
 
 def main():
