@@ -49,6 +49,8 @@ client::result<void> promote_by_force(console& term, const promote_options& o, p
     return with_hint({ec::not_found, "no selected mirror is still to be promoted"},
                      o.from.empty() ? "'pessoa topic list' shows the mirrors; -b names the destination"
                                     : "give --from as 'pessoa mirror status' shows it, or leave it out");
+  out.notes.emplace_back(
+      "groups may repeat input and its results, and a transaction may have only a part of its records");
   if (std::ranges::any_of(out.last.partitions, [](const mirrored_partition& one) {
         return one.report && one.report->state != mirror_state::copying;
       }))
