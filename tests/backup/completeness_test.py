@@ -17,6 +17,17 @@ from world import BINARY, PATIENCE
 class Completeness(BackupWorld):
     backup_flags = ("--no-cut",)
 
+    def test_restored_offsets_have_the_epoch_of_the_new_log(self):
+        self.ok("topic", "create", "orders", "-p", "1")
+        self.produce("orders", ["a", "b", "c"])
+        self.commit("billing", "orders", 2)
+        self.back_up()
+        self.restore_elsewhere()
+        with Connection(self.node.kafka) as connection:
+            answer = connection.ask("offset_fetch", 7, group_id="billing", name="orders")
+        self.assertEqual(answer["committed_leader_epoch"], [0])
+        self.assertEqual(self.ok("consume", "orders", "-g", "billing", "-e").out, b"c\n")
+
     def test_an_open_transaction_is_awaited_or_named(self):
         self.ok("topic", "create", "orders", "-p", "1")
         self.produce("orders", ["before"] * 10)

@@ -117,7 +117,7 @@ class Mirror(MirrorWorld):
         self.write("money", 2)
         self.commit("eager", "money", 9)
         self.mirror()
-        self.until(lambda: self.committed("eager") == {("money", 0): 4}, "the offset is lowered")
+        self.until(lambda: self.committed("eager") == {("money", 0): 0}, "the offset is held back")
         self.until(lambda: [self.report("money").get(name) for name in ("position", "lag")] == [4, 5], "the lag")
         self.fails(3, "money-0 has an open transaction", *self.promotion("--timeout", "3s"))
         producer.abort_transaction()
