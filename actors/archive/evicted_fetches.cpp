@@ -1,5 +1,6 @@
 #include "actors/archive/evicted_fetches.hpp"
 
+#include "actors/archive/partial_fetch.hpp"
 #include "protocol/archive/block_reads.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/probes.hpp"
@@ -39,7 +40,9 @@ std::optional<result<fetched>> try_to_read(const evicted_fetch& fetch, const arc
   if (const auto block = objects.cached(from)) {
     PESSOA_PROBE("fetch_served_from_bucket");
     auto out = read_from_block(fetch, *block);
-    if (out && out->next == block->end) loader.read_on(*block, fetch.command->reader);
+    // Before the last part, another download or reading ahead would take the block's memory.
+    if (out && out->next == block->end && !needs_more_parts(fetch.command, *out))
+      loader.read_on(*block, fetch.command->reader);
     return out;
   }
   if (auto damage = loader.damage_at(from)) return *damage;

@@ -58,8 +58,10 @@ batch_bytes without_transactions(byte_view batches) {
   return out;
 }
 
-// A batch that is larger than a reply comes in parts.
-kj::Promise<result<batch_read>> fetch_parts(link& at, const std::shared_ptr<batch_read>& read) {
+// A batch that is larger than a reply comes in parts. If the node has to download it again, the parts so far go into
+// `kept`, for the next attempt.
+kj::Promise<result<batch_read>> fetch_parts(link& at, const std::shared_ptr<batch_read>& read,
+                                            const std::shared_ptr<batch_bytes>& kept) {
   auto call = at.consumer().fetchRequest();
   auto request = call.initRequest();
   auto position = request.initPosition();
@@ -71,14 +73,17 @@ kj::Promise<result<batch_read>> fetch_parts(link& at, const std::shared_ptr<batc
   request.setWithAborted(true);
   request.setPartAt(static_cast<int64_t>(read->data.size()));
   return call.send().then(
-      [&at, read](capnp::Response<wire::Consumer::FetchResults>&& r) -> kj::Promise<result<batch_read>> {
+      [&at, read,
+       kept](capnp::Response<wire::Consumer::FetchResults>&& r) -> kj::Promise<result<batch_read>> {
         if (r.hasError()) return result<batch_read>{error_of(r.getError())};
         const auto part = r.getResult().getBatches();
         const size_t whole = r.getResult().getBatchBytes();
-        if (r.getResult().getDownloading())
+        if (r.getResult().getDownloading()) {
+          *kept = std::move(read->data);
           return result<batch_read>{ec::leader_not_available,
                                     "the records at offset " + std::to_string(read->from)
                                         + " have not come from the bucket yet; 'pessoa bucket' tells more"};
+        }
         if (part.size() == 0)
           return result<batch_read>{ec::leader_not_available, "the leader has not confirmed its end yet"};
         if (whole > message_bytes_max)
@@ -86,7 +91,7 @@ kj::Promise<result<batch_read>> fetch_parts(link& at, const std::shared_ptr<batc
         if (whole == 0) read->data.clear();
         read->data.reserve(whole);
         read->data.insert(read->data.end(), part.begin(), part.end());
-        if (read->data.size() < whole) return fetch_parts(at, read);
+        if (read->data.size() < whole) return fetch_parts(at, read, kept);
         for (const auto in : r.getResult().getAborted())
           read->aborted.push_back(
               {producer_id{in.getProducerId()}, offset{in.getFirst()}, offset{in.getMarker()}});
@@ -114,11 +119,14 @@ error topic_replaced(const std::string& name) {
 kj::Promise<result<fetched_batches>> fetch_batches(engine& core, const topic_info& topic, int32_t partition,
                                                    int64_t from, uint32_t bytes_max,
                                                    const std::vector<aborted_range>& open) {
-  auto ask = [id = topic.id, partition, from, bytes_max, passes_open = !open.empty()](
+  auto ask = [id = topic.id, partition, from, bytes_max, passes_open = !open.empty(),
+              kept = std::make_shared<batch_bytes>()](
                  link& at, const known_topic& known) -> kj::Promise<result<batch_read>> {
     if (known.info.id != id) return result<batch_read>{topic_replaced(known.info.name)};
-    return fetch_parts(
-        at, std::make_shared<batch_read>(batch_read{known.id, partition, from, bytes_max, passes_open}));
+    return fetch_parts(at,
+                       std::make_shared<batch_read>(batch_read{known.id, partition, from, bytes_max,
+                                                               passes_open, std::exchange(*kept, {})}),
+                       kept);
   };
   const topic_partition at{topic.name, partition};
   return core.ask_leader<batch_read>("reading " + to_string(at), link_role::consume, at, ask)

@@ -11,6 +11,7 @@ namespace pessoa::client {
 namespace {
 
 constexpr duration fetch_answer_grace = std::chrono::seconds{1};
+constexpr duration part_download_pause = std::chrono::milliseconds{100};
 constexpr size_t fetch_request_words = 16;
 
 std::vector<epoch_start> epochs_in(byte_view batches) {
@@ -54,9 +55,12 @@ void consumer_engine::write_request(const fetch_call& call, wire::FetchRequest::
   if (call.what.target.names_rack) out.setRack(text(config_.rack));
 }
 
-// While `call.parts` is not empty afterwards, the result says nothing.
+// While `call.parts` is not empty afterwards, the result says only whether the node is downloading.
 result<fetched> consumer_engine::read_fetched(fetch_call& call, wire::Fetched::Reader in) const {
   fetched out;
+  out.downloading = in.getDownloading();
+  // The parts so far are kept, so each download brings at least one more.
+  if (out.downloading && !call.parts.empty()) return out;
   auto data = in.getBatches(); // once: each look is charged
   byte_view got{data.begin(), data.size()};
   if (size_t whole = in.getBatchBytes(); whole > 0) {
@@ -78,7 +82,6 @@ result<fetched> consumer_engine::read_fetched(fetch_call& call, wire::Fetched::R
   out.next_offset = in.getNextOffset();
   out.epochs = epochs_in(out.batches);
   if (in.getReadReplica() >= 0) out.read_replica = in.getReadReplica();
-  out.downloading = in.getDownloading();
   out.marks = marks_of(in);
   return out;
 }
@@ -151,9 +154,12 @@ void consumer_engine::take_outcome(const call_ptr& call, const result<fetched>& 
                                    fetch_plan::effect& effect) {
   std::unique_lock lock{mutex_};
   if (outcome.ok() && !call->parts.empty()) {
-    if (!plan_.part_arrived(call->question, cluster_->now())) return;
+    if (closed_ || !plan_.part_arrived(call->question, cluster_->now())) return;
     lock.unlock();
-    return fetch_one(call);
+    if (!outcome->downloading) return fetch_one(call);
+    return cluster_->run(cluster_->after(part_download_pause).then([self = shared_from_this(), call] {
+      self->fetch_one(call);
+    }));
   }
   const auto more = plan_.fetch_answered(call->question, outcome, cluster_->now(), cluster_->random());
   effect.refresh |= more.refresh;

@@ -1,5 +1,6 @@
 #include "node/rpc/consumer.hpp"
 
+#include "actors/archive/partial_fetch.hpp"
 #include "api/read_locality.hpp"
 #include "node/rpc/call_rights.hpp"
 #include "node/rpc/pending_outcomes.hpp"
@@ -268,7 +269,7 @@ private:
   // A quota delays the answer, not the connection, which also carries heartbeats.
   kj::Promise<result<fetch_kind::value>> read(const fetch_request& asked, size_t readers = 1) {
     using outcome = result<fetch_kind::value>;
-    return caller_->to.fetch(asked.topic, asked.partition, command_for(asked, readers))
+    return caller_->to.fetch(asked.topic, asked.partition, command_for(asked, readers, asked.part_at))
         .then([this, alive = thisCap(), caller = caller_, asked,
                readers](result<actors::fetched> read) -> kj::Promise<outcome> {
           if (const auto again = read ? std::nullopt : without_old_epoch(asked, read.error()))
@@ -314,9 +315,10 @@ private:
     return pause == duration{0} ? kj::READY_NOW : caller_->to.after(pause);
   }
 
-  [[nodiscard]] std::shared_ptr<actors::fetch_command> command_for(const fetch_request& request,
-                                                                   size_t readers = 1) const {
-    auto command = std::make_shared<actors::fetch_command>();
+  [[nodiscard]] std::shared_ptr<actors::fetch_command>
+  command_for(const fetch_request& request, size_t readers = 1, std::optional<size_t> part_at = {}) const {
+    auto command = part_at ? actors::make_partial_fetch(*part_at + rpc_part_bytes_max)
+                           : std::make_shared<actors::fetch_command>();
     command->from = request.from;
     command->epoch_before = request.epoch_before;
     command->bytes_max = caller_->to.read_allowance(request.bytes_max, readers);
