@@ -8,10 +8,14 @@
 
 #include <algorithm>
 #include <span>
+#include <string_view>
 
 namespace pessoa::cli {
 
 namespace {
+
+// These begin the problems that are not of a partition. No topic's name has a space.
+constexpr std::string_view catalog_subject = "the catalog: ", groups_subject = "group offsets: ";
 
 std::string checked_name(const client::topic_partition& at) {
   return joined(at.topic, "[", at.partition, "]");
@@ -98,8 +102,29 @@ client::result<void> read_origins(const client::archive_access& archives, const 
   return {};
 }
 
+// A restore needs them too. The first damaged object of groups hides the later ones.
+client::result<void> check_catalog_and_groups(const client::archive_access& archives,
+                                              const archive_id& archive, std::vector<std::string>& problems) {
+  const auto note = [&problems](std::string_view subject, const client::error& why) -> client::result<void> {
+    if (why.code != ec::not_found && why.code != ec::corrupt_data) return why;
+    problems.push_back(joined(subject, why.message));
+    return {};
+  };
+  const auto catalog = archives.catalog(archive);
+  if (!catalog) PESSOA_CHECK(note(catalog_subject, catalog.error()));
+  for (std::string next;;) {
+    const auto groups = archives.groups(archive, next);
+    // The last call reads the catalog too.
+    if (!groups && !catalog && groups.error().message == catalog.error().message) return {};
+    if (!groups) return note(groups_subject, groups.error());
+    next = groups->next;
+    if (next.empty()) return {};
+  }
+}
+
 client::result<archive_findings> check_against_logs(const client::cluster& cluster,
-                                                    const std::vector<client::topic_info>& topics) {
+                                                    const std::vector<client::topic_info>& topics,
+                                                    bool partitions_only) {
   const client::archive_access archives{cluster};
   // Before the objects, so that none of them is older than what the leaders have evicted.
   PESSOA_TRY(const auto status, client::bucket_admin{cluster}.status());
@@ -142,7 +167,33 @@ client::result<archive_findings> check_against_logs(const client::cluster& clust
   auto out = findings_of(partitions);
   out.restarts = std::move(restarts);
   out.problems.insert(out.problems.end(), unreadable.begin(), unreadable.end());
+  if (!partitions_only) PESSOA_CHECK(check_catalog_and_groups(archives, archive, out.problems));
   return out;
+}
+
+std::string remedy_for_partitions(const archive_findings& found) {
+  constexpr size_t commands_max = 5;
+  // First, because a give-up uploads an object behind the missing ones, and their records are then never uploaded again.
+  if (!found.restarts.empty()) {
+    std::vector<std::string> nodes;
+    nodes.reserve(found.restarts.size());
+    for (const auto node : found.restarts)
+      nodes.push_back(joined("node ", node));
+    return "put the objects back; or restart " + join(nodes, ", ")
+           + " before the next upload, so that the newest records are uploaded again. Then verify again";
+  }
+  if (found.give_ups.empty())
+    return "put the objects back. If they are gone for good, remove a damaged newest object, and the receipt "
+           "that names it";
+  auto commands = found.give_ups;
+  if (commands.size() > commands_max) {
+    commands.resize(commands_max);
+    commands.emplace_back("and so on");
+  }
+  return "put the objects back. If they are gone for good, first copy all readable records below the offset "
+         "of --before, "
+         "also those that only the disks have. Then delete them all with "
+         + join(commands, ", ");
 }
 
 } // namespace
@@ -185,7 +236,7 @@ archive_findings findings_of(const std::vector<checked_partition>& partitions) {
 
 client::result<archive_findings> check_own_archive(const client::cluster& cluster,
                                                    const std::vector<client::topic_info>& topics) {
-  auto found = check_against_logs(cluster, topics);
+  auto found = check_against_logs(cluster, topics, /*partitions_only=*/false);
   if (!found) return with_bucket_hint(found.error());
   return found;
 }
@@ -194,33 +245,25 @@ std::string archive_problem_of(const client::cluster& cluster, const client::top
   auto described = client::admin{cluster}.describe_topic(at.topic);
   if (!described) return "";
   std::erase_if(described->topic.partitions, [&](const auto& one) { return one.index != at.partition; });
-  const auto found = check_own_archive(cluster, {described->topic});
+  const auto found = check_against_logs(cluster, {described->topic}, /*partitions_only=*/true);
   return found && !found->problems.empty() ? found->problems.front() : "";
 }
 
 std::string remedy_for(const archive_findings& found) {
-  constexpr size_t commands_max = 5;
-  // First, because a give-up uploads an object behind the missing ones, and their records are then never uploaded again.
-  if (!found.restarts.empty()) {
-    std::vector<std::string> nodes;
-    nodes.reserve(found.restarts.size());
-    for (const auto node : found.restarts)
-      nodes.push_back(joined("node ", node));
-    return "put the objects back; or restart " + join(nodes, ", ")
-           + " before the next upload, so that the newest records are uploaded again. Then verify again";
-  }
-  if (found.give_ups.empty())
-    return "put the objects back. If they are gone for good, remove a damaged newest object, and the receipt "
-           "that names it";
-  auto commands = found.give_ups;
-  if (commands.size() > commands_max) {
-    commands.resize(commands_max);
-    commands.emplace_back("and so on");
-  }
-  return "put the objects back. If they are gone for good, first copy all readable records below the offset "
-         "of --before, "
-         "also those that only the disks have. Then delete them all with "
-         + join(commands, ", ");
+  const auto count = [&found](std::string_view subject) {
+    return std::ranges::count_if(found.problems,
+                                 [subject](const std::string& one) { return one.starts_with(subject); });
+  };
+  const auto of_catalog = count(catalog_subject), of_groups = count(groups_subject);
+  std::vector<std::string> remedies;
+  if (of_catalog + of_groups < std::ssize(found.problems)) remedies.push_back(remedy_for_partitions(found));
+  if (of_catalog > 0)
+    remedies.emplace_back("no restore is possible without the catalog: put it back, or have it written anew "
+                          "with 'pessoa bucket claim --yes'");
+  if (of_groups > 0)
+    remedies.emplace_back("put the object of the groups back, or restart the nodes one by one, so that they "
+                          "save the offsets anew");
+  return join(remedies, "; ");
 }
 
 client::error with_bucket_hint(client::error why) {
