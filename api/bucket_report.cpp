@@ -180,9 +180,18 @@ bucket_partition_report local_partition(const node_view& view, const actors::top
     if (!view.bucket) report->what = archive_state::unconfirmed;
     if (!topic.config.uploads()) report->what = archive_state::local_only;
   }
+  // The archiver may learn of an open transaction only at the next upkeep.
+  const bool is_held =
+      (report->what == archive_state::current || report->what == archive_state::waiting)
+      && topic.config.uploads()
+      && std::ranges::find(view.open_transactions, out.key, &actors::open_transaction::partition)
+             != view.open_transactions.end();
+  if (is_held) report->what = archive_state::waiting;
   out.state = name_of(report->what);
   out.reason =
       view.bucket ? why_waiting(*report, topic, index, view.bucket->access()) : "its leader has no --bucket";
+  if (is_held && std::max(report->saved_start, offset{0}) >= report->log_start)
+    out.reason = "the records of an open transaction, and all behind them, are uploaded when it has ended";
   out.log_start = report->log_start;
   out.local_start = report->local_start;
   out.uploaded_end = report->uploaded_end;

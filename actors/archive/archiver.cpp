@@ -35,6 +35,7 @@ struct archiver_state {
     log_ = log;
     if (parts_ != nullptr) parts_->context.log = log;
     advance();
+    measure_held_records();
   }
 
   void fetch(const ptr<evicted_fetch>& fetch) {
@@ -76,6 +77,12 @@ private:
     ptr<offset_query> query;
     instant deadline;
     std::shared_ptr<bucket_search> running = nullptr;
+  };
+
+  struct held_records { // by an open transaction
+    offset from;
+    instant since;
+    uint64_t waiting_bytes = 0; // with those before them
   };
 
   // The routes may be older than the leader, and then name an archive from before a restore.
@@ -124,6 +131,7 @@ private:
       fetches_->serve(parts_->context, parts_->objects, parts_->loader);
       begin_searches();
       parts_->fill(report);
+      add_held_records(report);
     }
     fetches_->expire();
     expire_searches();
@@ -137,6 +145,30 @@ private:
     if (parts_ == nullptr) return earlier_of(due, archive_pause_.end(env_->time->now()));
     if (!fetches_->empty()) due = earlier_of(due, parts_->loader.retry_time());
     return earlier_of(due, parts_->next_deadline());
+  }
+
+  // -- records behind an open transaction ---
+
+  // They cannot be uploaded yet, so the uploader does not know of them.
+  void add_held_records(archive_report& report) {
+    const auto offsets = env_->offsets_of_leaders.find(key_);
+    if (!offsets || offsets->last_stable >= offsets->high_watermark || !log_.config.uploads()
+        || parts_->context.access().rehearses)
+      return held_.reset();
+    if (!held_ || held_->from != offsets->last_stable)
+      held_ = held_records{offsets->last_stable, env_->time->now()};
+    if (report.what == archive_report::state::current) report.what = archive_report::state::waiting;
+    report.waiting_since = earlier_of(report.waiting_since, held_->since);
+    report.waiting_bytes = std::max(report.waiting_bytes, held_->waiting_bytes);
+  }
+
+  void measure_held_records() {
+    if (!held_ || parts_ == nullptr || !parts_->chain.is_known()) return;
+    auto note = [this](const result<log_backlog>& backlog) {
+      if (held_ && backlog) held_->waiting_bytes = backlog->bytes;
+    };
+    parts_->context.ask_leader(
+        {archive_request::measure{parts_->chain.waiting_from(), parts_->context.then<log_backlog>(note)}});
   }
 
   // -- searches by time ---
@@ -192,6 +224,7 @@ private:
   std::optional<bool> was_confirmed_;        // nullopt: never so far
   bool told_of_no_archive_ = false;
   retry_pause archive_pause_{std::chrono::seconds{5}};
+  std::optional<held_records> held_;
   std::optional<evicted_fetches> fetches_;
   std::map<uint64_t, waiting_search> searches_;
   uint64_t last_search_ = 0;
