@@ -52,6 +52,15 @@ client::error unreadable_catalog(client::error why) {
                    "topics can be restored. If you want another archive, name it with --archive ID");
 }
 
+// The restore_source of the topics of a restore that went on without objects which no later check would miss: the newest
+// ones of a partition, or those of groups.
+uint64_t incomplete_source_of(const archive_id& archive) { return restore_source_of(archive) ^ 2U; }
+
+bool stems_from(const client::topic_info& topic, const archive_id& archive) {
+  return topic.restore_source == restore_source_of(archive)
+         || topic.restore_source == incomplete_source_of(archive);
+}
+
 std::string some_topic_names(const archive_catalog& catalog) {
   constexpr size_t names_max = 4;
   std::vector<std::string> names;
@@ -111,6 +120,8 @@ private:
     PESSOA_TRY(const auto groups, read_groups(archive.id, missing_groups));
     PESSOA_TRY(auto found, check_objects(archive.id, topics));
     found.problems.insert(found.problems.end(), missing_groups.begin(), missing_groups.end());
+    is_incomplete_ |= !missing_groups.empty();
+    report_.note(found.problems);
     if (!found.problems.empty() && !options_.allow_gaps)
       return with_hint(incomplete(found, "nothing was restored"),
                        "put the objects back, or finish the copy of the bucket. If they are gone for good, "
@@ -138,9 +149,12 @@ private:
       report_.show_progress("checking objects", done, partitions.size(), 0);
     });
     if (!checked) return unreadable_partition(checked.error());
-    for (auto& partition : partitions)
-      if (partition.origin.object < 0 && !partition.gaps.empty())
+    for (auto& partition : partitions) {
+      if (partition.gaps.empty()) continue;
+      is_incomplete_ |= partition.origin.object < 0 || partition.gaps.back().last > partition.origin.object;
+      if (partition.origin.object < 0)
         partition.origin.start = partition.origin.end = partition.gaps.back().end;
+    }
     auto next = partitions.begin();
     for (auto& found : topics)
       for (auto& partition : found.partitions)
@@ -148,8 +162,7 @@ private:
     return findings_of(partitions);
   }
 
-  client::error incomplete(const archive_findings& found, const std::string& outcome) {
-    report_.note(found.problems);
+  static client::error incomplete(const archive_findings& found, const std::string& outcome) {
     return {ec::corrupt_data,
             joined("the archive has ", counted(found.problems.size(), "gap"), "; ", outcome)};
   }
@@ -191,12 +204,13 @@ private:
   }
 
   [[nodiscard]] bool has_topics_from(const archive_id& archive) const {
-    return std::ranges::count(present_, restore_source_of(archive), &client::topic_info::restore_source) > 0;
+    return std::ranges::any_of(present_,
+                               [&](const client::topic_info& topic) { return stems_from(topic, archive); });
   }
 
   [[nodiscard]] client::result<void> check_no_other_topics(const std::optional<archive_id>& archive) const {
     for (const auto& topic : present_)
-      if (!archive || topic.restore_source != restore_source_of(*archive))
+      if (!archive || !stems_from(topic, *archive))
         return with_hint(
             {ec::topic_exists, "topic " + topic.name
                                    + " exists, and a restore from a bucket needs a "
@@ -377,7 +391,9 @@ private:
     archive_origin origin{archive};
     for (const auto& partition : found.partitions)
       origin.partitions.push_back(partition.origin);
-    auto created = archives_.begin_restore(found.topic, restore_source_of(archive), origin);
+    auto source = is_incomplete_ ? incomplete_source_of(archive) : restore_source_of(archive);
+    if (!present_.empty()) source = present_.front().restore_source; // of a run that was interrupted
+    auto created = archives_.begin_restore(found.topic, source, origin);
     if (created || created.error().code != ec::topic_exists) return created;
     return with_hint(created.error(), "delete the topic in this cluster, and run the command again");
   }
@@ -428,15 +444,18 @@ private:
                options_.no_retention
                    ? ": its topics get retention.ms=-1, but records that have been removed since stay so"
                    : ", and its topics stay as they are"));
-    std::erase_if(present_, [&](const client::topic_info& topic) {
-      return topic.restore_source != restore_source_of(listed_.own);
-    });
+    std::erase_if(present_, [&](const client::topic_info& topic) { return !stems_from(topic, listed_.own); });
     for (const auto& topic : present_)
       report_.finished_topic(topic.partitions.size(), 0);
     PESSOA_CHECK(end_retention(present_));
     PESSOA_CHECK(finish(present_));
     PESSOA_TRY(const auto found, check_own_archive(cluster_, present_));
-    return conclude(found, {});
+    report_.note(found.problems);
+    PESSOA_CHECK(conclude(found, {}));
+    if (present_.front().restore_source != incomplete_source_of(listed_.own)) return {};
+    return with_hint({ec::corrupt_data, "the archive had gaps when it was restored, so some records or group "
+                                        "offsets are missing; all other records are restored"},
+                     "the run with --allow-gaps has named them, and nothing is left to do for this command");
   }
 
   // Only a partition whose leader has opened it counts as restored.
@@ -469,6 +488,7 @@ private:
   transfer_report& report_;
   std::optional<silence_watch> watch_; // none in a rehearsal
   archive_list listed_;
+  bool is_incomplete_ = false; // see incomplete_source_of()
   std::vector<client::topic_info> present_;
 };
 
