@@ -206,9 +206,10 @@ class OnPostgres(SinkWorld):
         self.assertEqual(self.sql("TABLE t"), ["1|Al"])
 
     def test_key_that_differs_from_its_row_is_reported(self):
-        self.sql("CREATE TABLE t (id text PRIMARY KEY)")
+        self.sql("CREATE TABLE t (id text PRIMARY KEY); CREATE TABLE days (id timestamptz PRIMARY KEY)")
+        self.put_keyed(({"id": "2026-01-02T00:00:00Z"}, {"id": "2026-01-02T00:00:00.000Z"}), topic="shop.days")
         self.put_keyed(({"id": 1}, {"id": "1"}), ({"other": "A"}, {"id": "a"}), ("B", {"id": "b"}))
-        self.assertNotIn("warning", self.catch_up(self.sink()))
+        self.assertNotIn("warning", self.catch_up(self.sink(topics=["shop.t", "shop.days"], table="{table}")))
         self.put_keyed(({"id": "SE"}, {"id": "se"}))
         self.assertIn('has another "id" in its key than in its value', self.catch_up(self.sink()))
 

@@ -239,7 +239,10 @@ std::vector<size_t> row_writer::inspect_key(const client::received& record,
       continue;
     }
     of_primary_key.insert(field);
-    if (!holds_bytes(column) && !is_same_value(member.text, values[field])) reshaped = column.name;
+    // A schema can give bytes and times another form than the key has.
+    const bool has_forms =
+        holds_bytes(column) || column.rounding_type.starts_with("time") || column.rounding_type == "date";
+    if (!has_forms && !is_same_value(member.text, values[field])) reshaped = column.name;
   }
   if (of_primary_key.size() < table_.key.size()) return {}; // its tombstone is a bad record
   if (findings_.reshaped_key.empty()) findings_.reshaped_key = reshaped;
