@@ -576,7 +576,8 @@ def test_the_sample_of_keys(scene, event, name, until):
 
     def start(scene, topic):
         began = time.monotonic()
-        words = "streams", "run", application, "--from", topic, "--to", f"{topic}.out", "--count", "n", "--state-dir", state
+        words = ("streams", "run", application, "--from", topic, "--to", f"{topic}.out", "--count", "n", "--no-repartition",
+                 "--state-dir", state)
         with scene.log.open("w") as log, subprocess.Popen([BINARY, *words], env=scene.world.env, stderr=log) as worker:
             try:
                 until(lambda: any(each.name.startswith(application) for each in admin.list_topics()))

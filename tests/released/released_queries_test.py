@@ -83,6 +83,25 @@ class ReleasedQueries(TableWorld):
         self.end([new])
         self.check_written_once(count + 4)
 
+    def test_a_copy_of_a_table_keeps_the_result_of_a_skipped_row_and_says_so(self):
+        count = self.begin(COPY)
+        self.upgrade_node()
+        self.put("orders", [("1", {"id": 1, "amount": "n/a"})])
+        new = self.start_query(BINARY, COPY, "--on-bad-record", "skip")
+        self.await_log(new, "the row's earlier result stays in the output")
+        self.end([new])
+        self.check_written_once(count)
+
+    def test_an_aggregate_of_the_command_goes_on_without_a_repartition(self):
+        count = ["streams", "run", "count", "--from", "orders", "--to", "counts", "--count", "n"]
+        old = self.spawn([OLD_BINARY, *count])
+        self.await_written("counts", ORDERS)
+        self.end([old])
+        self.upgrade_node()
+        self.change([1])
+        self.spawn([BINARY, *count])
+        self.assertEqual([value["n"] for key, value in self.await_written("counts", ORDERS + 1) if key == "1"], [1, 2])
+
     def test_a_join_continues_and_revises_only_its_outdated_results(self):
         count = self.begin(JOIN)
         self.move(0, "SE")

@@ -18,6 +18,51 @@ class Insert(SqlWorld):
                          [("1", {"name": "Ana"}), ("1", None), ("2", {"name": "Bo"}), ("3", {"name": "Cy"}), ("3", None)])
         self.assertEqual(self.column("SELECT name FROM portuguese"), ["Bo"])
 
+    def test_a_row_that_is_skipped_as_bad_loses_its_result(self):
+        self.table("t", [("a", {"n": 2}), ("a", {"n": 0}), ("b", {"n": 3})])
+        self.insert("INSERT INTO out SELECT 6 / n::int AS x FROM t", "--on-bad-record", "dead-letter")
+        self.until(lambda: ("b", {"x": 2}) in self.written("out"), "the last row has its result")
+        self.assertEqual(self.written("out"), [("a", {"x": 3}), ("a", None), ("b", {"x": 2})])
+        self.assertEqual(self.written("sql-out.dead"), [("a", {"n": 0})])
+
+    def test_a_failed_expression_is_not_called_a_failure_to_decode(self):
+        self.table("t", [("a", {"n": 0})])
+        for topic, select in ("copy", "6 / n::int"), ("total", "sum(6 / n::int)"):
+            self.fails(1, "offset 0: division by zero", "sql", f"INSERT INTO {topic} SELECT {select} AS x FROM t")
+
+    def test_a_query_over_a_table_warns_when_it_has_lost_its_offsets(self):
+        def run(results):
+            worker = self.insert("INSERT INTO out SELECT n FROM t")
+            self.await_written("out", results)
+            self.assertEqual(worker.stop(), 0)
+            return worker.log()
+
+        self.table("t", [("a", {"n": 1})])
+        self.assertNotIn("warning", run(1))
+        self.put("t", [("b", {"n": 2})])
+        self.assertNotIn("warning", run(2))
+        self.ok("group", "delete", "sql-out", "--yes")
+        self.assertRegex(run(4), "warning: .* no offsets in the table t, .*pessoa streams reset sql-out")
+
+    def test_records_without_a_row_are_counted(self):
+        self.stream("t", [{"id": 1}, {"id": None}, {"id": 2}])
+        self.table("people", [("1", {"id": 1, "name": "Ana"})])
+        worker = self.insert("INSERT INTO out SELECT p.name FROM t JOIN people p ON p.id = t.id")
+        self.await_log(worker, "without a matching row: 1 so far, the last in topic t, partition 0, offset 2, which found none in people")
+
+    def test_a_record_waits_for_its_row_until_the_grace_is_over(self):
+        self.stream("t", [{"id": n} for n in range(1, 100)])
+        self.table("people", [("1", {"id": 1, "name": "Ana"})])
+        join = "SELECT p.name FROM t LEFT JOIN people p ON p.id = t.id"
+        patient = self.insert(f"INSERT INTO patient {join}", "--grace", "1h")
+        brief = self.insert(f"INSERT INTO brief {join}", "--grace", "1s")
+        self.assertEqual([value["name"] for _, value in self.await_written("brief", 99)], ["Ana"] + [None] * 98)
+        self.await_log(brief, "without a matching row")
+        self.await_written("patient", 1)
+        self.put("people", [("2", {"id": 2, "name": "Bo"})])
+        self.assertEqual([value["name"] for _, value in self.await_written("patient", 2)], ["Ana", "Bo"])
+        self.assertEqual((patient.stop(), "without a matching row" in patient.log()), (0, False))
+
     def test_the_flags_delete_such_rows_on_request_and_warn_otherwise(self):
         self.table("people", [("1", {"land": "PT"}), ("2", {"land": "PT"}), ("x", {"land": "PT"}), ("1", {"land": "SE"})])
         flags = ("--from", "people", "--where", "key <> 'x' AND value->>'land' = 'PT'")

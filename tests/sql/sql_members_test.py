@@ -158,11 +158,26 @@ class Spellings(SqlWorld):
     def test_times_without_a_zone_draw_the_notice(self):
         self.check("count(DISTINCT at) FROM t", ["2"], "read as UTC")
 
-    def test_a_continuous_query_warns_of_times_in_several_forms(self):
-        for topic, key, count in ("plain", "at", 4), ("times", "at::timestamptz", 3), ("texts", "at::text", 4):
+    def test_a_continuous_query_groups_the_spellings_of_a_time_together(self):
+        for topic, key, count in ("plain", "at", 3), ("times", "at::timestamptz", 3), ("texts", "at::text", 4):
             worker = self.insert(f"INSERT INTO {topic} SELECT count(*) FROM t GROUP BY {key}")
             self.assertEqual(len(dict(self.await_written(topic, 4))), count)
-            self.assertEqual((worker.stop(), "times in several forms" in worker.log()), (0, topic == "plain"))
+            self.assertEqual((worker.stop(), "times in several forms" in worker.log()), (0, False))
+
+    def test_a_continuous_query_counts_and_joins_them_as_one_value(self):
+        spellings = "2026-01-05T00:00:00Z", "2026-01-05T01:00:00+01:00"
+        self.stream("s", [{"at": each} for each in spellings])
+        self.stream("r", [{"at": "2026-01-05 00:00:00+00"}])
+        self.table("days", [("1", {"at": "2026-01-05", "name": "Monday"})])
+        self.stream("w", [{"at": each} for each in (*spellings, "2026-01-06")])
+        self.insert("INSERT INTO counted SELECT count(DISTINCT at) AS n FROM w GROUP BY tumble(at, '1 hour')",
+                    "--grace", "0s", "--wait-after-idle", "0s")
+        self.insert("INSERT INTO named SELECT s.at, d.name FROM s LEFT JOIN days d ON d.at = s.at")
+        self.insert("INSERT INTO paired SELECT s.at FROM s JOIN r ON r.at = s.at "
+                    "AND r._time BETWEEN s._time AND s._time + interval '1 hour'", "--grace", "1h")
+        self.assertEqual([value["n"] for _, value in self.await_written("counted", 1)], [1])
+        self.assertEqual([value for _, value in self.await_written("named", 2)], [{"at": each, "name": "Monday"} for each in spellings])
+        self.assertEqual({value["at"] for _, value in self.await_written("paired", 2)}, set(spellings))
 
     def test_a_continuous_query_keeps_its_keys_and_says_so(self):
         for topic, key, count in ("plain", "price", 4), ("numbers", "price::numeric", 3), ("texts", "price::text", 4):

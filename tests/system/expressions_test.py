@@ -304,11 +304,41 @@ class Tombstones(Expressions):
 
 class KeysInTwoPartitions(Expressions):
     WARNING = "warning: the key 'ana' is in partitions 0 and 2"
+    COUNT = ("--count", "n", "--no-repartition")
+
+    def test_a_new_application_has_one_total_for_the_key(self):
+        topic = self.topic(("ana", "1", 0), ("ana", "1", 2), ("ana", None, 2), (None, "1", 1), partitions=3)
+        previewed = self.preview(topic, "--count", "n")
+        self.assertEqual(previewed.out, b'ana\t{"n":1}\nana\t{"n":2}\n')
+        self.assertNotIn(b"warning", previewed.err)
+        count = ["count", "--from", topic, "--to", "counts", "--count", "n"]
+        first = self.worker(*count)
+        self.read("counts", 2)
+        self.assertEqual(first.stop(), 0, first.log())
+        self.produce(topic, [{"key": "ana", "value": "1", "partition": 1}], "-f", "json")
+        self.worker(*count)
+        self.assertEqual(self.read("counts", 3), [("ana", f'{{"n":{n}}}') for n in (1, 2, 3)])
+        self.fails(2, "needs an aggregate", "streams", "run", "try", "--from", topic, "--no-repartition")
+
+    def test_state_without_a_repartition_stays_and_one_misplaced_record_draws_a_warning(self):
+        """No sample could show it: the key's other records may come later, or go to another worker."""
+        topic = self.topic(("ana", "1"), partitions=2)
+        own = int(self.ok("consume", topic, "-e", "-f", "%p\n").out)
+        count = ["count", "--from", topic, "--to", "counts", "--count", "n"]
+        first = self.worker(*count, "--no-repartition")
+        self.read("counts", 1)
+        self.assertEqual((first.stop(), "warning" in first.log()), (0, False), first.log())
+        self.produce(topic, [{"key": "ana", "value": "1"}], "-f", "json")
+        self.worker(*count)
+        self.assertEqual(self.read("counts", 2)[1], ("ana", '{"n":2}'))
+        misplaced = self.topic(("ana", "1", 1 - own), ("ana", "1", 1 - own), partitions=2)
+        self.assertRegex(self.preview(misplaced, *self.COUNT).err.decode(),
+                         f"warning: topic {misplaced}, partition {1 - own}, offset 0: .* the key 'ana' into partition {own}")
 
     def test_a_preview_and_a_worker_warn_once(self):
         topic = self.topic(("ana", "1", 0), ("ana", "1", 2), ("ana", "1", 2), ("ben", "1", 1), partitions=3)
-        self.assertEqual(self.preview(topic, "--count", "n").err.decode().count(self.WARNING), 1)
-        worker = self.worker("count", "--from", topic, "--to", "counts", "--count", "n")
+        self.assertEqual(self.preview(topic, *self.COUNT).err.decode().count(self.WARNING), 1)
+        worker = self.worker("count", "--from", topic, "--to", "counts", *self.COUNT)
         self.read("counts", 4)
         self.assertEqual(worker.log().count(self.WARNING), 1, worker.log())
         for flags in (["--count", "n", "--key", "key"], ["--where", "1"]):
@@ -316,7 +346,7 @@ class KeysInTwoPartitions(Expressions):
 
     def test_a_worker_notices_new_records_and_those_that_it_does_not_process(self):
         topic = self.topic(("ana", "1", 0), partitions=3)
-        count = ["count", "--from", topic, "--to", "counts", "--count", "n"]
+        count = ["count", "--from", topic, "--to", "counts", *self.COUNT]
         first = self.worker(*count)
         self.read("counts", 1)
         self.produce(topic, [{"key": "ana", "value": "1", "partition": 2}], "-f", "json")
@@ -328,9 +358,9 @@ class KeysInTwoPartitions(Expressions):
 
     def test_several_topics_must_agree_on_the_partition(self):
         first, same, other = (self.topic(("ana", "1", index), partitions=count) for index, count in ((0, 1), (0, 3), (2, 3)))
-        self.assertIn(self.WARNING, self.preview(first, "--from", other, "--count", "n").err.decode())
-        self.assertNotIn(b"warning", self.preview(first, "--from", same, "--count", "n").err)
-        worker = self.worker("count", "--from", same, "--from", other, "--to", "counts", "--count", "n")
+        self.assertIn(self.WARNING, self.preview(first, "--from", other, *self.COUNT).err.decode())
+        self.assertNotIn(b"is in partitions", self.preview(first, "--from", same, *self.COUNT).err)
+        worker = self.worker("count", "--from", same, "--from", other, "--to", "counts", *self.COUNT)
         self.read("counts", 2)
         self.assertIn(self.WARNING, worker.log())
 
@@ -338,7 +368,7 @@ class KeysInTwoPartitions(Expressions):
         self.ok("topic", "create", "many", "-p", "2")
         self.produce("many", (f"{key}\t1" for key in range(50_000)), "-f", "%k\t%v\n", "-p", "0")
         self.produce("many", (f"{key}\t1" for key in range(49_950, 100_000)), "-f", "%k\t%v\n", "-p", "1")
-        self.assertRegex(self.preview("many", "--count", "n").err.decode(), r"the key '499\d\d' is in partitions 0 and 1")
+        self.assertRegex(self.preview("many", *self.COUNT).err.decode(), r"the key '499\d\d' is in partitions 0 and 1")
 
 
 if __name__ == "__main__":

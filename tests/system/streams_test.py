@@ -248,7 +248,8 @@ class Workers(Orders):
         self.fails(1, "running workers of a have .*other flags", "streams", "run", "a", "--from", "more", "--to", "out")
 
     def test_new_partitions_are_taken_up_without_state_and_stop_a_stage_with_state(self):
-        stateless, stateful = self.worker(*COUNT), self.worker("direct", "--from", "orders", "--to", "out", "--count", "n")
+        stateless = self.worker(*COUNT)
+        stateful = self.worker("direct", "--from", "orders", "--to", "out", "--count", "n", "--no-repartition")
         self.until(lambda: all("tasks" in each.log() for each in (stateless, stateful)), "both run")
         self.ok("topic", "alter", "orders", "-p", "3")
         self.assertEqual(stateful.process.wait(PATIENCE), 1)
@@ -291,7 +292,8 @@ class OlderDisks(Orders):
 
     def count_on(self, machine, results, *shops):
         """One commit for each record. Returns the worker's log."""
-        worker = self.worker("count", "--from", "orders", "--to", "counts", "--count", "n", "--state-dir", self.path(machine))
+        worker = self.worker("count", "--from", "orders", "--to", "counts", "--count", "n", "--no-repartition",
+                             "--state-dir", self.path(machine))
         for number, shop in enumerate(shops, results + 1):
             self.produce("orders", [f"{shop} 1"], "-p", "0", "-f", "%k %v\n")
             self.read("counts", number)
