@@ -49,6 +49,7 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bo
     throw refusal{node.position, "only count has DISTINCT", "leave it out"};
   argument_ = count == 0 ? make_constant(type::boolean, true) : compiler.compile(node.arguments[0]);
   if (is_distinct_) link_members(argument_);
+  if (function_ == function::min || function_ == function::max) argument_.note_ordering();
   sums_integers_ = has_integer_sums && function_ == function::sum && argument_.of == type::bigint
                    && is_small_integer(node.arguments[0]);
   if ((function_ == function::sum || function_ == function::avg) && argument_.of != type::interval)

@@ -4,6 +4,7 @@
 #include "sql/text/time_text.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 
 namespace pessoa::sql {
 
@@ -68,6 +69,16 @@ bool decides_result(const syntax& node, const expression& argument) {
   return argument.of == type::boolean && node.is_operation(argument.holds({}) ? "or" : "and");
 }
 
+// 2026-01-05T11:00:00+01:00. RFC 3339 has no offsets with seconds, which some zones had long ago.
+std::string format_in_zone(int64_t micros, const time_zone& zone) {
+  const auto offset = zone.offset_at(micros), local = micros + offset;
+  if (offset == 0 || offset % micros_per_minute != 0 || local < time_micros_min || local > time_micros_max)
+    return format_rfc3339(micros);
+  auto out = format_rfc3339(local);
+  out.back() = offset < 0 ? '-' : '+';
+  return out + format_interval({std::abs(offset)}).substr(0, std::string_view{"01:00"}.size());
+}
+
 } // namespace
 
 expression make_constant(type of, value constant) {
@@ -118,6 +129,13 @@ expression expression_compiler::compile(const syntax& node) const {
   }
   out->position = node.position;
   return folded(std::move(*out), is_unreachable_);
+}
+
+expression expression_compiler::spell_time(expression from) const {
+  if (from.of != type::timestamp || !has_local_text_) return from;
+  return make_strict(type::text, {std::move(from)}, [zone = zone_](auto& given) {
+    return format_in_zone(std::get<time_value>(given[0]).micros, zone);
+  });
 }
 
 expression expression_compiler::coerce(expression from, type to) const {

@@ -23,13 +23,14 @@ struct member_use {
   bool is_read_as_text = false;
   bool is_matched = false;                      // it is a key, or is tested for equality with a member
   std::set<std::string, std::less<>> constants; // the strings with which it is tested for equality
+  bool is_ordered = false;                      // it is sorted or compared by size, without a cast
+  std::set<std::string, std::less<>> bounds;    // the plain text with which it is compared by size
   bool is_never_empty = false;                  // the statement makes its empty text NULL
   std::shared_ptr<member_use>
       parent; // see member_links.hpp; null in the root, which speaks for all that are linked
   // -- of a root ---
   std::set<std::string> stand_ins; // the constants that are numbers, as in coalesce(price, '0.00')
-  std::optional<bool>
-      has_numbers; // decided once, before it matters; never in a continuous query over a stream
+  std::optional<bool> has_numbers; // decided once, before it matters; never under the first rules
 };
 using member_uses = std::vector<std::shared_ptr<member_use>>;
 
@@ -48,6 +49,10 @@ struct expression {
   void note_matching() const {
     for (const auto& each : members)
       each->is_matched = true;
+  }
+  void note_ordering() const {
+    for (const auto& each : members)
+      each->is_ordered = true;
   }
 
   [[nodiscard]] bool holds(const row& in) const {
@@ -75,9 +80,11 @@ public:
   // Gets each node first, and must take all columns, stars, headers and aggregates.
   using resolver = std::function<std::optional<expression>(const syntax&)>;
 
-  // `now_micros`: none in a continuous query.
-  expression_compiler(time_zone zone, std::optional<int64_t> now_micros, resolver resolve)
-      : zone_(std::move(zone)), now_micros_(now_micros), resolve_(std::move(resolve)) {}
+  // `now_micros`: none in a continuous query. `has_local_text`: a time that becomes text is in the zone, and not in UTC.
+  expression_compiler(time_zone zone, std::optional<int64_t> now_micros, bool has_local_text,
+                      resolver resolve)
+      : zone_(std::move(zone)), now_micros_(now_micros), has_local_text_(has_local_text),
+        resolve_(std::move(resolve)) {}
 
   [[nodiscard]] expression compile(const syntax& node) const;
   [[nodiscard]] expression compile_as(const syntax& node, type wanted) const {
@@ -85,6 +92,8 @@ public:
   }
   // The conversions that need no cast. Nothing converts to an untyped type.
   [[nodiscard]] expression coerce(expression from, type to) const;
+  // For an operand that becomes text: a time is spelt in the zone, and any other stays as it is.
+  [[nodiscard]] expression spell_time(expression from) const;
 
   [[nodiscard]] const time_zone& zone() const { return zone_; }
   [[nodiscard]] const std::optional<int64_t>& now_micros() const { return now_micros_; }
@@ -94,6 +103,7 @@ private:
 
   time_zone zone_;
   std::optional<int64_t> now_micros_;
+  bool has_local_text_;
   resolver resolve_;
   bool is_unreachable_ = false; // it compiles a branch that constants rule out
 };

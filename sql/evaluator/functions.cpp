@@ -150,7 +150,7 @@ expression compile_time_field(const syntax& node, expressions arguments,
   }
   // The fields of a date, also its epoch, do not depend on the zone.
   const auto in_zone =
-      !truncates && arguments[1].of == type::date ? expression_compiler{{}, {}, {}} : compiler;
+      !truncates && arguments[1].of == type::date ? expression_compiler{{}, {}, false, {}} : compiler;
   auto apply = (truncates ? find_truncation : find_extraction)(field, in_zone.zone());
   if (!apply)
     throw refusal{

@@ -47,6 +47,7 @@ public:
     is_literal_left_ = left.of == type::literal;
     if (is_literal_left_) literal_left_ = compiler.coerce(left, to_type_.to).evaluate({});
     if (to_type_.to == type::member && !orders) note_equality(left);
+    if (!is_typed(to_type_.to) && orders) note_ordering(left);
   }
 
   // None: NULL.
@@ -69,6 +70,14 @@ private:
     } else if (left.of == right_.of) {
       link_members(left, right_);
     }
+  }
+
+  void note_ordering(const expression& left) const {
+    left.note_ordering();
+    right_.note_ordering();
+    if (to_type_.to != type::literal) return;
+    for (const auto& each : (is_literal_left_ ? right_ : left).members)
+      each->bounds.insert(to_text((is_literal_left_ ? left : right_).evaluate({})));
   }
 
   [[nodiscard]] value converted(const value& left) const {
@@ -178,9 +187,11 @@ expression compile_test(const syntax& node, expressions arguments, const express
           }};
 }
 
-expression compile_concatenation(const syntax&, expressions arguments, const expression_compiler&) {
-  for (const auto& each : arguments)
+expression compile_concatenation(const syntax&, expressions arguments, const expression_compiler& compiler) {
+  for (auto& each : arguments) {
     each.note_conversion(type::text);
+    each = compiler.spell_time(std::move(each));
+  }
   return make_strict(type::text, std::move(arguments), [](auto& given) {
     auto out = to_text(given[0]) + to_text(given[1]);
     check_text_size(out.size());
@@ -319,6 +330,7 @@ expression compile_coalesce(const syntax&, expressions arguments, const expressi
 
 expression compile_extreme(const syntax& node, expressions arguments, const expression_compiler& compiler) {
   auto out = choice_among(arguments, compiler);
+  out.note_ordering();
   out.evaluate = [arguments = std::move(arguments), has_type = is_typed(out.of),
                   sign = node.name == "greatest" ? 1 : -1, zone = compiler.zone()](const row& in) {
     value best;

@@ -6,6 +6,7 @@
 
 #include "sql/execution/empty_cells.hpp"
 
+#include <atomic>
 #include <map>
 
 namespace pessoa::sql {
@@ -27,9 +28,13 @@ private:
     bool has_other_scale = false;
     std::string padded = {}; // its first number that ends in needless zeros, for a message
     bool has_warned = false;
+    bool watches_form = false;
+    std::atomic<int>* linked_kinds = nullptr; // null unless its numbers match by value on trust
   };
 
   void watch_constants(watched_member& member, const std::string& text, std::string_view normal);
+  void watch_form(watched_member& member, const std::string& text);
+  void watch_kinds(const watched_member& member, const std::string& text);
   bool matches_by_value(watched_member& member, const std::string& text, std::string_view normal);
 
   const plan& plan_;

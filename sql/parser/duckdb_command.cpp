@@ -141,9 +141,20 @@ private:
   std::map<std::string, std::string> sources_; // by the name of their view
 };
 
+// The exported column has JSON text, of which DuckDB's tags[0] would take a character.
+bool has_member_subscript(const std::vector<statement_text::token>& tokens) {
+  for (size_t i = 1; i < tokens.size(); ++i)
+    if (const auto& before = tokens[i - 1];
+        tokens[i].text == "[" && !before.is_reserved && lower_case(before.text) != "array"
+        && std::string_view{"()[],"}.find(before.text) == std::string_view::npos)
+      return true;
+  return false;
+}
+
 } // namespace
 
 std::string make_duckdb_command(const statement_text& text, const time_zone& zone) {
+  if (has_member_subscript(text.tokens())) return {};
   return duckdb_rewriter{text}.run(zone);
 }
 

@@ -9,7 +9,7 @@
 
 namespace pessoa::sql {
 
-// Requires: PostgreSQL's parser accepts the text.
+// Requires: PostgreSQL's parser accepts the text. Empty if DuckDB would give the statement another meaning.
 std::string make_duckdb_command(const statement_text& text, const time_zone& zone);
 
 } // namespace pessoa::sql

@@ -53,6 +53,9 @@ client::error explain(const refusal& why, const statement& refused) {
     out.hint += joined(out.hint.empty() ? "" : "; or ",
                        "hand the records to DuckDB (add your flags for the cluster and for decoding):\n    ",
                        refused.duckdb_command);
+  else if (refused.hidden_bytes == 0 && !refused.target && text.find('[') != text.npos)
+    out.hint += joined(out.hint.empty() ? "" : "; or ",
+                       "export the records with --output csv for DuckDB, and write x[0] there as x->>0");
   else if (out.hint.empty())
     out.hint = refused.hidden_bytes > 0
                    ? "compare the record's own members with constants"

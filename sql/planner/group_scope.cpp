@@ -56,7 +56,8 @@ group_scope::group_scope(const statement& resolved, const row_scope& rows, rule_
     : statement_(resolved), rows_(rows.compiler()), plan_(out), out_(out.grouping.emplace()),
       follows_table_(!rows_.now_micros() && out.sources.front().is_table),
       follows_stream_(!rows_.now_micros() && !follows_table_), rules_(rules),
-      compiler_(rows_.zone(), rows_.now_micros(), [this](const syntax& node) { return resolve(node); }) {
+      compiler_(rows_.zone(), rows_.now_micros(), rules == rule_set::current,
+                [this](const syntax& node) { return resolve(node); }) {
   for (const auto& each : resolved.group_by)
     is_window(each) ? plan_window(each) : add_key(each);
   if (out_.window) out_.key_names.push_back(unique_name(name_window_start(), out_.key_names));
@@ -127,6 +128,14 @@ void group_scope::add_key(const syntax& key) {
   });
   if (selected != statement_.select.end()) name = *selected->alias;
   out_.key_names.push_back(unique_name(name.empty() ? "key" : name, out_.key_names));
+  if (!statement_.target || !(follows_table_ || statement_.having)) return;
+  for (const auto& item : statement_.select)
+    if (item.alias == out_.key_names.back() && to_text(item.value) != key_texts_.back()
+        && !is_merged_into(item.value, key) && !is_merged_into(key, item.value))
+      plan_.warnings.push_back(
+          joined("the result ", *item.alias,
+                 " differs from the GROUP BY key of that name, so a sink cannot find "
+                 "the row that a tombstone deletes; group by the result's expression, or rename the result"));
 }
 
 std::optional<expression> group_scope::resolve(const syntax& node) {

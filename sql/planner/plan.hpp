@@ -7,6 +7,8 @@
 #include "schema/remedy_wording.hpp"
 #include "sql/evaluator/aggregate.hpp"
 
+#include <atomic>
+
 namespace pessoa::sql {
 
 // The meaning of empty text in a member.
@@ -92,6 +94,8 @@ struct order_key {
 struct linked_members {
   std::shared_ptr<member_use> root;
   std::vector<std::pair<size_t, size_t>> places; // sources and slots
+  // The kinds of text that their readers have met, on any thread. See member_spellings.
+  std::shared_ptr<std::atomic<int>> kinds = std::make_shared<std::atomic<int>>();
 };
 
 struct plan {
@@ -122,7 +126,7 @@ struct plan {
   [[nodiscard]] bool revises_results() const {
     return !ends && sources.front().is_table && (grouping || sources.size() > 1);
   }
-  // Whether "5" can equal "5.00", and a time its other spellings.
+  // Whether "5" can equal "5.00".
   [[nodiscard]] bool matches_spellings() const { return ends || revises_results(); }
 };
 

@@ -53,6 +53,7 @@ void add_order(const statement& of, const expression_compiler& compiler, plan& o
       throw refusal{key.value.position, "with DISTINCT, ORDER BY takes only items of the select list",
                     "select it too"};
     out.order.push_back({compiler.compile(key.value), key.descends, key.nulls_first});
+    out.order.back().value.note_ordering();
   }
 }
 
@@ -96,9 +97,10 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   if (groups) groups->finish();
   if (options.rules == rule_set::current) rows.decide_members(of, out);
   out.links = rows.links();
-  if (out.revises_results() && options.rules == rule_set::current)
+  // Over a stream, only times match by value.
+  if (!out.ends && options.rules == rule_set::current)
     for (const auto& each : out.links)
-      each.root->has_numbers = true;
+      each.root->has_numbers = out.revises_results();
 }
 
 } // namespace

@@ -97,7 +97,8 @@ bool is_null_test(const syntax& node) {
 } // namespace
 
 row_scope::row_scope(const statement& resolved, const plan_options& options, plan& out)
-    : compiler_(options.zone, options.now_micros, [this](const syntax& node) { return resolve(node); }) {
+    : compiler_(options.zone, options.now_micros, options.rules == rule_set::current,
+                [this](const syntax& node) { return resolve(node); }) {
   std::map<std::string, const syntax*> columns;
   auto note = [&columns, &out](const syntax& node) {
     if (node.of == syntax::kind::column && !node.written_qualifier.empty())

@@ -44,6 +44,13 @@ class Insert(SqlWorld):
         self.ok("group", "delete", "sql-out", "--yes")
         self.assertRegex(run(4), "warning: .* no offsets in the table t, .*pessoa streams reset sql-out")
 
+    def test_a_result_that_has_the_name_of_another_key_draws_a_warning(self):
+        self.table("t", [("1", {"land": "SE"})])
+        for topic, key in ("reshaped", "land"), ("plain", "1"):
+            worker = self.insert(f"INSERT INTO {topic} SELECT lower(land) AS land, count(*) AS n FROM t GROUP BY {key}")
+            self.await_written(topic, 1)
+            self.assertEqual("the result land differs from the GROUP BY key" in worker.log(), key == "land", worker.log())
+
     def test_records_without_a_row_are_counted(self):
         self.stream("t", [{"id": 1}, {"id": None}, {"id": 2}])
         self.table("people", [("1", {"id": 1, "name": "Ana"})])

@@ -155,6 +155,26 @@ class Spellings(SqlWorld):
         for join in "o JOIN c ON o.v = c.v", "c JOIN o USING (v)":
             self.check(f"o.v, c.v AS w FROM {join} ORDER BY o.v::text", ["1.1,1.1", "1.10,1.10"], "matched as text")
 
+    def test_text_that_only_looks_like_its_constant_or_sorts_wrongly_draws_a_warning(self):
+        self.stream("p", [{"day": "2026-01-05", "span": span, "t": t, "code": "ab   "}
+                          for span, t in (("10 days", "09:30:00"), ("2 days", "10:00:00"))])
+        for statement, expected, warning in (
+                ("count(*) FROM p WHERE day = '2026-1-5'", "0", "is a time, and '2026-1-5' is not"),
+                ("count(*) FROM p WHERE day NOT IN ('20260105')", "2", "is a time, and '20260105' is not"),
+                ("count(*) FROM p WHERE day = '2026-01-05' AND day <> 'never'", "2", None),
+                ("count(*) FROM p WHERE span > '3 days'", "0", "::interval"),
+                ("count(*) FROM p WHERE span::interval > '3 days'", "1", None),
+                ("length(max(span)) FROM p", "6", "::interval"), ("t FROM p ORDER BY span LIMIT 1", "09:30:00", "::interval"),
+                ("count(*) FROM p WHERE t = '09:30'", "0", "::interval"), ("count(*) FROM p WHERE t <= '10:00'", "1", "::interval"),
+                ("count(*) FROM p WHERE t::interval <= '10:00'", "2", None), ("max(t) FROM p WHERE t <= '10:00:00'", "10:00:00", None),
+                ("count(*) FROM p WHERE code = 'ab'", "0", "trim"), ("count(*) FROM p WHERE trim(code) = 'ab'", "2", None)):
+            self.check(statement, [expected], warning)
+
+    def test_a_join_of_tables_warns_if_it_takes_codes_for_numbers(self):
+        self.table("a", [("1", {"v": "1.1"}), ("2", {"v": "2.0.1"})])
+        self.table("b", [("1", {"v": "1.10"})])
+        self.await_log(self.insert("INSERT INTO out SELECT a.v FROM a JOIN b ON a.v = b.v"), "not all such text is a number")
+
     def test_times_without_a_zone_draw_the_notice(self):
         self.check("count(DISTINCT at) FROM t", ["2"], "read as UTC")
 
@@ -164,18 +184,14 @@ class Spellings(SqlWorld):
             self.assertEqual(len(dict(self.await_written(topic, 4))), count)
             self.assertEqual((worker.stop(), "times in several forms" in worker.log()), (0, False))
 
-    def test_a_continuous_query_counts_and_joins_them_as_one_value(self):
+    def test_a_continuous_query_joins_them_as_one_value(self):
         spellings = "2026-01-05T00:00:00Z", "2026-01-05T01:00:00+01:00"
         self.stream("s", [{"at": each} for each in spellings])
         self.stream("r", [{"at": "2026-01-05 00:00:00+00"}])
         self.table("days", [("1", {"at": "2026-01-05", "name": "Monday"})])
-        self.stream("w", [{"at": each} for each in (*spellings, "2026-01-06")])
-        self.insert("INSERT INTO counted SELECT count(DISTINCT at) AS n FROM w GROUP BY tumble(at, '1 hour')",
-                    "--grace", "0s", "--wait-after-idle", "0s")
         self.insert("INSERT INTO named SELECT s.at, d.name FROM s LEFT JOIN days d ON d.at = s.at")
         self.insert("INSERT INTO paired SELECT s.at FROM s JOIN r ON r.at = s.at "
                     "AND r._time BETWEEN s._time AND s._time + interval '1 hour'", "--grace", "1h")
-        self.assertEqual([value["n"] for _, value in self.await_written("counted", 1)], [1])
         self.assertEqual([value for _, value in self.await_written("named", 2)], [{"at": each, "name": "Monday"} for each in spellings])
         self.assertEqual({value["at"] for _, value in self.await_written("paired", 2)}, set(spellings))
 

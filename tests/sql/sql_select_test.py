@@ -94,6 +94,22 @@ class Select(SqlWorld):
         for flags, zone in ((), "UTC"), (("--time-zone", "Asia/Tokyo"), "Asia/Tokyo"), (("--time-zone=-0330",), "GMT-03:30"):
             self.assertIn(f"SET TimeZone = $${zone}$$;", self.fails(2, "duckdb", "sql", *flags, "SELECT (SELECT 1)").err.decode())
 
+    def test_no_line_for_duckdb_is_printed_that_would_misread_a_subscript(self):
+        self.stream("t")
+        said = self.fails(2, "x->>0", "sql", "SELECT median(id) FROM t WHERE tags[0] = 'red'").err
+        self.assertNotIn(b"duckdb -c", said)
+        self.fails(2, "duckdb -c", "sql", "SELECT (string_to_array(tags, ','))[1], ARRAY[1] FROM t")
+
+    def test_a_time_that_becomes_text_is_in_the_time_zone(self):
+        self.stream("t", [{"at": "2026-01-05T10:00:00.5Z"}])
+        columns = "substring(date_trunc('month', at)::text, 1, 7) AS m, at::timestamptz::text AS t, '@' || at::timestamptz AS c"
+        for zone, text in (("Europe/Berlin", "11:00:00.5+01:00"), ("-03:30", "06:30:00.5-03:30"), ("UTC", "10:00:00.5Z")):
+            self.assertEqual(self.column(f"SELECT {columns} FROM t", f"--time-zone={zone}"),
+                             ["2026-01", f"2026-01-05T{text}", f"@2026-01-05T{text}"])
+        self.insert("INSERT INTO out SELECT date_trunc('month', at)::text AS m FROM t GROUP BY date_trunc('month', at)",
+                    "--time-zone", "Europe/Berlin")
+        self.assertEqual(self.await_written("out", 1)[0][1], {"m": "2026-01-01T00:00:00+01:00"})
+
     def test_statements_outside_the_subset_are_refused_with_their_position(self):
         self.stream("orders", ["not JSON, and never read"])
         self.stream("pairs", [{"a": 1}])
