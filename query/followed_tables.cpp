@@ -6,6 +6,8 @@
 #include "tools/common/program/values.hpp"
 #include "tools/common/reports/partition_choice.hpp"
 
+#include <algorithm>
+
 namespace pessoa::cli {
 
 namespace {
@@ -31,6 +33,12 @@ bool has_retention(const client::topic_info& topic) {
   return can_lose_records(topic)
          && (setting_of(topic, "retention.ms", "") != "-1"
              || setting_of(topic, "retention.bytes", "-1") != "-1");
+}
+
+// A table holds no rows that fail its own conditions, and a left join with a test for NULL asks for the misses.
+bool expects_misses(const sql::source_plan& table) {
+  return !table.filter.empty()
+         || (table.is_left_join && std::ranges::any_of(table.fields, &sql::field::is_tested_for_null));
 }
 
 } // namespace
@@ -107,6 +115,7 @@ bool followed_tables::may_wait(const client::received& record) const {
 }
 
 void followed_tables::note_unmatched(size_t source, const client::received& record) {
+  if (reported_unmatched_ > 0 && expects_misses(query_.plan->sources[source])) return;
   ++unmatched_;
   unmatched_source_ = source;
   last_unmatched_ = {record.partition, record.offset};
@@ -148,7 +157,9 @@ std::vector<std::string> followed_tables::take_warnings() {
     warnings_.push_back(
         joined("records without a matching row: ", format_count(unmatched_), " so far, the last in ",
                sql::describe(query_.topics.front().name, last_unmatched_), ", which found none in ",
-               query_.topics[unmatched_source_].name, "; a later row does not change their results",
+               query_.topics[unmatched_source_].name,
+               query_.plan->sources[unmatched_source_].filter.empty() ? "" : " that satisfies the conditions",
+               "; a later row does not change their results",
                row_wait_.count() > 0 ? "" : ", but --grace lets them wait for it"));
   }
   return std::exchange(warnings_, {});

@@ -17,11 +17,14 @@ bool is_time_of_day(std::string_view text) {
   return text.size() >= 8 && text[2] == ':' && text[5] == ':' && parse_interval(text);
 }
 
-// As PostgreSQL writes one, and not "5m", which may be anything.
+// As PostgreSQL writes one: not "5m", which may be anything, nor "09:30" or "2 year warranty".
 bool is_printed_interval(std::string_view text) {
   if (!begins_with_digit(text.substr(text.starts_with('-') ? 1 : 0))) return false;
-  return text.find(" mon") != text.npos || text.find(" year") != text.npos
-         || ((text.find(" day") != text.npos || text.find(':') != text.npos) && parse_interval(text));
+  for (const std::string_view unit : {" years", " year", " mons", " mon"})
+    if (const auto rest = text.substr(std::min(text.size(), text.find(' '))); rest.starts_with(unit))
+      return rest == unit || (rest[unit.size()] == ' ' && is_printed_interval(rest.substr(unit.size() + 1)));
+  return (text.find(" day") != text.npos || std::count(text.begin(), text.end(), ':') == 2)
+         && parse_interval(text);
 }
 
 // Why the text does not compare as it may be meant to. Empty if nothing suggests that.

@@ -132,14 +132,16 @@ void row_mapper::join_from(size_t source, const item_sink& add) {
       append_ordered(*first, time + bound->lower);
       append_ordered(last, time + bound->upper);
     }
+    bool has_row = false;
     joined_[source - 1]->visit_range(*first, last, [&](const source_row& candidate) {
+      has_row = true;
       if (on_match_) on_match_();
       place(source, &candidate);
       if (!all_hold(joined.condition, row_)) return;
       has_match = true;
       join_from(source + 1, add);
     });
-    if (!has_match) unmatched_source_ = source;
+    if (!has_row) unmatched_source_ = source;
   }
   place(source, nullptr);
   if (!has_match && joined.is_left_join) join_from(source + 1, add);

@@ -169,6 +169,10 @@ class Spellings(SqlWorld):
                 ("count(*) FROM p WHERE t::interval <= '10:00'", "2", None), ("max(t) FROM p WHERE t <= '10:00:00'", "10:00:00", None),
                 ("count(*) FROM p WHERE code = 'ab'", "0", "trim"), ("count(*) FROM p WHERE trim(code) = 'ab'", "2", None)):
             self.check(statement, [expected], warning)
+        self.stream("plain", [{"x": each} for each in ("27 inch monitor", "2 year warranty", "09:30", "5m")])
+        self.check("min(x) FROM plain", ["09:30"])
+        self.stream("long", [{"x": "1 year 2 mons 3 days"}])
+        self.check("length(min(x)) FROM long", ["20"], "ordered as text")
 
     def test_a_join_of_tables_warns_if_it_takes_codes_for_numbers(self):
         self.table("a", [("1", {"v": "1.1"}), ("2", {"v": "2.0.1"})])
