@@ -159,6 +159,16 @@ class SafeRestore(RestoreWorld):
         self.assertEqual(self.lines("orders", "%o %v"), ["3 d"])
         self.ok("cluster", "verify", "--bucket")
 
+    def test_verify_says_that_it_has_not_read_the_records_of_objects(self):
+        self.archive_of_objects(1)
+        self.assertRegex(self.ok("cluster", "verify", "--bucket", "orders").err, b"were not checked; 'pessoa consume orders")
+        self.assertNotIn(b"not checked", self.ok("cluster", "verify").err)
+
+    def test_a_partition_without_objects_has_a_leader_too(self):
+        self.archive_of_objects(1)
+        self.ok("topic", "create", "empty", "-p", "1")
+        self.assertNotIn(b"--unclean", self.fails(1, "has a leader", "topic", "elect", "empty", "-p", "0", "--from-bucket").err)
+
     def test_verify_finds_evicted_records_without_any_object(self):
         self.fails(4, "has no archive", "cluster", "verify", "--bucket")
         archive = self.small_archive("orders", *EVICTED)

@@ -1,5 +1,7 @@
 """Records with schemas in the API and the pages, and the page of subjects."""
 import json
+import os
+import subprocess
 import unittest
 from urllib.parse import quote
 
@@ -9,6 +11,8 @@ from console_world import MARKUP, ConsoleWorld
 from framed_records import ORDER, OtherRegistry, avro, binary, bytes_of
 from registry_world import RegistryWorld, avro_record, framed
 from secured_world import SecuredWorld
+from selenium.webdriver.common.keys import Keys
+from world import BINARY, PATIENCE
 
 LARGE = 2**63 - 1
 TEA = f'{{"id":{LARGE},"item":"tea"}}'
@@ -59,6 +63,39 @@ class Open(SchemaWorld):
         self.put((None, binary(self.order, 1, "x" * 100_000)))
         [large] = self.lines("decode=true&offset=4")
         self.assertEqual((json.loads(large["value"])["item"], large["valueSchemaId"]), ("x" * 100_000, self.order))
+
+    def test_a_decoded_export_is_encoded_to_the_same_bytes(self):
+        self.add_schema("any", ["null", "long", "string", ORDER])
+        texts = ['"123"', "123", '"hello"', '"null"', "null", r'"\"a\""', '"[1]"', TEA, json.dumps(TEA)]
+        for topic in "from", "posted", "piped", "plain":
+            self.ok("topic", "create", topic, "-p", "1")
+        flags = "--encode=any", "--encode-keys=any"
+        self.ok("produce", "from", *flags, "-f", r"%k\t%v\n", stdin="".join(f"{each}\t{each}\n" for each in texts).encode())
+
+        def stored(topic):
+            return [(each["key"], each["value"]) for each in self.api.get(f"topics/{topic}/records")["records"]]
+        export = self.api.request("GET", "topics/from/records?format=jsonl&decode=true").body
+        self.api.call("POST", "topics/posted/records?encode=any&encodeKeys=any", export)
+        self.ok("produce", "piped", *flags, "-f", "json", stdin=export)
+        self.ok("produce", "plain", "-f", "json", stdin=export)
+        self.assertEqual((stored("posted"), stored("piped")), (stored("from"),) * 2)
+        self.assertEqual(stored("plain")[:3], [("123", "123"), ("123", "123"), ("hello", "hello")])
+        undecoded = self.api.request("GET", RECORDS + "format=jsonl&decode=true&onBadRecord=report").body
+        self.refused(self.api.request("POST", "topics/plain/records", undecoded), 400, "could not decode this record")
+
+    def test_a_decoded_table_has_string_keys_without_quotes(self):
+        table = self.api.request("GET", RECORDS + "format=csv&decode=keys&offset=0:1").body
+        self.assertEqual(table.splitlines()[1].split(b",")[3], b"a")
+
+    def test_an_import_warns_of_the_string_null_and_of_empty_cells(self):
+        self.add_schema("orders-optional", ["null", "string"])
+        route = RECORDS + "encodeKeys=orders-optional"
+        with self.subTest("null"):
+            self.assertIn("is encoded as null", str(self.api.call("POST", route, {"key": "null", "value": "a"})))
+        with self.subTest("key field"):
+            self.api.call("POST", route + "&keyField=name", {"name": "null"})
+            self.assertEqual(self.lines("decode=keys&offset=5")[0]["key"], '"null"')
+        self.assertIn("empty cells among numbers", str(self.api.call("POST", RECORDS + "format=csv&encode=false", b"a,b\n1,x\n,y\n")))
 
     def test_an_id_of_another_topic_draws_a_warning_on_every_route(self):
         self.write("copy", [{"value": binary(self.order, 1, "tea")}], "-f", "json")
@@ -136,6 +173,35 @@ class Open(SchemaWorld):
         other.fault = None
         self.assertEqual(self.found("offset=4&where=id=7"), ([11], 0))
         self.assertTrue(self.api.get("subjects")["usesOtherRegistry"])
+
+    def test_the_commands_of_dialogs_do_what_their_buttons_do(self):
+        self.ok("topic", "create", "wide", "-p", "6")
+        self.ok("produce", "few", "--create", "-f", "json", stdin=b'{"key":"Porto","value":"it\'s\\n","timestamp":1000,"partition":0}')
+        self.ok("group", "seek", "--topic", "few", "--to", "end", "--", "-x")
+        browser = Browser(self, self.api.url)
+
+        def paste():
+            subprocess.run(["bash", "-c", browser.text("dialog:last-of-type .command code")], check=True, timeout=PATIENCE,
+                           env={**self.env, "PATH": os.path.dirname(BINARY) + ":" + self.env["PATH"]})
+        with self.subTest("group"):
+            browser.visit("groups/-x")
+            browser.click("Delete")
+            browser.see("group delete", "dialog .command")
+            paste()
+            self.assertEqual(self.ok("group", "list", "--output", "json").json(), [])
+        browser.press(Keys.ESCAPE)
+        browser.dialog_closes()
+        browser.visit("topics/few")
+        browser.find("tbody button").click()
+        browser.click("Send again")
+        browser.fill(target="wide")
+        browser.see("produce wide", "dialog .command")
+        paste()
+        browser.click("Send")
+        browser.see("Stored in partition")
+        copies = [(each["partition"], each["key"], each["value"], each["timestamp"] > 1000)
+                  for each in self.api.get("topics/wide/records")["records"]]
+        self.assertEqual(copies, [(3, "Porto", "it's\n", True)] * 2)
 
     def test_a_user_searches_resends_produces_queries_and_reads_a_schema(self):
         browser = Browser(self, self.api.url)

@@ -397,6 +397,8 @@ class Rights(StatusWorld, SecuredWorld):
         for rule in ("describe", "--cluster"), ("describe", "--group", "*"), ("read", "--topic", "*"):
             self.ok("acl", "add", "bob", *rule)
         self.assertEqual(self.paste(self.finding("warning", "billing", *bob)["command"]).status, 0)
+        shown = [each["command"] for each in api.get("status", basic("bob"))["findings"] if each["name"] == "billing"]
+        self.assertEqual(shown, ["pessoa group describe billing"], "-b would leave out the login of the user's profile")
         self.ok("status", *bob)
         self.ok("acl", "add", "bob", "all", "--topic", "connect.secret", "--deny")
         self.finding("hidden", "all topics", *bob)

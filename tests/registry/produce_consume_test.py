@@ -106,6 +106,19 @@ class Produce(Records):
             self.ok("produce", "--encode", "orders", "--encode-keys", *flags, stdin=text)
         self.assertEqual(self.stored("orders"), [self.record("Porto", 7)] * len(inputs))
 
+    def test_the_string_null_is_kept_in_a_key_field_and_draws_a_warning_elsewhere(self):
+        optional = self.add_schema("orders-optional", ["null", "string"])
+        produce = "produce", "orders", "--encode-keys=orders-optional"
+        self.ok(*produce, "-f", "csv", "--key-field", "name", stdin=b"name,n\nnull,1\n")
+        self.ok(*produce, "--key-field", "name", stdin=b'{"name":"null"}')
+        with self.subTest("key field"):
+            self.assertEqual([key for key, _ in self.stored("orders")], [framed(optional, b"\x02" + avro_string("null"))] * 2)
+        record = b'{"key":"null","value":"null"}\n'
+        for flag in "--encode-keys", "--encode":
+            ended = self.ok("produce", "orders", f"{flag}=orders-optional", "-f", "json", stdin=record * 2)
+            self.assertEqual(ended.err.count(b"as null"), 1)
+        self.assertNotIn(b"as null", self.ok("produce", "orders", "--encode-keys", "-f", "json", stdin=record).err)
+
     def test_decoded_json_records_are_encoded_to_the_same_bytes(self):
         cases = {"avsc": ['"a"', '"12"', r'"\"a\""', '"{}"', '""', "12", "null", '{"base64":"AA=="}'],
                  "json": ['"12"', "12", '"true"', "[1]", "null", '{"base64":"AA=="}']}

@@ -28,7 +28,8 @@ class Lists(QueueWorld):
         self.assertRegex(self.ok("group", "list").out.decode(),
                          r"members +lag\nbehind +Empty +0 +9\ncurrent +Empty +0 +0\nmail +Empty +share +0 +13\n$")
         self.assertEqual(self.listed()["behind"], {"id": "behind", "state": "Empty", "protocolType": "", "members": 0, "lag": 9,
-                                                   "lagExact": True, "topics": ["jobs"], "hiddenTopics": 0, "problem": None})
+                                                   "lagExact": True, "topics": ["jobs"], "hiddenTopics": 0, "problem": None,
+                                                   "deletedUnread": 0})
         self.assertRegex(self.ok("queue", "list").out.decode(),
                          r"^name +workers +lag +held +delayed +dead +topics\nmail +0 +13 +0 +0 +0 +jobs\n$")
         worker = self.worker()
@@ -36,6 +37,18 @@ class Lists(QueueWorld):
         self.eventually(lambda: [self.listed("queue")["mail"][name] for name in ("workers", "held", "lag")], [1, 2, 13])
         described = self.ok("queue", "describe", "mail", "--output", "json").json()
         self.assertEqual({"problem": None, **described}, {**described, **self.listed("queue")["mail"]})
+
+    def test_records_that_were_deleted_unread_are_named(self):
+        self.start()
+        self.ok("topic", "create", "jobs", "-p", "1")
+        self.submit(5)
+        self.seek("behind", 2)
+        self.seek("current", "end")
+        self.assertNotIn(b"warning", self.ok("group", "list").err)
+        self.ask("delete_records", name="jobs", partition_index=0, offset=5, timeout_ms=1000 * PATIENCE)
+        self.assertIn(b"group 'behind' leaves out records that were deleted", self.ok("group", "list").err)
+        self.assertEqual({name: (row["lag"], row["deletedUnread"]) for name, row in self.listed().items()},
+                         {"behind": (0, 3), "current": (0, 0)})
 
     def test_markers_and_aborted_records_are_no_lag(self):
         self.start()

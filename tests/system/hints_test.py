@@ -116,6 +116,33 @@ class Remedies(World):
         self.assertRegex(self.ok("produce", "ordrs", stdin=b"a\n").err, b"topic ordrs did not exist.*did you mean orders")
         self.assertNotIn(b"warning", self.ok("produce", "ordrs", stdin=b"a\n").err)
 
+    def test_a_flag_with_an_empty_value_leaves_the_next_word_alone(self):
+        self.start()
+        self.ok("topic", "create", "t", "-p", "1")
+        Path(self.path("g.csv")).write_text("a,b\n1,x\n,y\n")
+        self.ok("produce", "t", "-f", "csv", "--null=", self.path("g.csv"))
+        self.ok("produce", "t", "--key=", "--atomic", "-H", "--name=", stdin=b"z\n")
+        self.assertEqual(self.ok("consume", "t", "--decode=", "-e", "-f", r"%k|%v\n").out.splitlines(),
+                         [b'|{"a":"1","b":"x"}', b'|{"a":null,"b":"y"}', b"|z"])
+        self.run_command("group", "seek", "--topic", "t", "--to", "end", "--group=", "--dry-run")
+        self.ok("group", "seek", "g", "--topic", "t", "--to", "end", "--dry-run=")
+        self.assertEqual(self.ok("group", "list", "--output", "json").json(), [])
+        self.fails(4, "t-value", "produce", "t", "--encode=", self.path("g.csv"))
+        self.assertEqual(self.ok("queue", "work", "q", "--from", "t", "-n", "1", "--", "echo", "--a=", "b").out, b"--a= b\n")
+        self.assertIn(b'"--name"', self.ok("consume", "t", "-e", "-f", "json").out)
+
+    def test_an_address_that_overrides_a_profile_says_so(self):
+        address = self.start().rpc
+        self.assertIn(b"wins over --profile near", self.ok("topic", "list", "-b", address, "--profile", "near").err)
+
+    def test_a_command_in_a_hint_has_no_control_characters(self):
+        self.start()
+        ended = self.fails(2, "duckdb -c", "sql", "WITH a AS (SELECT 'x\ty\\') SELECT * FROM a")
+        word = re.search(r"duckdb -c (.*)", ended.err.decode())[1]
+        self.assertTrue(word.isprintable(), word)
+        printed = subprocess.run(["bash", "-c", f"printf %s {word}"], capture_output=True, check=True).stdout
+        self.assertIn(b"SELECT 'x\ty\\'", printed)
+
     def test_usual_spellings_are_accepted(self):
         for level in "INFO", "warn":
             self.start(self.path(level), "--log-level", level, "--listen-first", "off", "--memory-budget", "512MB")

@@ -435,6 +435,40 @@ class Management(CommandWorld):
         self.ok("queue", "seek", "mail", "--to", "-2")
         self.assertEqual(self.drain("cat").out, b"cd")
 
+    def test_a_seek_puts_back_the_dead_jobs_that_it_delivers_again(self):
+        self.prepare(*"abcd")
+        self.drain("grep -q c || exit 65")
+        self.without_workers()
+        self.ok("queue", "seek", "mail", "--to", "1", "--dry-run")
+        self.assertEqual(self.described("dead"), (3,))
+        sought = self.ok("queue", "seek", "mail", "--to", "1")
+        self.assertEqual(self.drain("grep -v d || exit 65").out, b"b\nc\n")
+        self.assertEqual(self.described("dead"), (2,))
+        self.assertIn(b"put back 2 dead jobs", sought.err)
+        self.ok("queue", "retry", "mail")
+        self.assertEqual((self.drain("cat").out, self.described("dead")), (b"ad", (0,)))
+
+    def test_letters_in_an_earlier_topic_are_not_called_lost(self):
+        self.prepare("a")
+        self.drain("exit 65")
+        setting = "errors.deadletterqueue.topic.name="
+        self.assertNotIn(b"warning", self.ok("queue", "alter", "mail", "-c", "share.order=none").err)
+        for topic, commands in ("other.dead", ["retry", "dead"]), ("", []):
+            with self.subTest(topic):
+                self.assertIn(f"only after -c {setting}mail.dead", self.ok("queue", "alter", "mail", "-c", setting + topic).err.decode())
+                for verb in commands:
+                    self.assertIn(b"another dead-letter topic, set that again", self.ok("queue", verb, "mail").err)
+                self.assertIn(b"an earlier one", self.run_command("status", "--output", "json").out)
+            self.ok("queue", "alter", "mail", "-c", setting + "mail.dead")
+        self.assertIn(b"put back 1 dead letter", self.ok("queue", "retry", "mail").err)
+
+    def test_a_compacted_topic_of_jobs_draws_a_warning(self):
+        self.prepare()
+        self.ok("topic", "create", "table", "-c", "cleanup.policy=compact")
+        for ended in self.ok("queue", "create", "other", "--from", "jobs,table"), self.drain("true", "--from", "jobs,table"):
+            self.assertIn(b"warning: topic table is compacted", ended.err)
+            self.assertNotIn(b"jobs is compacted", ended.err)
+
     def test_retry_twice_puts_back_once(self):
         self.prepare(*"abc")
         self.drain("grep -q b || exit 65")
