@@ -19,7 +19,8 @@ bool is_time_of_day(std::string_view text) {
 
 // As PostgreSQL writes one: not "5m", which may be anything, nor "09:30" or "2 year warranty".
 bool is_printed_interval(std::string_view text) {
-  if (!begins_with_digit(text.substr(text.starts_with('-') ? 1 : 0))) return false;
+  constexpr size_t bytes_max = 80;
+  if (text.size() > bytes_max || !begins_with_digit(text.substr(text.starts_with('-') ? 1 : 0))) return false;
   for (const std::string_view unit : {" years", " year", " mons", " mon"})
     if (const auto rest = text.substr(std::min(text.size(), text.find(' '))); rest.starts_with(unit))
       return rest == unit || (rest[unit.size()] == ' ' && is_printed_interval(rest.substr(unit.size() + 1)));
