@@ -157,9 +157,8 @@ void consumer_engine::take_outcome(const call_ptr& call, const result<fetched>& 
     if (closed_ || !plan_.part_arrived(call->question, cluster_->now())) return;
     lock.unlock();
     if (!outcome->downloading) return fetch_one(call);
-    return cluster_->run(cluster_->after(part_download_pause).then([self = shared_from_this(), call] {
-      self->fetch_one(call);
-    }));
+    auto pause = cluster_->loop().timer().afterDelay(part_download_pause.count() * kj::NANOSECONDS);
+    return cluster_->run(pause.then([self = shared_from_this(), call] { self->fetch_one(call); }));
   }
   const auto more = plan_.fetch_answered(call->question, outcome, cluster_->now(), cluster_->random());
   effect.refresh |= more.refresh;
