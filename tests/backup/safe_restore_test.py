@@ -1,4 +1,5 @@
 """A restore is whole or says what it lacks, and harms no cluster that still runs."""
+import os
 import shutil
 import signal
 import unittest
@@ -105,6 +106,35 @@ class SafeRestore(RestoreWorld):
         self.fails(1, gap + "nothing was restored", "restore", self.bucket)
         self.fails(1, gap + "all other records are restored", "restore", self.bucket, "--allow-gaps")
         self.assertEqual(self.committed(kept[0]), [1])
+        self.fails(1, "had gaps when it was restored", "restore", self.bucket)
+
+    def test_verify_finds_damage_to_the_catalog_and_the_groups_and_its_remedies_help(self):
+        folder = self.bucket / self.small_archive("orders", *FOR_EVER)
+        self.commit("billing", "orders", 1)
+        self.await_object("groups", b"billing")
+        self.until(lambda: not self.status()["waiting"], "all is saved")
+        verify = ("cluster", "verify", "--bucket")
+        self.ok(*verify)
+        for file in (folder / "catalog").iterdir():
+            os.truncate(file, 40)
+        self.assertEqual(self.fails(3, "bucket claim --yes", *verify).out.count(b"cannot be used"), 1)
+        self.ok("bucket", "claim", "--yes")
+        self.until(lambda: self.run_command(*verify).status == 0, "the catalog is written anew")
+
+        saved = next(file for file in (folder / "groups").iterdir() if b"billing" in file.read_bytes())
+
+        def has_found_damage():  # the node may write the object once more after the claim
+            os.truncate(saved, saved.stat().st_size - 1)
+            ended = self.run_command(*verify)
+            return ended.status == 3 and f"groups/{saved.name} ".encode() in ended.out and b"restart the nodes" in ended.err
+        self.until(has_found_damage, "the damage is found")
+        self.restart(self.data)
+        self.until(lambda: self.run_command(*verify).status == 0, "the offsets are saved anew")
+
+        shutil.rmtree(folder / "catalog")
+        self.assertIn(b"has no catalog", self.fails(3, "bucket claim --yes", *verify).out)
+        self.ok("bucket", "claim", "--yes")
+        self.until(lambda: self.run_command(*verify).status == 0, "there is a catalog again")
 
     def test_health_of_a_rehearsal_names_the_records_that_the_other_cluster_has_deleted(self):
         archive = self.small_archive("orders", *FOR_EVER)
@@ -154,6 +184,7 @@ class SafeRestore(RestoreWorld):
         shutil.rmtree(self.bucket / archive / "topics")
         self.fails(1, "(?s)offsets 0 to 2 cannot be read: all objects in .* are missing.*nothing was restored", "restore", self.bucket)
         self.fails(1, "all other records are restored", "restore", self.bucket, "--allow-gaps")
+        self.fails(1, "had gaps when it was restored", "restore", self.bucket)
         self.produce("orders", ["d"])
         self.await_uploads("orders")
         self.assertEqual(self.lines("orders", "%o %v"), ["3 d"])

@@ -1,9 +1,10 @@
 """`pessoa bucket` says what a restore would lack, and a rehearsing cluster says that it saves nothing."""
+import subprocess
 import unittest
 
 from bucket_command_world import RECORDS, BucketCommandWorld
 from kafka_wire import Connection
-from world import PATIENCE, find_files
+from world import BINARY, PATIENCE, find_files
 
 
 class Unsaved(BucketCommandWorld):
@@ -47,6 +48,23 @@ class Unsaved(BucketCommandWorld):
         self.start_numbered(1, *self.bucket_flags())
         self.await_first(state="current", savedStart=3)
         self.eventually(self.waiting, lambda kinds: not kinds)
+
+    def test_records_behind_an_open_transaction_wait(self):
+        node = self.start_numbered(1, *self.bucket_flags())
+        self.ok("produce", "a", "--create", stdin=b"first\n")
+        self.await_first(state="current", uploadedEnd=1)
+        with subprocess.Popen([BINARY, "produce", "a", "-p", "0", "--atomic"], stdin=subprocess.PIPE, stderr=subprocess.DEVNULL,
+                              env=self.env) as writer:
+            writer.stdin.write(b"open\n")
+            writer.stdin.flush()
+            self.eventually(lambda: node.metric("pessoa_transactions_oldest_open_seconds"), lambda age: age > 0)
+            self.ok("produce", "a", "-p", "0", stdin=b"behind\n")
+            held = self.status("--topic", "a")["partitions"][0]
+            self.assertEqual((held["state"], held["uploadedEnd"]), ("waiting", 1))
+            self.assertIn("open transaction", held["reason"])
+            for name in "waiting_bytes", "waiting_seconds", r'partitions\{state="waiting"\}':
+                self.eventually(lambda name=name: node.metric("pessoa_bucket_" + name), lambda value: value > 0)
+        self.await_first(state="current", uploadedEnd=4, waitingBytes=0)
 
     def test_records_wait_and_what_is_never_saved_is_named(self):
         self.start_numbered(1, "--bucket", str(self.bucket))

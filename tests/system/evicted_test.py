@@ -12,6 +12,7 @@ import confluent_kafka
 from evicted_world import FOR_EVER, EvictedWorld, lines
 from kafka_batch import batch, batch_of
 from record_history import read_values, seeded
+from tier import long_test
 from world import PATIENCE, find_files
 
 EARLIEST, LARGEST_TIME, EARLIEST_LOCAL, LATEST_TIERED = -2, -3, -4, -5
@@ -124,6 +125,37 @@ class LittleMemory(EvictedWorld):
         self.assertTrue(self.ok("consume", "other", "-e").out == records)
         self.assertTrue(self.ok("consume", "wide", "-p", str(partitions - 1), "-e").out == records)
         self.assertLess(downloaded_blocks(), partitions - 1)
+
+    def evict_large_records(self, *sizes):
+        """Both partitions get them. The memory for blocks is 7 MiB, and a batch above that comes in parts."""
+        self.bucket, self.running = Path(self.path("bucket")), {}
+        self.launch(1, "--peer-listen", "127.0.0.1:0", "--bucket-memory", "16MiB", new=True)
+        self.create("big", "-p", "2", "-c", "max.message.bytes=33000000")
+        records = b"".join(b"x" * size + b"\n" for size in sizes)
+        for partition in "01":
+            self.ok("produce", "big", "-p", partition, stdin=records)
+        self.await_eviction("big")
+        return records
+
+    def test_batches_that_come_in_parts_are_downloaded_once(self):
+        records = self.evict_large_records(10, 15_000_000, 5, 8_000_000, 7)
+        self.assertEqual(sorted(map(len, self.ok("consume", "big", "-e").out.split())), sorted(map(len, 2 * records.split())))
+        self.assertLess(self.running[1].metric("pessoa_bucket_downloaded_bytes_total"), 2.1 * len(records))
+
+    @long_test
+    def test_a_slow_reader_keeps_its_parts_when_another_displaces_their_batch(self):
+        records = self.evict_large_records(15_000_000)
+        self.ok("quota", "set", "--client-id", "pessoa-cli", "--consume", "2MiB")
+        settings = Path(self.path("settings"))
+        settings.write_text("fetch.max.wait.ms=0\n")
+        slow, out, _ = self.begin("consume", "big", "-p", "0", "-e", "--client-settings", str(settings))
+
+        def has_ended():
+            self.assertEqual(self.fetch("big", {1: 0})[0], [[0]])
+            time.sleep(0.5)
+            return slow.poll() is not None
+        self.until(has_ended, "the slow reader")
+        self.assertTrue(out.read_bytes() == records)
 
 
 class OneNode(EvictedWorld):
