@@ -190,7 +190,7 @@ class ProgramsOnAPromotedMirror(MirrorWorld):
             self.at_source("topic", "delete", topic, "--yes")
         mirror = self.mirror()
         self.until_copied(*(one["name"] for one in self.at_source("topic", "list", "--output", "json").json()))
-        self.until(lambda: self.committed(f"{name}-app"), "the application's offsets")
+        self.until(lambda: any(self.committed(f"{name}-app").values()), "the application's offsets")
         self.assertEqual(mirror.stop(), 0)
 
     def test_all_go_on_exactly_after_a_promotion(self):
