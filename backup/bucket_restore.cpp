@@ -391,8 +391,7 @@ private:
     archive_origin origin{archive};
     for (const auto& partition : found.partitions)
       origin.partitions.push_back(partition.origin);
-    auto source = is_incomplete_ ? incomplete_source_of(archive) : restore_source_of(archive);
-    if (!present_.empty()) source = present_.front().restore_source; // of a run that was interrupted
+    const auto source = is_incomplete_ ? incomplete_source_of(archive) : restore_source_of(archive);
     auto created = archives_.begin_restore(found.topic, source, origin);
     if (created || created.error().code != ec::topic_exists) return created;
     return with_hint(created.error(), "delete the topic in this cluster, and run the command again");
