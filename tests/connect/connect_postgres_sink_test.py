@@ -190,6 +190,7 @@ class OnPostgres(SinkWorld):
 
     def test_two_keys_that_meet_in_one_row_block_until_the_primary_key_is_wider(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, name text, total int)")
+        self.ok("topic", "create", "shop.t", "-p", "1", "-c", "cleanup.policy=compact")
         ana, al, bo = {"id": 1, "name": "Ana"}, {"id": 1, "name": "Al"}, {"id": 2, "name": "Bo"}
         self.put_keyed((ana, {**ana, "total": 1}), (bo, bo), (ana, {**ana, "total": 2}), (bo, None), (al, {**al, "total": 2}), (ana, None))
         sink = self.sink(on_bad_record="skip")
@@ -204,6 +205,15 @@ class OnPostgres(SinkWorld):
         self.put_keyed(({"id": 1, "name": "Al"},) * 2, ({"id": 1, "name": "Ana"}, None))
         self.is_blocked(self.sink(), "offset 1: two keys of the topic meet")
         self.assertEqual(self.sql("TABLE t"), ["1|Al"])
+
+    def test_keys_that_may_be_harmless_only_cause_a_warning(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, status text, tenant text)")
+        new, paid = {"id": 1, "status": "new"}, {"id": 1, "status": "paid"}
+        self.put_keyed((new, new), (paid, paid))
+        self.assertIn('has another "status" than its row', self.catch_up(self.sink()))
+        self.put_keyed(({"id": 2, "tenant": "a"}, {"id": 2}), ({"id": 2, "tenant": "a"}, None))
+        self.assertIn('has another "tenant" than its row', self.catch_up(self.sink()))
+        self.assertEqual(self.sql("TABLE t"), ["1|paid|"])
 
     def test_key_that_differs_from_its_row_is_reported(self):
         self.sql("CREATE TABLE t (id text PRIMARY KEY); CREATE TABLE days (id timestamptz PRIMARY KEY)")

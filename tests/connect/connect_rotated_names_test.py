@@ -154,6 +154,20 @@ class RotatedNames(ConnectWorld):
         self.assertNotIn("warning", self.run_once("current"))
         self.assertEqual(self.values("logs")[4:], ["day-13.log"])
 
+    def test_logs_of_another_instance_beside_the_target_of_a_link_are_not_read(self):
+        forms = {"front": "app-{port}-{day}.log", "back": "{day}-{port}.log"}
+        for day in (20270101, 20270102):
+            for link, form in forms.items():
+                self.write(form.format(port=8080, day=day), "ours")
+                (self.logs / link).unlink(missing_ok=True)
+                (self.logs / link).symlink_to(form.format(port=8080, day=day))
+            said = self.run_once(*forms)
+            for form in forms.values():
+                self.write(form.format(port=8081, day=day), "theirs")
+        self.assertNotIn("app-8081", said)
+        self.assertIn("20270101-8081.log is not read", said)
+        self.expect(*["ours"] * 4)
+
     def test_line_that_goes_on_after_it_was_sent_is_reported(self):
         for log in ("split.log", "whole.log"):
             (self.logs / log).write_text("start")

@@ -48,14 +48,24 @@ bool seeks_its_copy(const tailed_file& file) {
          && !file.is_quiet(copy_search_time);
 }
 
-// With # for each number, and without the suffix of a compression.
+// With 0 for each number, and without the suffix of a compression.
 std::string name_pattern(std::string_view name) {
   std::string out;
   for (const char c : without_compression_suffix(name))
     if (c < '0' || c > '9')
       out += c;
-    else if (!out.ends_with('#'))
-      out += '#';
+    else if (!out.ends_with('0'))
+      out += '0';
+  return out;
+}
+
+std::vector<std::string_view> numbers_in(std::string_view name) {
+  constexpr std::string_view digits = "0123456789";
+  std::vector<std::string_view> out;
+  name = without_compression_suffix(name);
+  for (auto begin = name.find_first_of(digits); begin != name.npos;
+       begin = name.find_first_of(digits, begin + out.back().size()))
+    out.push_back(name.substr(begin, name.find_first_not_of(digits, begin) - begin));
   return out;
 }
 
@@ -175,16 +185,22 @@ void file_tracker::discover_passed_targets(const found_file& target,
     if (former == nullptr || at.status.modified_ns > former->status.modified_ns) former = &at;
   }
   if (former == nullptr) return;
+  // Numbers that both targets have at the front or at the end may name an instance of a program, such as its port.
+  const auto from = numbers_in(name_in(former->path)), to = numbers_in(name_in(target.path));
+  const auto front_end = std::mismatch(from.begin(), from.end(), to.begin(), to.end()).first;
+  const auto back_end = std::mismatch(from.rbegin(), from.rend(), to.rbegin(), to.rend()).first;
   for (const auto& entry : search_.list(directory).entries) {
     const auto plain_name = without_compression_suffix(entry.name);
     if (name_pattern(entry.name) != pattern || known.contains(plain_name)) continue;
+    const auto numbers = numbers_in(entry.name);
+    if (!std::equal(from.begin(), front_end, numbers.begin())) continue;
     const auto path = directory + entry.name;
     const auto status = status_of(path);
     if (!status || !status->is_regular || matching.contains(status->id()) || open_.contains(status->id())
         || status->modified_ns < former->status.modified_ns)
       continue;
-    if (plain_name == entry.name && has_lower_numbers(former->path, path)
-        && has_lower_numbers(path, target.path)) {
+    if (plain_name == entry.name && std::equal(from.rbegin(), back_end, numbers.rbegin())
+        && has_lower_numbers(former->path, path) && has_lower_numbers(path, target.path)) {
       if (add({path, *status}, path) != nullptr)
         warnings_.push_back(joined(path,
                                    " matches no glob, and is read because a link has moved past it from ",

@@ -396,6 +396,11 @@ private:
           joined("a record of topic ", topic, " has another ", quote_identifier(column),
                  " in its key than in its value, so its tombstone can miss its row in ", to.table.name,
                  " or delete another; give both the same value, as by grouping by the selected expression"));
+    if (const auto& columns = to.findings.further_key; !columns.empty())
+      events_.warnings.push_back(
+          joined("a key of topic ", topic, " has another ", columns, " than its row in ", to.table.name,
+                 "; if two keys share that row, the tombstone of one deletes it for both, so add ", columns,
+                 " to the primary key"));
     if (const auto& column = to.findings.kept_column; !column.empty())
       events_.warnings.push_back(
           joined("a record of the compacted topic ", topic, " lacks the field ", quote_identifier(column),

@@ -420,22 +420,33 @@ std::string row_writer::deletion(const statement& of) const {
 
 // -- rows that a statement is about to change ---
 
-// Records of two keys come in any order, so the tombstone of one could delete the row of the other.
+// Records of two keys come in any order, so the tombstone of one could delete the row of the other. NULL, a default or a trigger
+// may explain a stored value too, and a topic that is not compacted may never have a tombstone: these are only findings.
 result<rejections> row_writer::find_other_key(const statement& next) {
   if (next.further_key.empty()) return rejections{};
+  const bool may_refuse = !table_.has_triggers && (next.deletes || findings_.is_compacted);
   std::vector<std::string> names, stored, given;
+  std::string is_certain = "false";
   for (const auto field : next.further_key) {
     stored.push_back("target." + names.emplace_back(quote_identifier(table_.columns[field].name)));
     given.push_back(given_value(field));
+    if (may_refuse && !table_.columns[field].has_default)
+      is_certain += joined(" OR (", stored.back(), "::text IS NOT NULL AND ", stored.back(),
+                           R"(::text COLLATE "C" IS DISTINCT FROM )", given.back(), "::text)");
   }
   const auto in_table = joined("ROW(", cli::join(stored, ", "), ")::text");
   const auto in_record = joined("ROW(", cli::join(given, ", "), ")::text");
-  PESSOA_TRY(const auto found,
-             server_.query(joined("SELECT place, ", in_record, ", ", in_table, " FROM ", table_.name,
-                                  " AS target, ", given_rows(next), " WHERE ", same_key(), " AND ", in_table,
-                                  R"( COLLATE "C" <> )", in_record, " ORDER BY place LIMIT 1"),
-                           {next.rows}));
+  PESSOA_TRY(
+      const auto found,
+      server_.query(joined("SELECT place, ", in_record, ", ", in_table, ", ", is_certain, " FROM ",
+                           table_.name, " AS target, ", given_rows(next), " WHERE ", same_key(), " AND ",
+                           in_table, R"( COLLATE "C" <> )", in_record, " ORDER BY 4 DESC, 1 LIMIT 1"),
+                    {next.rows}));
   if (found.size() == 0) return rejections{};
+  if (!found.flag(0, 3)) {
+    findings_.further_key = cli::join(names, ", ");
+    return rejections{};
+  }
   cause_ = refusal::cause::other_key;
   cause_columns_ = cli::join(names, ", ");
   return rejections{{next.records.at(static_cast<size_t>(found.number(0, 0) - 1)),

@@ -29,6 +29,7 @@ struct topic_findings {
   bool is_compacted = false;
   std::set<std::string> seen_fields;
   std::string reshaped_key; // a column of the primary key in which a record's key and value differ
+  std::string further_key;  // columns beyond the primary key in which a key differed from the stored row
   std::string kept_column;  // one that a record lacked, and in which its row had a value
 };
 
