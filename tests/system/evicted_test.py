@@ -146,16 +146,16 @@ class LittleMemory(EvictedWorld):
     def test_a_slow_reader_keeps_its_parts_when_another_displaces_their_batch(self):
         records = self.evict_large_records(15_000_000)
         self.ok("quota", "set", "--client-id", "pessoa-cli", "--consume", "2MiB")
-        settings = Path(self.path("settings"))
-        settings.write_text("fetch.max.wait.ms=0\n")
-        slow, out, _ = self.begin("consume", "big", "-p", "0", "-e", "--client-settings", str(settings))
-
-        def has_ended():
-            self.assertEqual(self.fetch("big", {1: 0})[0], [[0]])
-            time.sleep(0.5)
-            return slow.poll() is not None
-        self.until(has_ended, "the slow reader")
+        slow, out, _ = self.begin("consume", "big", "-p", "0", "-e")
+        self.until(lambda: self.running[1].metric("pessoa_bucket_downloaded_bytes_total") > len(records), "the download")
+        other = Path(self.path("settings"))
+        other.write_text("client.id=other\n")
+        self.assertTrue(self.ok("consume", "big", "-p", "1", "-e", "--client-settings", str(other)).out == records)
+        with self.outage():
+            time.sleep(4)  # longer than the quota's pause, and then the wait of the next fetch
+        self.assertEqual(slow.wait(PATIENCE), 0)
         self.assertTrue(out.read_bytes() == records)
+        self.assertLess(self.running[1].metric("pessoa_rpc_sent_bytes_total"), 2.2 * len(records))
 
 
 class OneNode(EvictedWorld):
