@@ -151,6 +151,7 @@ class PostgresSink(ForgetfulTopic):
                 self.is_blocked(self.sink, MISSED)
         self.assertEqual(self.rows(), [1, 2, 3])
 
+    @long_test
     def test_a_seek_of_a_deleted_group_is_judged_by_the_offset_in_the_database(self):
         def seek_anew():
             self.ok("group", "delete", "connect.copy", "--yes")

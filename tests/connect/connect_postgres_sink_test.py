@@ -158,6 +158,7 @@ class OnPostgres(SinkWorld):
         self.assert_reasons({99: "too long", **{n: f"column '{name}' would store" for n, (name, _) in enumerate(changed, len(exact))}})
         self.assertEqual(self.sql("SELECT count(*) FROM t"), [str(len(exact))])
 
+    @long_test
     def test_rounding_is_noticed_beside_a_tombstone_which_still_deletes_its_rounded_key(self):
         self.sql("CREATE TABLE t (id numeric(6, 2) PRIMARY KEY, n numeric(6, 2)); INSERT INTO t VALUES (1.005), (2.005)")
         tombstones = [(json.dumps({"id": key}), None) for key in (1.005, 2.005)]
@@ -200,12 +201,14 @@ class OnPostgres(SinkWorld):
         self.assertNotIn("warning", self.catch_up(sink))
         self.assertEqual(self.sql("TABLE t"), ["1|Al|2"])
 
+    @long_test
     def test_tombstone_does_not_delete_the_row_of_another_key(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, name text)")
         self.put_keyed(({"id": 1, "name": "Al"},) * 2, ({"id": 1, "name": "Ana"}, None))
         self.is_blocked(self.sink(), "offset 1: two keys of the topic meet")
         self.assertEqual(self.sql("TABLE t"), ["1|Al"])
 
+    @long_test
     def test_keys_that_may_be_harmless_only_cause_a_warning(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, status text, tenant text)")
         new, paid = {"id": 1, "status": "new"}, {"id": 1, "status": "paid"}
@@ -215,6 +218,7 @@ class OnPostgres(SinkWorld):
         self.assertIn('has another "tenant" than its row', self.catch_up(self.sink()))
         self.assertEqual(self.sql("TABLE t"), ["1|paid|"])
 
+    @long_test
     def test_key_that_differs_from_its_row_is_reported(self):
         self.sql("CREATE TABLE t (id text PRIMARY KEY); CREATE TABLE days (id timestamptz PRIMARY KEY)")
         self.put_keyed(({"id": "2026-01-02T00:00:00Z"}, {"id": "2026-01-02T00:00:00.000Z"}), topic="shop.days")
@@ -223,6 +227,7 @@ class OnPostgres(SinkWorld):
         self.put_keyed(({"id": "SE"}, {"id": "se"}))
         self.assertIn('has another "id" in its key than in its value', self.catch_up(self.sink()))
 
+    @long_test
     def test_value_that_outlives_its_field_in_a_compacted_topic_is_reported(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, a text, b text, own int DEFAULT 7)")
         self.ok("topic", "create", "shop.t", "-p", "1", "-c", "cleanup.policy=compact")
@@ -399,6 +404,7 @@ class OnPostgres(SinkWorld):
         self.catch_up(self.sink(source="shop"))
         self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1||1", "2||6"])
 
+    @long_test
     def test_column_that_the_source_has_dropped_is_named_until_the_target_drops_it(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, gone int, own int)")
         self.describe("shop.t", {"id": "integer"}, former=["gone"])

@@ -144,9 +144,10 @@ class RotatedNames(ConnectWorld):
             point_to(name)
         self.run_once("current")
         self.write("other-9.log", "foreign")
-        for name in ("day-9.log", "day-10.log", "day-11.log", "day-12.log"):
+        for name in ("day-9.log", "day-10.log", "day-11.log"):
             point_to(name)
         self.move("day-10.log", "day-10.log.gz")
+        point_to("day-12.log")
         said = self.run_once("current")
         self.assertEqual(self.values("logs"), ["day-8.log", "day-9.log", "day-11.log", "day-12.log"])
         self.assertRegex(said, "day-10.log.gz is not read; .* lost")
@@ -154,6 +155,7 @@ class RotatedNames(ConnectWorld):
         self.assertNotIn("warning", self.run_once("current"))
         self.assertEqual(self.values("logs")[4:], ["day-13.log"])
 
+    @long_test
     def test_logs_of_another_instance_beside_the_target_of_a_link_are_not_read(self):
         forms = {"front": "app-{port}-{day}.log", "back": "{day}-{port}.log"}
         for day in (20270101, 20270102):

@@ -293,6 +293,7 @@ class WithFaults(S3World):
         stored = {each["key"]: each["value"] for each in self.records("connect.lake")}
         self.assertEqual([key for key, value in stored.items() if key.startswith("position/") and value], [])
 
+    @long_test
     def test_object_that_gets_a_new_etag_while_it_is_read_is_continued(self):
         source = self.connector("source.lake", topic="lake")
         lines = [f"{n} {'x' * 50_000}" for n in range(100)]
