@@ -47,7 +47,12 @@ public:
           again != nullptr && again->id == topics[i]->id
               ? follow(*topics[i], settings[i])
               : client::error{ec::leader_not_available, "it was deleted at the source meanwhile"};
-      if (!done) note_problem(names[i], done.error());
+      if (done) {
+        const std::lock_guard lock{mirror_.mutex};
+        mirror_.refused_topics.erase(names[i]);
+      } else {
+        note_problem(names[i], done.error());
+      }
     }
     if (const auto same = check_promoted_schemas(); !same)
       note_problem(std::string{schemas_topic}, same.error());

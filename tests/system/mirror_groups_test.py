@@ -69,6 +69,19 @@ class MirroredGroups(MirrorWorld):
         self.assertIn(b"group offsets have not waited", self.ok("mirror", "promote", "--force").err)
 
     @long_test
+    def test_offsets_wait_for_a_new_partition_of_a_topic_that_was_refused_earlier(self):
+        self.ok("topic", "create", "results", "-p", "1")
+        mirror = self.mirror()
+        self.until(lambda: "not copied: topic results" in mirror.log(), "the refusal")
+        self.ok("topic", "delete", "results", "--yes")
+        self.until(lambda: self.ends("results"), "the copy")
+        self.at_source("topic", "alter", "results", "-p", "2")
+        self.write("results", 1, partition=1)
+        self.commit("billing", "orders", 20)
+        self.until(lambda: self.offset("billing") == 20, "the group's offset")
+        self.assertEqual(self.ends("results"), [0, 1])
+
+    @long_test
     def test_a_group_notices_that_the_copy_has_lost_records_before_its_first_read(self):
         self.node = self.start_node("1")
         follower, leader = (self.start(self.path(number), "--peer-listen", "127.0.0.1:0", "--join", self.node.at["peer"], new=False)
