@@ -172,6 +172,9 @@ private:
     if (options_.rehearse)
       report_.note("this is a rehearsal: the cluster never writes or deletes in the archive, and new records "
                    "stay on its disks. Discard it afterwards");
+    report_.note(
+        "only the headers and lengths of the objects were checked; 'pessoa consume TOPIC -o start -e > "
+        "/dev/null' reads and checks their records");
     auto complete = check_no_folder_is_left(catalogued);
     if (found.problems.empty()) return complete;
     if (!complete) report_.note(complete.error().message);

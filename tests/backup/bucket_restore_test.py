@@ -58,6 +58,7 @@ class BucketRestore(RestoreWorld):
         self.assertAlmostEqual(report["bytes"], size, delta=size / 100)
         for pattern in ("topic prices is left out: it is compacted", "topic idle has no object", "group 'ahead' was beyond",
                         "queues, .* are left out", "retention goes on in 1 topic.*--no-retention", "repeat recent deletions",
+                        "only the headers and lengths",
                         "2 groups may be past input .*'ahead', 'billing'.*pessoa group seek"):
             self.assert_note(report, pattern)
         after = self.describe("orders")
