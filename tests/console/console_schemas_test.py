@@ -12,6 +12,7 @@ from framed_records import ORDER, OtherRegistry, avro, binary, bytes_of
 from registry_world import RegistryWorld, avro_record, framed
 from secured_world import SecuredWorld
 from selenium.webdriver.common.keys import Keys
+from tier import long_test
 from world import BINARY, PATIENCE
 
 LARGE = 2**63 - 1
@@ -174,6 +175,7 @@ class Open(SchemaWorld):
         self.assertEqual(self.found("offset=4&where=id=7"), ([11], 0))
         self.assertTrue(self.api.get("subjects")["usesOtherRegistry"])
 
+    @long_test
     def test_the_commands_of_dialogs_do_what_their_buttons_do(self):
         self.ok("topic", "create", "wide", "-p", "6")
         self.ok("produce", "few", "--create", "-f", "json", stdin=b'{"key":"Porto","value":"it\'s\\n","timestamp":1000,"partition":0}')

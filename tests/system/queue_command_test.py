@@ -448,6 +448,15 @@ class Management(CommandWorld):
         self.ok("queue", "retry", "mail")
         self.assertEqual((self.drain("cat").out, self.described("dead")), (b"ad", (0,)))
 
+    def test_a_seek_warns_of_dead_jobs_that_it_cannot_put_back(self):
+        self.prepare("a", "b")
+        self.drain("exit 65")
+        self.without_workers()
+        self.ok("queue", "seek", "mail", "--to", "1")
+        self.ok("topic", "delete", "mail.dead", "--yes")
+        self.assertIn(b"still count as dead", self.ok("queue", "seek", "mail", "--to", "start").err)
+        self.assertEqual(self.drain("cat").out, b"ab")
+
     def test_letters_in_an_earlier_topic_are_not_called_lost(self):
         self.prepare("a")
         self.drain("exit 65")
