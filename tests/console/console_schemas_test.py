@@ -266,4 +266,4 @@ class Secured(SchemaWorld, SecuredWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)
