@@ -98,7 +98,7 @@ class Select(SqlWorld):
         self.stream("t")
         said = self.fails(2, "x->>0", "sql", "SELECT median(id) FROM t WHERE tags[0] = 'red'").err
         self.assertNotIn(b"duckdb -c", said)
-        self.fails(2, "duckdb -c", "sql", "SELECT (string_to_array(tags, ','))[1], ARRAY[1] FROM t")
+        self.fails(2, "duckdb -c", "sql", "SELECT (SELECT 1), (string_to_array(tags, ','))[1], ARRAY[1] FROM t")
 
     def test_a_time_that_becomes_text_is_in_the_time_zone(self):
         self.stream("t", [{"at": "2026-01-05T10:00:00.5Z"}])

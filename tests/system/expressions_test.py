@@ -310,7 +310,7 @@ class KeysInTwoPartitions(Expressions):
         topic = self.topic(("ana", "1", 0), ("ana", "1", 2), ("ana", None, 2), (None, "1", 1), partitions=3)
         previewed = self.preview(topic, "--count", "n")
         self.assertEqual(previewed.out, b'ana\t{"n":1}\nana\t{"n":2}\n')
-        self.assertNotIn(b"warning", previewed.err)
+        self.assertIn(b"null key or value: 2", previewed.err)
         count = ["count", "--from", topic, "--to", "counts", "--count", "n"]
         first = self.worker(*count)
         self.read("counts", 2)
@@ -332,8 +332,9 @@ class KeysInTwoPartitions(Expressions):
         self.worker(*count)
         self.assertEqual(self.read("counts", 2)[1], ("ana", '{"n":2}'))
         misplaced = self.topic(("ana", "1", 1 - own), ("ana", "1", 1 - own), partitions=2)
-        self.assertRegex(self.preview(misplaced, *self.COUNT).err.decode(),
-                         f"warning: topic {misplaced}, partition {1 - own}, offset 0: .* the key 'ana' into partition {own}")
+        worker = self.worker("other", "--from", misplaced, "--to", "others", *self.COUNT)
+        self.read("others", 2)
+        self.assertRegex(worker.log(), f"warning: topic {misplaced}, partition {1 - own}, offset 0: .* the key 'ana' into partition {own}")
 
     def test_a_preview_and_a_worker_warn_once(self):
         topic = self.topic(("ana", "1", 0), ("ana", "1", 2), ("ana", "1", 2), ("ben", "1", 1), partitions=3)
