@@ -41,15 +41,6 @@ inline std::string state_topic_of(const std::string& connector) { return "connec
 inline std::string dead_letter_topic_of(const std::string& connector) {
   return state_topic_of(connector) + ".dead";
 }
-inline std::string quoted_for_shell(const std::string& word) {
-  if (word.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-")
-      == std::string::npos)
-    return word;
-  std::string out = "'";
-  for (const char c : word)
-    out += c == '\'' ? std::string{"'\\''"} : std::string{c};
-  return out + '\'';
-}
 inline std::string reset_command(const std::string& connector) {
   return "pessoa connect reset FILE " + connector + " --yes";
 }
