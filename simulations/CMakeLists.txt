@@ -144,8 +144,6 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/table_input.cpp
     workload/table_worker.cpp
   LINK pessoa_sim_core pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_streams pessoa_connect_runtime pessoa_client)
-# In a batch that has the operators' header, g++ 14 inlines emit() and warns of a pointer that is never used afterwards.
-set_source_files_properties(workload/stream_model.cpp workload/table_model.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_compile_definitions(pessoa_sim_world PRIVATE PESSOA_PROBES) # it has probes of its own
 
 # The command that `pessoa simulate` runs, built beside it. Scenarios are built in.

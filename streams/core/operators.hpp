@@ -39,10 +39,7 @@ protected:
   public:
     forwarder(const stream_operator& from, output to, const element& pattern)
         : from_(from), to_(to), record_(pattern) {}
-    void emit(const void* value) override {
-      record_.value = value;
-      from_.forward(to_, record_);
-    }
+    void emit(const void* value) override { emit_with_key(record_.key, value); }
     void emit_with_key(std::optional<std::string_view> key, const void* value) override {
       from_.forward(to_, {key, value, record_.time, record_.headers});
     }
