@@ -10,7 +10,7 @@
 #include <string_view>
 
 using namespace pessoa::cli;
-using Catch::Matchers::Contains;
+using Catch::Contains;
 using pessoa::shell_word;
 
 namespace {
