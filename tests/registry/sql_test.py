@@ -81,7 +81,7 @@ class Sql(RecordsWorld):
         self.work("placed", 1, "sql", "--decode", "INSERT INTO placed " + select)
         self.assertEqual(self.stored("placed"), [(self.shop("x"), b'{"id":1,"city":"Faro"}')])
         preview = Running(self, "sql", "--decode", "--follow", "SELECT city FROM shops", "--on-bad-record", "skip")
-        preview.until(lambda: preview.out == b'a\t{"city":"Faro"}\nb\t{"city":"Beja"}\nb\tnull\n')
+        preview.until(lambda: preview.out == b'a\tnull\na\t{"city":"Faro"}\nb\t{"city":"Beja"}\nb\tnull\n')
         self.assertEqual(preview.stop(), 0)
 
     def test_streams_are_joined_and_encoded(self):
