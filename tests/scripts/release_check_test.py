@@ -134,7 +134,8 @@ class ReleaseCheck(unittest.TestCase):
         self.assertEqual(self.check(1, "tests"), [A, B, C])
         self.assertIn("data race", Path(re.search(r"a sanitizer has written (.*)", self.output)[1]).read_text())
         self.behave(B)
-        self.assertEqual(self.check(3, "tests"), [B])
+        # A report does not name its test, so A is repeated too if its result was read after the report was written.
+        self.assertIn(self.check(3, "tests"), ([B], [A, B]))
 
     def test_a_stopped_check_leaves_no_process_and_continues(self):
         process = self.start_until_it_hangs(B)
