@@ -10,6 +10,7 @@ import unittest
 from collections import Counter
 
 from connect_servers import Postgres
+from rows import as_record
 from sql_oracle_test import ATTEMPT
 from sql_world import parse
 from statements import Generator, quoted
@@ -21,10 +22,11 @@ from tier import long_test
 SEED = int(os.environ.get("PESSOA_SEED", "1"))
 AT_ONCE = int(os.environ.get("PESSOA_AT_ONCE", "12"))  # twelve queries need about half a core
 PARTITIONS = {"orders": 2, "customers": 2, "payments": 1}
-# The lines of workers that show that a disturbance has had its effect.
+RELOAD = r"loading the joined table \S+ again"
+# The lines of workers that show that a disturbance has had its effect. A task prints its reread before it commits any result.
 RECOVERIES = {"rereads after missed deletions": "is read again, because it has missed deletions",
               "rereads for a changed statement": "is read again, because the statement has changed",
-              "reloads of a joined table": r"loading the joined table \S+ again"}
+              "reloads of a joined table": RELOAD}
 
 
 class Batch:
@@ -66,7 +68,16 @@ class Batch:
 
     def _forget(self, *tables):
         for table in tables:
-            self.world.delete_unseen(table, self.history.delete(table, 0.2))
+            rows = dict(self.history.rows[table])
+            tombstones = self.history.delete(table, 0.2)
+            # The same rows again answer the fetches that wait in their partitions, so that the tombstones do not.
+            self.world.put(table, [(key, as_record(rows[int(key)], random.Random(0))) for key, _ in tombstones])
+            self.world.delete_unseen(table, tombstones)
+
+    def _reloads(self, tables):
+        """The number that each worker has reported, of those that join one of these tables."""
+        return {worker: len(re.findall(RELOAD, worker.log())) for target, query in self.queries.items()
+                if query.joined_tables.intersection(tables) for worker in self.workers[target]}
 
     def truncation(self):
         self._write()
@@ -104,12 +115,20 @@ class Batch:
         self._start()
 
     def long_pause(self):
+        def missing_reload():
+            self.world.check_running()
+            return next((f"seed {self.seed}: no joined table is loaded again: {worker.process.args}\n{worker.log()[-1500:]}"
+                         for worker, count in self._reloads(tables).items() if count == before[worker]), "")
+
         self._signal(signal.SIGSTOP)
-        # These changes answer the fetches that wait, so that the tombstones do not.
         self._write()
         self._write()
-        self._forget("customers", *self.rng.sample(["orders", "payments"], self.rng.randrange(2)))
+        tables = ["customers", *self.rng.sample(["orders", "payments"], self.rng.randrange(2))]
+        self._forget(*tables)
+        before = self._reloads(tables)
         self._signal(signal.SIGCONT)
+        # A worker prints these warnings once a second, so its results can be right, and the next step can kill it, before that.
+        self.world.wait(missing_reload)
 
     def _expected(self):
         versions = {target: query.version for target, query in self.queries.items()}

@@ -48,6 +48,7 @@ class TableQuery:
         self.generator, self.shape, self.has_bad_rows = generator, shape, has_bad_rows
         self.tables, conditions, self.has_many_matches = generator.pick(*(each for each in SOURCES if each[1] or not is_joined))
         (self.first, self.first_table), *joined = self.tables.items()
+        self.joined_tables = {table for _, table in joined}
         self.source = f"{self.first_table} {self.first}"
         for count, ((alias, table), condition) in enumerate(zip(joined, conditions), 2):
             generator.use(**dict(list(self.tables.items())[:count]))
