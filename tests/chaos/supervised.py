@@ -53,7 +53,9 @@ def check_restarts(workers: Collection[Worker], faults: Counter[str]) -> None:
     node_faults = sum(count for name, count in faults.items() if name.startswith("nodes "))
     ends = sum((worker.own_ends for worker in workers), Counter[int]())
     print(f"restarts of workers that ended by themselves: {ends.total()}, by status {dict(ends)}")
-    expect(ends[GAVE_UP] <= 1 + node_faults // FAULTS_PER_HANG, f"calls of workers hung {ends[GAVE_UP]} times in {node_faults} faults")
     for worker in workers:
+        # Workers of one group have the same coordinator, so its failure can hang them all.
+        expect(worker.own_ends[GAVE_UP] <= 1 + node_faults // FAULTS_PER_HANG,
+               f"calls of a worker of {worker.log.name} hung {worker.own_ends[GAVE_UP]} times in {node_faults} faults")
         expect(worker.own_ends.total() <= 1 + node_faults,
                f"a worker of {worker.log.name} ended {worker.own_ends.total()} times in {node_faults} faults")

@@ -36,6 +36,9 @@ class Restarts(unittest.TestCase):
         with self.assertRaisesRegex(Trouble, "hung 2 times in 19 faults"):
             check_restarts(workers, Counter({"nodes killed": 19}))
 
+    def test_one_fault_may_hang_several_workers(self):
+        check_restarts(self.restarted("kill -ALRM $$", 1) + self.restarted("kill -ALRM $$", 1), Counter({"nodes killed": 1}))
+
 
 if __name__ == "__main__":
     unittest.main()
