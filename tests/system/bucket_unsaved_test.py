@@ -57,7 +57,8 @@ class Unsaved(BucketCommandWorld):
                               env=self.env) as writer:
             writer.stdin.write(b"open\n")
             writer.stdin.flush()
-            self.eventually(lambda: node.metric("pessoa_transactions_oldest_open_seconds"), lambda age: age > 0)
+            self.eventually(lambda: self.ok("topic", "describe", "a", "--output", "json").json()["partitions"][0],
+                            lambda first: first["highWatermark"] == 2)
             self.ok("produce", "a", "-p", "0", stdin=b"behind\n")
             held = self.status("--topic", "a")["partitions"][0]
             self.assertEqual((held["state"], held["uploadedEnd"]), ("waiting", 1))
