@@ -26,6 +26,12 @@ auto ending(std::shared_ptr<consumer_engine> core, std::shared_ptr<group_engine>
     of->remove(group.get());
   };
 }
+
+void collect_missed_deletions(consumer::state& own) {
+  if (!own.is_scan) return;
+  for (auto& each : own.core->take_missed_deletions())
+    if (each.is_certain) own.missed.push_back(std::move(each));
+}
 } // namespace
 
 std::string gap_message(const offset_gap& gap) {
@@ -440,12 +446,11 @@ result<void> consumer::state::note_ends() {
 }
 
 records consumer::state::cut_at_ends(records batch) {
-  if (is_scan)
-    for (auto& each : core->take_missed_deletions())
-      if (each.is_certain) missed.push_back(std::move(each));
   auto cut = ends.cut(std::move(batch));
   for (const auto& [at, offset] : cut.beyond) {
     const auto watch = core->deletions(at);
+    // The seek drops the findings that are not taken, and the watch does not repeat those that it has made.
+    collect_missed_deletions(*this);
     // Both fail only for a partition that is not assigned.
     (void)core->pause(at, true);
     (void)core->seek(at, offset, -1, watch);
@@ -460,6 +465,8 @@ void consumer::state::follow_positions() {
     if (const auto now = core->position(at); now.ok() && now->value_or(known) != known)
       moved.emplace_back(at, **now);
   report_gaps(); // those that the positions have passed
+  // Likewise: an answer without records can move a position to its end, and then no further poll asks.
+  collect_missed_deletions(*this);
   for (const auto& [at, position] : moved)
     if (ends.advance(at, position) && is_scan) (void)core->pause(at, true);
 }
