@@ -47,6 +47,8 @@ public:
   // Makes writes skip the page cache, and returns a block size: from now on their position, length and address in memory must
   // be multiples of it, and the file is not read. They still need sync(). 0: not supported here, and nothing has changed.
   virtual size_t bypass_page_cache() { return 0; }
+  // For asynchronous writes; -1: it has none.
+  [[nodiscard]] virtual int descriptor() const { return -1; }
   virtual result<void> truncate(uint64_t size) = 0;
   virtual result<uint64_t> size() const = 0;
 

@@ -2,6 +2,7 @@
 #include "schema/base/assert.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/seams/io_loop.hpp"
+#include "schema/seams/io_loop_events_posix.hpp"
 #include "schema/seams/io_loop_socket_posix.hpp"
 #include "schema/seams/process_posix.hpp"
 #include "schema/seams/tcp_stream_posix.hpp"
@@ -169,6 +170,7 @@ public:
   }
 
   kj::Timer& timer() override { return io_->provider->getTimer(); }
+  kj::UnixEventPort& event_port() { return io_->unixEventPort; }
 
   kj::Own<acceptor> accept_from(std::shared_ptr<listening_socket> socket) override {
     auto* real = dynamic_cast<listening_socket_posix*>(socket.get());
@@ -349,6 +351,12 @@ public:
 } // namespace
 
 std::unique_ptr<network> make_system_network() { return std::make_unique<network_posix>(); }
+
+kj::UnixEventPort& event_port_of(io_loop& loop) {
+  auto* real = dynamic_cast<io_loop_posix*>(&loop);
+  PESSOA_ASSERT(real != nullptr, "a loop of another network");
+  return real->event_port();
+}
 
 void run_on(io_loop& loop, std::function<void()> task) {
   struct outcome {
