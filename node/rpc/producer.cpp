@@ -16,6 +16,8 @@ using outcome = kj::Promise<result<produced>>;
 // Enough for thousands of new partitions to open.
 constexpr duration hold_max = std::chrono::seconds{20};
 
+constexpr size_t produced_words = 16; // without a size, Cap'n Proto clears 8 KiB for each response
+
 struct produce_kind {
   using value = produced;
   using outcomes = wire::ProduceOutcomes;
@@ -76,7 +78,8 @@ private:
     return send_within_quota(std::move(request), to.at_least, [&] { allow_cancellation(context); })
         .then([context](result<produced> stored) mutable {
           if (!stored) return refuse(context, stored.error());
-          produce_kind::write(*stored, context.getResults().initResult());
+          produce_kind::write(*stored,
+                              context.getResults(capnp::MessageSize{produced_words, 0}).initResult());
         });
   }
 

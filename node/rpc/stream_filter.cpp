@@ -80,28 +80,44 @@ void stream_filter::answer(std::string refusal) {
 kj::Promise<size_t> stream_filter::tryRead(void* buffer, size_t min_bytes, size_t max_bytes) {
   PESSOA_ASSERT(min_bytes <= max_bytes, min_bytes, max_bytes);
   reading_ = false;
-  return reads_.wrap(step(static_cast<kj::byte*>(buffer), min_bytes, max_bytes, 0));
+  auto* out = static_cast<kj::byte*>(buffer);
+  const auto done = take_buffered(out, min_bytes, max_bytes, 0);
+  if (done >= min_bytes && !refused()) return done;
+  return reads_.wrap(step(out, min_bytes, max_bytes, done));
 }
 
-// Goes on from where the stream is until `min_bytes` are handed out or something has to be waited for.
+// Goes on from where the stream is until `min_bytes` are handed out.
 kj::Promise<size_t> stream_filter::step(kj::byte* out, size_t min_bytes, size_t max_bytes, size_t done) {
-  for (;;) {
-    if (refused()) return as_disconnected(refusal_);
-    if (done >= min_bytes) return done;
+  done = take_buffered(out, min_bytes, max_bytes, done);
+  if (refused()) return as_disconnected(refusal_);
+  if (done >= min_bytes) return done;
+  if (place_ == place::admission) return await_budget(out, min_bytes, max_bytes, done);
+  if (place_ == place::body) return read_body(out, min_bytes, max_bytes, done);
+  return fill_buffer(out, min_bytes, max_bytes, done);
+}
+
+// The same until something has to be waited for, or the stream is refused. Returns the new `done`.
+size_t stream_filter::take_buffered(kj::byte* out, size_t min_bytes, size_t max_bytes, size_t done) {
+  while (!refused() && done < min_bytes) {
     switch (place_) {
     case place::between:
       ticket_.release();
       message_bytes_ = 0;
-      if (buffered() == 0) return fill_buffer(out, min_bytes, max_bytes, done);
+      if (buffered() == 0) return done;
       place_ = place::header;
       message_began_ = loop_.timer().now();
       break;
     case place::header:
-      if (buffered() < word_bytes) return fill_buffer(out, min_bytes, max_bytes, done);
-      if (auto bad = judge_first_word(); bad.code != ec::none) return refuse_read(std::move(bad));
-      if (buffered() < table_bytes()) return fill_buffer(out, min_bytes, max_bytes, done);
-      if (auto bad = judge_sizes(); bad.code != ec::none) return refuse_read(std::move(bad));
-      return admit(out, min_bytes, max_bytes, done);
+      if (!accept_header()) return done;
+      place_ = place::admission;
+      break;
+    case place::admission: {
+      auto ticket = budget().try_acquire(message_bytes_);
+      if (!ticket) return done;
+      ticket_ = std::move(*ticket);
+      place_ = place::table;
+      break;
+    }
     case place::table: {
       auto count = hand_out_buffer(out + done, std::min<uint64_t>(max_bytes - done, table_left_));
       done += count;
@@ -110,7 +126,7 @@ kj::Promise<size_t> stream_filter::step(kj::byte* out, size_t min_bytes, size_t 
       break;
     }
     case place::body: {
-      if (buffered() == 0) return read_body(out, min_bytes, max_bytes, done);
+      if (buffered() == 0) return done;
       auto count = hand_out_buffer(out + done, std::min<uint64_t>(max_bytes - done, body_left_));
       done += count;
       body_left_ -= count;
@@ -119,6 +135,25 @@ kj::Promise<size_t> stream_filter::step(kj::byte* out, size_t min_bytes, size_t 
     }
     }
   }
+  return done;
+}
+
+// False: the segment table is incomplete, or the stream is refused.
+bool stream_filter::accept_header() {
+  if (buffered() < word_bytes) return false;
+  auto bad = judge_first_word();
+  if (bad.code == ec::none && buffered() < table_bytes()) return false;
+  if (bad.code == ec::none) bad = judge_sizes();
+  if (bad.code == ec::none && !logged_in_ && messages_ >= options_.messages_before_login_max)
+    bad = {ec::denied,
+           "more than " + std::to_string(options_.messages_before_login_max) + " messages before the login"};
+  if (bad.code != ec::none) {
+    refuse_read(std::move(bad));
+    return false;
+  }
+  ++messages_;
+  if (options_.traffic) options_.traffic->messages.fetch_add(1, std::memory_order_relaxed);
+  return true;
 }
 
 kj::Promise<size_t> stream_filter::fill_buffer(kj::byte* out, size_t min_bytes, size_t max_bytes,
@@ -151,9 +186,8 @@ kj::Promise<size_t> stream_filter::read_body(kj::byte* out, size_t min_bytes, si
   reading_ = true;
   last_byte_ = loop_.timer().now();
   watch();
-  // One byte at least, so that progress is seen; as much as the message has left, and not a byte of the next
-  // one.
-  return inner_->tryRead(out + done, 1, std::min<uint64_t>(max_bytes - done, body_left_))
+  // One byte at least, so that progress is seen; bytes of the next message go into the buffer, which is empty.
+  return inner_->tryRead(out + done, 1, std::min<uint64_t>(max_bytes - done, body_left_ + buffer_bytes))
       .then([=, this](size_t count) -> kj::Promise<size_t> {
         reading_ = false;
         if (count == 0)
@@ -161,29 +195,24 @@ kj::Promise<size_t> stream_filter::read_body(kj::byte* out, size_t min_bytes, si
               {ec::disconnected, "the peer disconnected after " + std::to_string(message_bytes_ - body_left_)
                                      + " of a message's " + std::to_string(message_bytes_) + " bytes"});
         saw_bytes(count);
-        body_left_ -= count;
+        const auto of_body = std::min<uint64_t>(count, body_left_);
+        buffer_begin_ = 0;
+        buffer_end_ = count - of_body;
+        std::memcpy(buffer_, out + done + of_body, buffer_end_);
+        body_left_ -= of_body;
         if (body_left_ == 0) place_ = place::between;
-        return step(out, min_bytes, max_bytes, done + count);
+        return step(out, min_bytes, max_bytes, done + of_body);
       });
 }
 
-kj::Promise<size_t> stream_filter::admit(kj::byte* out, size_t min_bytes, size_t max_bytes, size_t done) {
-  if (!logged_in_ && messages_ >= options_.messages_before_login_max)
-    return refuse_read({ec::denied, "more than " + std::to_string(options_.messages_before_login_max)
-                                        + " messages before the login"});
-  ++messages_;
-  if (options_.traffic) options_.traffic->messages.fetch_add(1, std::memory_order_relaxed);
-  auto go_on = [=, this](byte_budget::ticket ticket) {
+kj::Promise<size_t> stream_filter::await_budget(kj::byte* out, size_t min_bytes, size_t max_bytes,
+                                                size_t done) {
+  auto since = loop_.timer().now();
+  return budget().acquire(loop_, message_bytes_).then([=, this](byte_budget::ticket ticket) {
+    message_began_ += loop_.timer().now() - since;
     ticket_ = std::move(ticket);
     place_ = place::table;
     return step(out, min_bytes, max_bytes, done);
-  };
-  auto& budget = logged_in_ ? *after_login_ : *before_login_;
-  if (auto at_once = budget.try_acquire(message_bytes_)) return go_on(std::move(*at_once));
-  auto since = loop_.timer().now();
-  return budget.acquire(loop_, message_bytes_).then([this, go_on, since](byte_budget::ticket ticket) mutable {
-    message_began_ += loop_.timer().now() - since;
-    return go_on(std::move(ticket));
   });
 }
 

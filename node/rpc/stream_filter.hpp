@@ -67,6 +67,8 @@ public:
   kj::Promise<void> linger(duration patience);
 
   // -- kj::AsyncIoStream ---
+  // Once it has `min_bytes`, a read goes no further than to the end of the segment table or body at hand. A table comes whole
+  // if there is room for it. With room beyond a body, the read that completes it also learns whether more has arrived.
   kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override;
   kj::Promise<void> write(const void* buffer, size_t size) override;
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override;
@@ -87,12 +89,15 @@ private:
   // The buffer for headers: small, because each idle connection has one.
   static constexpr size_t buffer_bytes = 2048;
   static_assert(buffer_bytes >= 4 * (segments_ever + 2));
-  enum class place { between, header, table, body };
+  enum class place { between, header, admission, table, body };
 
   kj::Promise<size_t> step(kj::byte* out, size_t min_bytes, size_t max_bytes, size_t done);
   kj::Promise<size_t> fill_buffer(kj::byte* out, size_t min_bytes, size_t max_bytes, size_t done);
   kj::Promise<size_t> read_body(kj::byte* out, size_t min_bytes, size_t max_bytes, size_t done);
-  kj::Promise<size_t> admit(kj::byte* out, size_t min_bytes, size_t max_bytes, size_t done);
+  kj::Promise<size_t> await_budget(kj::byte* out, size_t min_bytes, size_t max_bytes, size_t done);
+  size_t take_buffered(kj::byte* out, size_t min_bytes, size_t max_bytes, size_t done);
+  bool accept_header();
+  [[nodiscard]] byte_budget& budget() const { return logged_in_ ? *after_login_ : *before_login_; }
   size_t hand_out_buffer(kj::byte* out, size_t count);
   [[nodiscard]] size_t buffered() const { return buffer_end_ - buffer_begin_; }
   [[nodiscard]] size_t table_bytes() const; // of the header at hand; requires its first word

@@ -1,9 +1,26 @@
 #include "node/rpc/zero_copy_network.hpp"
 
-#include <array>
-#include <deque>
+#include "schema/base/endian.hpp"
+
+#include <capnp/serialize.h>
+#include <kj/debug.h>
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
 
 namespace pessoa::node {
+
+namespace {
+
+// A write's messages are freed together, so it ends with the one that reaches either limit.
+constexpr size_t write_bytes_max = 256u << 10, write_messages_max = 64;
+// Room beyond a body, so that the stream needs no further read to find the socket empty.
+constexpr size_t spare_words = 1;
+
+size_t segment_table_bytes(size_t segments) { return (segments / 2 + 1) * sizeof(capnp::word); }
+
+} // namespace
 
 bool data_writer::can_refer_to(const bytes& data) {
   return data.size() >= referenced_bytes_min
@@ -18,109 +35,161 @@ capnp::Orphan<capnp::Data> data_writer::make(capnp::Orphanage orphanage, const b
   return orphanage.referenceExternalData(view);
 }
 
-// Cap'n Proto writes messages in their order, with each segment as one piece.
-class zero_copy_network::padding_stream final : public kj::AsyncIoStream {
+class zero_copy_network::incoming final : public capnp::IncomingRpcMessage {
 public:
-  using piece = kj::ArrayPtr<const kj::byte>;
+  incoming(kj::Array<capnp::word> words, capnp::ReaderOptions options)
+      : words_(kj::mv(words)), reader_(words_.asPtr(), options) {}
 
-  explicit padding_stream(kj::AsyncIoStream& inner) : inner_(inner) {}
-
-  void expect(const std::vector<bytes>& buffers) {
-    unwritten_.insert(unwritten_.end(), buffers.begin(), buffers.end());
-  }
-
-  // Of the write in progress, which Cap'n Proto 1 has taken out of its queue. Always 0 with earlier versions.
-  [[nodiscard]] size_t dequeued_bytes() const { return dequeued_bytes_; }
-
-  kj::Promise<void> write(kj::ArrayPtr<const piece> pieces) override {
-    if constexpr (CAPNP_VERSION_MAJOR < 1) return write_padded(pieces);
-    for (const auto& each : pieces)
-      dequeued_bytes_ += each.size();
-    return write_padded(pieces).attach(kj::defer([this] { dequeued_bytes_ = 0; }));
-  }
-
-  kj::Promise<void> write_padded(kj::ArrayPtr<const piece> pieces) {
-    if (unwritten_.empty()) return inner_.write(pieces);
-    static constexpr std::array<kj::byte, sizeof(capnp::word)> zeros{};
-    kj::Vector<piece> padded;
-    std::vector<bytes> held;
-    for (const auto& each : pieces) {
-      if (unwritten_.empty() || each.begin() != unwritten_.front().data()) {
-        padded.add(each);
-        continue;
-      }
-      const auto size = held.emplace_back(std::move(unwritten_.front())).size();
-      unwritten_.pop_front();
-      padded.add(each.slice(0, size));
-      if (size < each.size()) padded.add(zeros.data(), each.size() - size);
-    }
-    auto written = inner_.write(padded.asPtr());
-    return written.attach(kj::mv(padded), std::move(held));
-  }
-
-  kj::Promise<void> write(const void* buffer, size_t size) override { return inner_.write(buffer, size); }
-  kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override {
-    return inner_.tryRead(buffer, min_bytes, max_bytes);
-  }
-  kj::Promise<void> whenWriteDisconnected() override { return inner_.whenWriteDisconnected(); }
-  void shutdownWrite() override { inner_.shutdownWrite(); }
-  void abortRead() override { inner_.abortRead(); }
+  capnp::AnyPointer::Reader getBody() override { return reader_.getRoot<capnp::AnyPointer>(); }
+  size_t sizeInWords() override { return words_.size() - spare_words; }
 
 private:
-  kj::AsyncIoStream& inner_;
-  std::deque<bytes> unwritten_; // in the order of their segments
-  size_t dequeued_bytes_ = 0;
+  kj::Array<capnp::word> words_;
+  capnp::FlatArrayMessageReader reader_;
 };
 
-class zero_copy_network::message final : public capnp::OutgoingRpcMessage {
+// May outlive the network, but is not sent then.
+class zero_copy_network::outgoing final : public capnp::OutgoingRpcMessage, public kj::Refcounted {
 public:
-  message(kj::Own<capnp::OutgoingRpcMessage> inner, shared_buffers buffers, padding_stream& stream)
-      : buffers_(std::move(buffers)), inner_(kj::mv(inner)), stream_(stream) {}
+  outgoing(zero_copy_network& network, kj::uint first_segment_words, shared_buffers buffers)
+      : network_(network), buffers_(std::move(buffers)),
+        builder_(first_segment_words == 0 ? capnp::SUGGESTED_FIRST_SEGMENT_WORDS : first_segment_words) {}
 
-  capnp::AnyPointer::Builder getBody() override { return inner_->getBody(); }
-  size_t sizeInWords() override { return inner_->sizeInWords(); }
+  capnp::AnyPointer::Builder getBody() override { return builder_.getRoot<capnp::AnyPointer>(); }
+  size_t sizeInWords() override { return builder_.sizeInWords(); }
   void send() override {
-    inner_->send(); // writes in a later turn of the loop
-    stream_.expect(*buffers_);
+    const auto words = sizeInWords();
+    KJ_REQUIRE(words < network_.options_.traversalLimitInWords, "a message is too large to be sent", words);
+    sent_bytes_ = words * sizeof(capnp::word);
+    network_.send(kj::addRef(*this));
+  }
+
+  [[nodiscard]] size_t sent_bytes() const { return sent_bytes_; }
+  size_t table_bytes() { return segment_table_bytes(builder_.getSegmentsForOutput().size()); }
+
+  // Requires: `table` has table_bytes() zeros.
+  void frame(uint8_t* table, std::vector<kj::ArrayPtr<const kj::byte>>& pieces) {
+    static constexpr std::array<kj::byte, sizeof(capnp::word)> zeros{};
+    const auto segments = builder_.getSegmentsForOutput();
+    pieces.emplace_back(table, segment_table_bytes(segments.size()));
+    store_le(table, static_cast<uint32_t>(segments.size() - 1));
+    size_t next_buffer = 0; // the buffers are in the order of their segments
+    for (size_t i = 0; i < segments.size(); ++i) {
+      store_le(table + 4 * (i + 1), static_cast<uint32_t>(segments[i].size()));
+      const auto whole = segments[i].asBytes();
+      const bool is_buffer =
+          buffers_ && next_buffer < buffers_->size() && (*buffers_)[next_buffer].data() == whole.begin();
+      const auto size = is_buffer ? (*buffers_)[next_buffer++].size() : whole.size();
+      pieces.emplace_back(whole.begin(), size);
+      if (size < whole.size()) pieces.emplace_back(zeros.data(), whole.size() - size);
+    }
   }
 
 private:
-  shared_buffers buffers_;
-  kj::Own<capnp::OutgoingRpcMessage> inner_;
-  padding_stream& stream_;
+  zero_copy_network& network_;
+  shared_buffers buffers_; // null: it refers to none
+  capnp::MallocMessageBuilder builder_;
+  size_t sent_bytes_ = 0;
 };
 
 class zero_copy_network::connection final : public Connection {
 public:
-  connection(kj::Own<Connection> inner, zero_copy_network& network)
-      : inner_(kj::mv(inner)), network_(network) {}
+  explicit connection(zero_copy_network& network) : network_(network) {
+    peer_.initRoot<capnp::rpc::twoparty::VatId>().setSide(capnp::rpc::twoparty::Side::CLIENT);
+  }
+  KJ_DISALLOW_COPY(connection);
+  ~connection() noexcept(false) { network_.disconnect_->fulfill(); }
 
   kj::Own<capnp::OutgoingRpcMessage> newOutgoingMessage(kj::uint first_segment_words) override {
-    auto made = inner_->newOutgoingMessage(first_segment_words);
-    auto* buffers = std::exchange(network_.next_buffers_, nullptr);
-    if (buffers == nullptr) return made;
-    *buffers = std::make_shared<std::vector<bytes>>();
-    return kj::heap<message>(kj::mv(made), *buffers, *network_.stream_);
+    shared_buffers buffers;
+    if (auto* wanted = std::exchange(network_.next_buffers_, nullptr))
+      buffers = *wanted = std::make_shared<std::vector<bytes>>();
+    return kj::refcounted<outgoing>(network_, first_segment_words, std::move(buffers));
   }
 
-  capnp::rpc::twoparty::VatId::Reader getPeerVatId() override { return inner_->getPeerVatId(); }
-  kj::Promise<kj::Maybe<kj::Own<capnp::IncomingRpcMessage>>> receiveIncomingMessage() override {
-    return inner_->receiveIncomingMessage();
+  capnp::rpc::twoparty::VatId::Reader getPeerVatId() override {
+    return peer_.getRoot<capnp::rpc::twoparty::VatId>();
   }
-  kj::Promise<void> shutdown() override { return inner_->shutdown(); }
+  kj::Promise<received> receiveIncomingMessage() override {
+    return kj::evalNow([this] { return network_.receive(); });
+  }
+  kj::Promise<void> shutdown() override { return network_.shut_down(); }
 
 private:
-  kj::Own<Connection> inner_;
   zero_copy_network& network_;
+  capnp::MallocMessageBuilder peer_{4};
 };
 
 zero_copy_network::zero_copy_network(kj::AsyncIoStream& stream, capnp::ReaderOptions options)
-    : stream_(kj::heap<padding_stream>(stream)),
-      inner_(*stream_, capnp::rpc::twoparty::Side::SERVER, options) {}
+    : zero_copy_network(stream, options, kj::newPromiseAndFulfiller<void>()) {}
+
+zero_copy_network::zero_copy_network(kj::AsyncIoStream& stream, capnp::ReaderOptions options,
+                                     kj::PromiseFulfillerPair<void> disconnect)
+    : stream_(stream), options_(options), disconnected_(disconnect.promise.fork()),
+      disconnect_(kj::mv(disconnect.fulfiller)) {}
 
 zero_copy_network::~zero_copy_network() noexcept(false) = default;
 
-size_t zero_copy_network::queued_bytes() { return inner_.getCurrentQueueSize() + stream_->dequeued_bytes(); }
+kj::Promise<zero_copy_network::received> zero_copy_network::receive() {
+  return stream_.tryRead(table_.data(), sizeof(capnp::word), sizeof table_)
+      .then([this](size_t count) -> kj::Promise<received> {
+        if (count == 0) return received{};
+        return receive_body(count);
+      });
+}
+
+kj::Promise<zero_copy_network::received> zero_copy_network::receive_body(size_t table_bytes) {
+  const auto table = kj::arrayPtr(table_.data(), table_bytes / sizeof(capnp::word));
+  KJ_REQUIRE(table_bytes == segment_table_bytes(size_t{load_le<uint32_t>(table.asBytes().begin())} + 1),
+             "the stream has not delivered one whole segment table", table_bytes);
+  auto words = kj::heapArray<capnp::word>(capnp::expectedSizeInWordsFromPrefix(table) + spare_words);
+  std::memcpy(words.asBytes().begin(), table.begin(), table_bytes);
+  auto room = words.slice(table.size(), words.size()).asBytes();
+  const auto body_bytes = room.size() - spare_words * sizeof(capnp::word);
+  return stream_.tryRead(room.begin(), body_bytes, room.size())
+      .then([this, body_bytes, words = kj::mv(words)](size_t count) mutable {
+        KJ_REQUIRE(count == body_bytes, "the stream has not delivered one whole message", count, body_bytes);
+        return received{kj::Own<capnp::IncomingRpcMessage>{kj::heap<incoming>(kj::mv(words), options_)}};
+      });
+}
+
+void zero_copy_network::send(kj::Own<outgoing> message) {
+  if (is_closed_) return;
+  queued_bytes_ += message->sent_bytes();
+  queue_.push_back(kj::mv(message));
+  if (queue_.size() > 1) return;
+  writer_ = kj::evalLater([this] { return write_queue(); }).eagerlyEvaluate([this](kj::Exception&&) {
+    is_closed_ = true;
+    disconnect_->fulfill();
+  });
+}
+
+kj::Promise<void> zero_copy_network::write_queue() {
+  size_t count = 0, size = 0, tables_size = 0;
+  for (; count < std::min(queue_.size(), write_messages_max) && size < write_bytes_max; ++count) {
+    size += queue_[count]->sent_bytes();
+    tables_size += queue_[count]->table_bytes();
+  }
+  tables_.assign(tables_size, 0);
+  pieces_.clear();
+  for (size_t i = 0, at = 0; i < count; at += queue_[i++]->table_bytes())
+    queue_[i]->frame(&tables_[at], pieces_);
+  return stream_.write(kj::arrayPtr(pieces_.data(), pieces_.size()).asConst())
+      .then([this, count, size]() -> kj::Promise<void> {
+        queued_bytes_ -= size;
+        for (size_t i = 0; i < count; ++i)
+          queue_.pop_front();
+        if (queue_.empty()) return kj::READY_NOW;
+        return write_queue();
+      });
+}
+
+kj::Promise<void> zero_copy_network::shut_down() {
+  is_closed_ = true;
+  return std::exchange(writer_, kj::READY_NOW).then([this] {
+    if (queue_.empty()) stream_.shutdownWrite(); // or a write has failed
+  });
+}
 
 data_writer zero_copy_network::begin_response(kj::FunctionParam<void()> init_results) {
   shared_buffers buffers;
@@ -137,9 +206,8 @@ zero_copy_network::connect(capnp::rpc::twoparty::VatId::Reader /*peer*/) {
 }
 
 kj::Promise<kj::Own<zero_copy_network::Connection>> zero_copy_network::accept() {
-  return inner_.accept().then([this](kj::Own<Connection> accepted) -> kj::Own<Connection> {
-    return kj::heap<connection>(kj::mv(accepted), *this);
-  });
+  if (std::exchange(is_accepted_, true)) return kj::NEVER_DONE;
+  return kj::Own<Connection>{kj::heap<connection>(*this)};
 }
 
 } // namespace pessoa::node

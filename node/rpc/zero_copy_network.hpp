@@ -1,16 +1,22 @@
-// Cap'n Proto's two-party network, with messages that refer to large buffers instead of copying them.
+// The server's side of Cap'n Proto's two-party network, with messages that refer to large buffers instead of copying them.
 //
-// Cap'n Proto takes an external buffer as a segment, but does not own it, and sends it up to the next word boundary. So a
-// message holds its buffers until they are written, and the stream sends zeros in place of the bytes behind them.
+// Cap'n Proto takes an external buffer as a segment, but does not own it, and counts it up to the next word boundary. So a
+// message holds its buffers until they are written, and zeros are sent in place of the bytes behind them.
+//
+// It frames the messages itself, with far fewer promises than Cap'n Proto's own network. Messages that are sent at the same
+// moment share a write.
 //
 // Lives on one loop.
 #pragma once
 
 #include "schema/base/bytes.hpp"
+#include "schema/limits.hpp"
 
 #include <capnp/rpc-twoparty.h>
 #include <kj/function.h>
 
+#include <array>
+#include <deque>
 #include <memory>
 #include <vector>
 
@@ -40,7 +46,7 @@ private:
 
 class zero_copy_network final : public capnp::TwoPartyVatNetworkBase {
 public:
-  // The server's side. `stream` must outlive it.
+  // `stream` must outlive it, and must cut its reads as stream_filter does.
   zero_copy_network(kj::AsyncIoStream& stream, capnp::ReaderOptions options);
   ~zero_copy_network() noexcept(false);
 
@@ -48,20 +54,41 @@ public:
   // the peer.
   data_writer begin_response(kj::FunctionParam<void()> init_results);
 
-  kj::Promise<void> on_disconnect() { return inner_.onDisconnect(); }
-  [[nodiscard]] size_t queued_bytes(); // with those that are being written
+  // Resolves when Cap'n Proto has let go of the connection, or a write has failed.
+  kj::Promise<void> on_disconnect() { return disconnected_.addBranch(); }
+  [[nodiscard]] size_t queued_bytes() const { return queued_bytes_; } // with those that are being written
 
   kj::Maybe<kj::Own<Connection>> connect(capnp::rpc::twoparty::VatId::Reader peer) override;
   kj::Promise<kj::Own<Connection>> accept() override;
 
 private:
-  class padding_stream;
   class connection;
-  class message;
+  class incoming;
+  class outgoing;
+  using received = kj::Maybe<kj::Own<capnp::IncomingRpcMessage>>;
 
-  kj::Own<padding_stream> stream_;
-  capnp::TwoPartyVatNetwork inner_;
-  shared_buffers* next_buffers_ = nullptr; // within begin_response(), until a message is made
+  zero_copy_network(kj::AsyncIoStream& stream, capnp::ReaderOptions options,
+                    kj::PromiseFulfillerPair<void> disconnect);
+  kj::Promise<received> receive();
+  kj::Promise<received> receive_body(size_t table_bytes);
+  void send(kj::Own<outgoing> message);
+  kj::Promise<void> write_queue();
+  kj::Promise<void> shut_down();
+
+  kj::AsyncIoStream& stream_;
+  const capnp::ReaderOptions options_;
+  kj::ForkedPromise<void> disconnected_;
+  kj::Own<kj::PromiseFulfiller<void>> disconnect_;
+  bool is_accepted_ = false;
+  std::array<capnp::word, rpc_segments_max / 2 + 1> table_{}; // of the message that is being read
+
+  std::deque<kj::Own<outgoing>> queue_; // until they are written
+  size_t queued_bytes_ = 0;
+  std::vector<uint8_t> tables_;                      // of the write under way
+  std::vector<kj::ArrayPtr<const kj::byte>> pieces_; // likewise
+  bool is_closed_ = false;                           // for further messages
+  kj::Promise<void> writer_ = kj::READY_NOW;         // runs while `queue_` is not empty
+  shared_buffers* next_buffers_ = nullptr;           // within begin_response(), until a message is made
 };
 
 } // namespace pessoa::node
