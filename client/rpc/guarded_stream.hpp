@@ -1,9 +1,13 @@
-// A byte stream that checks the node's data before Cap'n Proto reads it: recognises other protocols on a
-// wrong port, and refuses messages with an invalid segment table or above the agreed size.
+// The messages of one connection, for Cap'n Proto's RPC. Checks the node's data before Cap'n Proto reads it: recognises other
+// protocols on a wrong port, and refuses messages with an invalid segment table or above the agreed size.
+//
+// Each call ends with a `Finish` message, which would cost a write here and a wake-up of the node. After results without
+// capabilities it frees only an entry of the node's table, so it waits for the next message, for however long.
 #pragma once
 
 #include "pessoa/error.hpp"
 
+#include <capnp/serialize-async.h>
 #include <kj/async-io.h>
 
 #include <memory>
@@ -40,7 +44,7 @@ private:
   uint64_t body_bytes_ = 0; // still to pass by unread
 };
 
-kj::Own<kj::AsyncIoStream> guard_stream(kj::Own<kj::AsyncIoStream> stream, size_t message_bytes_max,
-                                        std::shared_ptr<guard_findings> findings);
+kj::Own<capnp::MessageStream> guard_stream(kj::Own<kj::AsyncIoStream> stream, size_t message_bytes_max,
+                                           std::shared_ptr<guard_findings> findings);
 
 } // namespace pessoa::client

@@ -77,7 +77,7 @@ public:
 private:
   // Destroyed from the bottom to the top: capabilities, system, network, stream.
   struct connection {
-    kj::Own<kj::AsyncIoStream> stream;
+    kj::Own<capnp::MessageStream> stream;
     kj::Own<capnp::TwoPartyVatNetwork> network;
     kj::Maybe<capnp::RpcSystem<capnp::rpc::twoparty::VatId>> system;
     kj::Maybe<wire::Bootstrap::Client> bootstrap;
