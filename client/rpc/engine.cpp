@@ -18,11 +18,15 @@ engine::engine(environment env, client_config config)
     : env_(env), config_(std::move(config)), backoff_{config_.backoff, config_.backoff_max},
       refresh_alarm_(*env.loop, *env.time, [this] { ask_metadata(); }),
       redial_alarm_(*env.loop, *env.time, [this] { tell_parts(); }),
+      calls_alarm_(*env.loop, *env.time, [this] { check_calls(); }),
       tasks_(std::make_unique<kj::TaskSet>(static_cast<kj::TaskSet::ErrorHandler&>(*this))) {
   if (auto raw = parse_uuid(config_.cluster)) cluster_ = cluster_id{*raw};
 }
 
-engine::~engine() noexcept(false) = default;
+engine::~engine() noexcept(false) {
+  for (const auto& [time, call] : watched_calls_)
+    call->forget_engine();
+}
 
 void engine::taskFailed(kj::Exception&&) {} // what matters was turned into an error before it came here
 
@@ -77,6 +81,12 @@ void engine::stop() {
   for (auto& entry : slots_)
     if (entry.second.current) entry.second.current->kill(why);
   slots_.clear();
+  std::vector<std::shared_ptr<link>> in_use; // a control link that was left may still have calls
+  for (const auto& [time, call] : watched_calls_)
+    in_use.push_back(call->at());
+  for (const auto& each : in_use)
+    each->kill(why);
+  calls_alarm_.stop();
   refresh_alarm_.stop();
   redial_alarm_.stop();
 }
@@ -263,6 +273,52 @@ void engine::tell_control_waiters(const got_link& got) {
     waiter->fulfill(got_link{got});
 }
 
+engine::watched_call::watched_call(engine& cluster, std::shared_ptr<link> at, duration extra,
+                                   duration asked_to_wait)
+    : cluster_(&cluster), at_(std::move(at)), limit_(cluster.config_.request_timeout + extra),
+      slow_after_(std::min<duration>(silence, cluster.config_.request_timeout / 2) + asked_to_wait),
+      place_(cluster.watched_calls_.emplace(cluster.now() + slow_after_, this)) {
+  if (!cluster.stopped_) cluster.calls_alarm_.set(place_->first);
+}
+
+engine::watched_call::~watched_call() {
+  if (cluster_ == nullptr) return;
+  cluster_->watched_calls_.erase(place_);
+  if (is_slow_ && --cluster_->slow_nodes_[at_->node()] == 0) cluster_->slow_nodes_.erase(at_->node());
+}
+
+void engine::watched_call::move_to(instant next) {
+  cluster_->watched_calls_.erase(place_);
+  place_ = cluster_->watched_calls_.emplace(next, this);
+}
+
+void engine::watched_call::time_is_up() {
+  // The end of a link may destroy this object.
+  auto& cluster = *cluster_;
+  const auto at = at_;
+  if (std::exchange(is_slow_, true)) {
+    move_to(instant::max());
+    const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(limit_).count();
+    return at->kill(
+        {ec::disconnected, at->address() + " gave no answer within " + std::to_string(ms) + " ms"});
+  }
+  move_to(cluster.now() + (limit_ - slow_after_));
+  ++cluster.slow_nodes_[at->node()];
+  cluster.drop_gone_nodes(); // the word that it is down may have come before
+  if (auto control = cluster.control(); control && control->node() == at->node())
+    cluster.probe_control(control);
+  cluster.leader_moved();
+}
+
+void engine::check_calls() {
+  while (!stopped_ && !watched_calls_.empty()) {
+    const auto [time, call] = *watched_calls_.begin();
+    if (time == instant::max()) return;
+    if (time > now()) return calls_alarm_.set(time);
+    call->time_is_up();
+  }
+}
+
 error engine::why_thrown(link& at, const kj::Exception& e) {
   if (at.failure()) {
     auto why = *at.failure();
@@ -302,15 +358,15 @@ std::optional<error> engine::judge_question(bool always, const error& e, const s
 
 result<std::shared_ptr<link>> engine::leader(link_role role, const known_topic& topic, int32_t partition) {
   if (stopped_) return {ec::shutting_down, "the cluster's connection was closed"};
-  auto name = to_string(topic_partition{topic.info.name, partition});
+  const auto name = [&] { return to_string(topic_partition{topic.info.name, partition}); };
   if (partition < 0 || static_cast<size_t>(partition) >= topic.info.partitions.size()) {
     refresh(); // it may have been added since
-    return {ec::unknown_partition, "there is no partition " + name};
+    return {ec::unknown_partition, "there is no partition " + name()};
   }
   auto id = topic.info.partitions[static_cast<size_t>(partition)].leader;
   if (id < 0) {
     leader_moved();
-    return {ec::leader_not_available, name + " has no leader"};
+    return {ec::leader_not_available, name() + " has no leader"};
   }
   // A node that serves us is reachable where we reach it, whatever it says of its address.
   std::string address;
@@ -319,7 +375,7 @@ result<std::shared_ptr<link>> engine::leader(link_role role, const known_topic& 
   if (address.empty()) {
     refresh();
     return {ec::leader_not_available,
-            "node " + std::to_string(id) + ", which leads " + name + ", has no known address"};
+            "node " + std::to_string(id) + ", which leads " + name() + ", has no known address"};
   }
   auto& place = slots_[{role, id}];
   if (place.current && place.current->ready()) return place.current;

@@ -142,28 +142,13 @@ public:
 
   // Runs a call to its end: turns exceptions into errors, and ends the link when request.timeout.ms and
   // `extra` pass unanswered. If a node is silent for a second longer than it was asked to wait, other nodes
-  // are asked whether it is down.
+  // are asked whether it is down. Requires: `call` ends when the link does.
   template <class T>
   kj::Promise<result<T>> guarded(std::shared_ptr<link> at, kj::Promise<result<T>> call, duration extra = {},
                                  duration asked_to_wait = {}) {
-    auto limit = config_.request_timeout + extra;
-    auto soon = std::min<duration>(silence, config_.request_timeout / 2) + asked_to_wait;
-    auto watch = kj::heap<slow_call>(*this, at->node());
-    auto late = after(soon)
-                    .then([this, &watch = *watch, rest = limit - soon] {
-                      watch.begin();
-                      return after(rest);
-                    })
-                    .then([at, limit]() -> result<T> {
-                      auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(limit).count();
-                      error e{ec::disconnected,
-                              at->address() + " gave no answer within " + std::to_string(ms) + " ms"};
-                      at->kill(e);
-                      return e;
-                    });
-    return call.catch_([at](kj::Exception&& e) -> result<T> { return why_thrown(*at, e); })
-        .exclusiveJoin(kj::mv(late))
-        .attach(std::shared_ptr<link>{at}, kj::mv(watch));
+    auto watch = kj::heap<watched_call>(*this, at, extra, asked_to_wait);
+    return call.catch_([at = std::move(at)](kj::Exception&& e) -> result<T> { return why_thrown(*at, e); })
+        .attach(kj::mv(watch));
   }
 
   void run(kj::Promise<void> task) {
@@ -178,27 +163,28 @@ private:
   static constexpr duration news_wait =
       std::chrono::seconds{1}; // of a question for the next change, at the node
 
-  // Counts for its node from the moment on when the call is slow.
-  class slow_call {
+  // The times of a call under way; all calls share one alarm. It counts for its node from the moment on when it is slow.
+  class watched_call {
   public:
-    slow_call(engine& cluster, int32_t node) : cluster_(cluster), node_(node) {}
-    KJ_DISALLOW_COPY(slow_call);
-    ~slow_call() {
-      if (counted_ && --cluster_.slow_nodes_[node_] == 0) cluster_.slow_nodes_.erase(node_);
-    }
-    void begin() {
-      counted_ = true;
-      ++cluster_.slow_nodes_[node_];
-      cluster_.drop_gone_nodes(); // the word that it is down may have come before
-      if (auto at = cluster_.control(); at && at->node() == node_) cluster_.probe_control(at);
-      cluster_.leader_moved();
-    }
+    watched_call(engine& cluster, std::shared_ptr<link> at, duration extra, duration asked_to_wait);
+    KJ_DISALLOW_COPY(watched_call);
+    ~watched_call();
+
+    // The first time the call is slow, and the second time its link is ended.
+    void time_is_up();
+    void forget_engine() { cluster_ = nullptr; }
+    [[nodiscard]] const std::shared_ptr<link>& at() const { return at_; }
 
   private:
-    engine& cluster_;
-    int32_t node_;
-    bool counted_ = false;
+    void move_to(instant next);
+
+    engine* cluster_;
+    std::shared_ptr<link> at_;
+    duration limit_, slow_after_;
+    std::multimap<instant, watched_call*>::iterator place_; // in `watched_calls_`
+    bool is_slow_ = false;
   };
+  void check_calls();
   kj::Promise<void> after(duration time) { return loop().timer().afterDelay(time.count() * kj::NANOSECONDS); }
 
   template <class T>
@@ -368,6 +354,8 @@ private:
   bool telling_ = false;
   alarm refresh_alarm_;
   alarm redial_alarm_;
+  std::multimap<instant, watched_call*> watched_calls_; // by their next time
+  alarm calls_alarm_;
   std::unique_ptr<kj::TaskSet> tasks_;
 };
 
