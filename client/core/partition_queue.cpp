@@ -44,7 +44,7 @@ partition_queue::partition_queue(std::string name, const queue_settings& setting
 // -- callers ---
 
 partition_queue::wake partition_queue::append(const pessoa::record_view& record, size_t charged,
-                                              delivery_callback done, instant now) {
+                                              delivery_callback done, instant now, way towards_node) {
   auto more = batch_builder::upper_bound(record);
   PESSOA_ASSERT(batch_header_size + more <= settings_.request_bytes_max, more, settings_.request_bytes_max);
   bool closed = false;
@@ -65,7 +65,8 @@ partition_queue::wake partition_queue::append(const pessoa::record_view& record,
     close_open();
     return wake::yes;
   }
-  if (closed || (opened && (settings_.linger > duration{0} || open_may_go(now)))) return wake::yes;
+  if (closed || (opened && settings_.linger > duration{0})) return wake::yes;
+  if (opened && towards_node == way::free && open_may_go(now)) return wake::yes;
   const auto overdue = open_.created + unfilled_wait_max;
   return now >= overdue && advanced_at_ < overdue && open_may_go(now) ? wake::yes : wake::no;
 }

@@ -65,12 +65,16 @@ public:
 
   // -- callers ---
   enum class wake { no, yes }; // yes: advance() has something to do
+  // On a busy way, a batch that is neither full nor flushed nor lingered long enough goes on growing.
+  enum class way { free, busy };
   [[nodiscard]] bool fits(size_t upper_bound) const {
     return batch_header_size + upper_bound <= settings_.request_bytes_max;
   }
   // Requires: fits(batch_builder::upper_bound(record)), record.time is set.
   // `charged` is handed back (actions::released) when the batch's memory is free.
-  wake append(const pessoa::record_view& record, size_t charged, delivery_callback done, instant now);
+  // Whoever calls the way busy must call advance() when it is free again.
+  wake append(const pessoa::record_view& record, size_t charged, delivery_callback done, instant now,
+              way towards_node = way::free);
   // The present records are sent without lingering.
   wake flush();
 
@@ -99,8 +103,6 @@ public:
     bool held_back = false;     // an unfilled batch waits only because the way is busy
   };
   // `hindrance`: the reason why nothing can be sent now (no leader, no connection); reported as a cause.
-  // `way`: on a busy one a batch that is neither full nor flushed nor lingered long enough goes on growing.
-  enum class way { free, busy };
   actions advance(instant now, const std::optional<error>& hindrance = {}, way towards_node = way::free);
   // An attempt's answer. Unknown attempts (of batches that ended meanwhile) are ignored. `maybe_done` says of
   // an error whether the batch may have been written.
@@ -127,6 +129,7 @@ public:
   [[nodiscard]] std::optional<instant> next_wakeup() const;
 
   [[nodiscard]] bool empty() const { return batches_.empty() && open_.records.empty(); }
+  [[nodiscard]] bool has_open_batch() const { return !open_.records.empty(); }
   [[nodiscard]] size_t record_count() const;
   [[nodiscard]] size_t in_flight() const;
   [[nodiscard]] const std::string& name() const { return name_; }

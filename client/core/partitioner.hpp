@@ -23,13 +23,22 @@ public:
 
   // For a record without a key of about `bytes`. Partitions without a leader are left out while others have
   // one. Requires: !partitions.empty().
-  int32_t without_key(const std::vector<partition_info>& partitions, size_t bytes, random_source& random) {
-    if (!current_ || used_ >= sticky_bytes_ || static_cast<size_t>(*current_) >= partitions.size()) {
+  // `has_open_batch` is about due_to_leave(): its turn lasts until that batch is closed, at most twice as long. A change in
+  // the middle of a batch would cost one more request and commit.
+  int32_t without_key(const std::vector<partition_info>& partitions, size_t bytes, random_source& random,
+                      bool has_open_batch = false) {
+    const auto turn_bytes = has_open_batch ? 2 * sticky_bytes_ : sticky_bytes_;
+    if (!current_ || used_ >= turn_bytes || static_cast<size_t>(*current_) >= partitions.size()) {
       current_ = choose(partitions, random);
       used_ = 0;
     }
     used_ += bytes;
     return *current_;
+  }
+
+  // The current partition, once it has had a batch's worth of bytes.
+  [[nodiscard]] std::optional<int32_t> due_to_leave() const {
+    return used_ >= sticky_bytes_ ? current_ : std::nullopt;
   }
 
 private:

@@ -1,8 +1,8 @@
 // Decides when batches that are not full may leave for one node, and queues the partitions that wait.
 //
 // With linger.ms = 0, each few records would be a request, a sync and a fetch of their own. So after a request, unfilled
-// batches grow until the node answers. The acknowledgements set the pace: a slow cluster gets larger batches, and a program that
-// waits for its records is never held.
+// batches grow until the node answers. The acknowledgements set the pace: a slow cluster gets larger batches. Only a lone
+// caller that waits for its records is never held; of several callers, one may wait for the answer to another's request.
 //
 // With a thousand busy partitions, the gate closes once `limit` batches are on their way, and the others leave in the order in
 // which they began to wait. It opens again only when there is room for a burst. A node may answer a request in parts; if each

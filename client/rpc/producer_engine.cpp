@@ -83,8 +83,14 @@ result<producer_engine::sink_ptr> producer_engine::choose(topic_sink& topic, con
   } else if (record.key) {
     index = partitioner::by_key(as_bytes(*record.key), count);
   } else if (count > 1) {
+    bool has_open_batch = false;
+    if (const auto current = topic.sticky.due_to_leave()) {
+      auto& sink = *topic.partitions[static_cast<size_t>(*current)];
+      const std::lock_guard sink_lock{sink.mutex};
+      has_open_batch = sink.queue.has_open_batch();
+    }
     std::lock_guard random_lock{random_mutex_};
-    index = topic.sticky.without_key(topic.infos, bytes, random_);
+    index = topic.sticky.without_key(topic.infos, bytes, random_, has_open_batch);
   }
   return topic.partitions[static_cast<size_t>(index)];
 }
@@ -147,7 +153,7 @@ result<void> producer_engine::append(std::string_view topic, const record_ref& r
       return {ec::message_too_large,
               "a record of " + std::to_string(bytes) + " bytes is above the topic's max.message.bytes"};
     }
-    due = sink->queue.append(view, charge, std::move(done), cluster_->now());
+    due = sink->queue.append(view, charge, std::move(done), cluster_->now(), sink->way);
     ++sink->accepted;
   }
   records_sent_.fetch_add(1, std::memory_order_relaxed);
@@ -290,6 +296,7 @@ void producer_engine::pump(const sink_ptr& sink) {
   if (!topic || closed_) return;
   {
     std::lock_guard lock{sink->mutex};
+    sink->way = partition_queue::way::free;
     if (sink->queue.empty()) return;
   }
   std::optional<error> hindrance;
@@ -323,19 +330,34 @@ void producer_engine::pump(const sink_ptr& sink) {
   carry_out(sink, std::move(actions), got.ok() ? *got : nullptr);
 }
 
-// One request less is in flight, so a waiting one may be sent.
-void producer_engine::answered(const std::shared_ptr<link>& at, uint64_t number) {
+// For a sink that has just sent: its next record would only wake the loop to be put into the gate's queue.
+void producer_engine::wait_at_gate(const sink_ptr& sink, send_gate<sink_ptr>& gate, instant until) {
+  if (sink->held_until) return;
+  {
+    const std::lock_guard lock{sink->mutex};
+    if (!sink->queue.next_wakeup()) return; // schedule() would set no time
+    sink->way = partition_queue::way::busy;
+  }
+  gate.wait(sink);
+  sink->held_until = until;
+  schedule(sink);
+}
+
+// One batch of `sink` less is in flight, so waiting ones may be sent, and then its own. It gets one look only: a second would
+// make a batch of the one record that has come since the first.
+void producer_engine::answered(const std::shared_ptr<link>& at, uint64_t number, const sink_ptr& sink) {
   gates_.at(at).answered(number);
-  for (;;) {
-    auto found = gates_.find(at);
-    if (found == gates_.end()) return;
-    auto next = found->second.next(cluster_->now());
+  bool has_had_turn = false;
+  for (auto found = gates_.find(at); found != gates_.end(); found = gates_.find(at)) {
+    const auto next = found->second.next(cluster_->now());
     if (!next) {
       if (found->second.unused()) gates_.erase(found);
-      return;
+      break;
     }
+    has_had_turn = has_had_turn || *next == sink;
     pump(*next);
   }
+  if (!has_had_turn) pump(sink);
 }
 
 void producer_engine::carry_out(const sink_ptr& sink, partition_queue::actions&& actions,

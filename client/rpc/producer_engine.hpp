@@ -12,6 +12,8 @@
 #include "pessoa/producer.hpp"
 #include "schema/records/transaction_records.hpp"
 
+#include <kj/function.h>
+
 #include <atomic>
 #include <condition_variable>
 #include <map>
@@ -74,6 +76,8 @@ private:
     partition_queue queue; // under mutex
     uint64_t accepted = 0; // under mutex
     bool gone = false;     // under mutex: its topic was deleted
+    // Under mutex. Busy: the sink waits at its gate, so a new batch need not wake the loop.
+    partition_queue::way way = partition_queue::way::free;
     std::atomic<uint64_t> told{0};
     std::atomic<bool> dirty{false};
     const int32_t index;
@@ -111,7 +115,8 @@ private:
 
   void drain_dirty();
   void pump(const sink_ptr& sink);
-  void answered(const std::shared_ptr<link>& at, uint64_t number);
+  void wait_at_gate(const sink_ptr& sink, send_gate<sink_ptr>& gate, instant until);
+  void answered(const std::shared_ptr<link>& at, uint64_t number, const sink_ptr& sink);
   void carry_out(const sink_ptr& sink, partition_queue::actions&& actions, const std::shared_ptr<link>& at);
   void call_back(const sink_ptr& sink, partition_queue::finished& end);
   // -- requests (producer_engine_requests.cpp) ---
@@ -123,7 +128,7 @@ private:
     uint64_t number = 0; // at its gate
   };
   // Batches that become ready during `work` share requests.
-  void together(const std::function<void()>& work);
+  void together(kj::FunctionParam<void()> work);
   void send(const sink_ptr& sink, const partition_queue::send& what, const std::shared_ptr<link>& at);
   void send_to(const std::shared_ptr<link>& at, std::span<const outgoing_batch> batches);
   void send_one(const std::shared_ptr<link>& at, const outgoing_batch& batch);

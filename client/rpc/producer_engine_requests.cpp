@@ -28,7 +28,7 @@ result<stored> stored_of(const Reader& in) {
 
 } // namespace
 
-void producer_engine::together(const std::function<void()>& work) {
+void producer_engine::together(kj::FunctionParam<void()> work) {
   if (collecting_) return work();
   {
     collecting_ = true;
@@ -36,8 +36,14 @@ void producer_engine::together(const std::function<void()>& work) {
     work();
   }
   const auto collected = outgoing_.take();
-  for (const auto& [at, batches] : collected)
-    gates_.at(at).await_answer(batches.front().number, cluster_->now());
+  for (const auto& [at, batches] : collected) {
+    const auto now = cluster_->now();
+    auto& gate = gates_.at(at);
+    gate.await_answer(batches.front().number, now);
+    if (const auto until = gate.held_until(now); until && !gate.busy() && config_.linger == duration{0})
+      for (const auto& batch : batches)
+        wait_at_gate(batch.sink, gate, *until);
+  }
   for (const auto& [at, batches] : collected)
     send_to(at, batches);
 }
@@ -154,8 +160,7 @@ void producer_engine::take_outcome(const std::shared_ptr<link>& at, const outgoi
       sink->queue.leader_changed(); // while it was on its way
   }
   carry_out(sink, std::move(actions), nullptr);
-  answered(at, batch.number);
-  pump(sink);
+  answered(at, batch.number, sink);
 }
 
 } // namespace pessoa::client
