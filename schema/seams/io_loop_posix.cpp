@@ -12,6 +12,7 @@
 #include <kj/debug.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <condition_variable>
 #include <csignal>
@@ -38,6 +39,8 @@ using unique_fd = kj::AutoCloseFd;
 constexpr auto accept_pause = 100 * kj::MILLISECONDS;
 // Events in a row before I/O is looked at: a connection that always has work must not starve the others.
 constexpr kj::uint events_between_polls = 256;
+// The same for tasks that post further tasks. The chain of one commit is shorter, so it needs no poll.
+constexpr int rounds_between_polls = 16;
 
 kj::Exception disconnected(const std::string& text, error_reason reason = {}) {
   return transport_failure(kj::Exception::Type::DISCONNECTED, text, reason);
@@ -77,9 +80,9 @@ kj::Promise<unique_fd> connect_socket(kj::UnixEventPort& events, const socket_ad
 
 class acceptor_posix final : public acceptor {
 public:
-  acceptor_posix(kj::AsyncIoContext& io, const listening_socket_posix& socket)
-      : io_(io), fd_(socket.duplicate()),
-        observer_(io.unixEventPort, fd_.get(), kj::UnixEventPort::FdObserver::OBSERVE_READ) {}
+  acceptor_posix(kj::UnixEventPort& port, const listening_socket_posix& socket)
+      : port_(port), fd_(socket.duplicate()),
+        observer_(port, fd_.get(), kj::UnixEventPort::FdObserver::OBSERVE_READ) {}
 
   kj::Promise<connection> accept() override {
     for (;;) {
@@ -114,18 +117,18 @@ public:
 
 private:
   kj::Promise<connection> later() {
-    return io_.provider->getTimer().afterDelay(accept_pause).then([this] { return accept(); });
+    return port_.getTimer().afterDelay(accept_pause).then([this] { return accept(); });
   }
 
   connection take(unique_fd fd, const sockaddr_storage& peer, socklen_t length) {
     set_connection_options(fd.get());
     auto text = address_text(reinterpret_cast<const sockaddr*>(&peer), length);
     auto reached = local_address_text(fd.get());
-    auto stream = make_tcp_stream(io_.unixEventPort, kj::mv(fd));
+    auto stream = make_tcp_stream(port_, kj::mv(fd));
     return connection{kj::mv(stream), std::move(text), std::move(reached)};
   }
 
-  kj::AsyncIoContext& io_;
+  kj::UnixEventPort& port_;
   unique_fd fd_;
   kj::UnixEventPort::FdObserver observer_;
 };
@@ -138,7 +141,7 @@ public:
     name.resize(std::min<size_t>(name.size(), 15));
     std::unique_lock lock{mutex_};
     thread_ = std::thread{[this, name = std::move(name)] { thread_main(name); }};
-    started_.wait(lock, [this] { return io_ != nullptr || failure_; });
+    started_.wait(lock, [this] { return port_ != nullptr || failure_; });
     if (!failure_) return;
     lock.unlock();
     thread_.join();
@@ -148,34 +151,37 @@ public:
   ~io_loop_posix() noexcept override {
     PESSOA_ASSERT(std::this_thread::get_id() != thread_.get_id(), "a loop cannot end itself");
     // Posted as a task, so that earlier tasks run first.
-    post([this] { end_->fulfill(); });
+    post([this] { ending_ = true; });
     thread_.join();
+    while (wakers_ > 0) // I/O may have woken the loop for a task whose post has not returned yet
+      std::this_thread::yield();
   }
 
   void post(std::function<void()> task) override {
-    bool was_empty;
     {
       std::lock_guard guard{mutex_};
       if (ended_) return; // the parameter dies in the caller, outside the lock
-      was_empty = tasks_.empty();
       tasks_.push_back(std::move(task));
+      if (!sleeping_.exchange(false)) return; // the loop looks at its tasks before it sleeps
+      ++wakers_;
     }
-    if (!was_empty) return; // the loop has been woken for the earlier tasks
+    // Outside the lock, which the woken thread takes at once.
     uint64_t one = 1;
     ssize_t n;
     do
       n = ::write(wake_fd_.get(), &one, sizeof one);
     while (n < 0 && errno == EINTR);
     PESSOA_ASSERT(n == sizeof one, errno);
+    --wakers_;
   }
 
-  kj::Timer& timer() override { return io_->provider->getTimer(); }
-  kj::UnixEventPort& event_port() { return io_->unixEventPort; }
+  kj::Timer& timer() override { return port_->getTimer(); }
+  kj::UnixEventPort& event_port() { return *port_; }
 
   kj::Own<acceptor> accept_from(std::shared_ptr<listening_socket> socket) override {
     auto* real = dynamic_cast<listening_socket_posix*>(socket.get());
     PESSOA_ASSERT(real != nullptr, "a listening socket of another network");
-    return kj::heap<acceptor_posix>(*io_, *real);
+    return kj::heap<acceptor_posix>(*port_, *real);
   }
 
   kj::Promise<kj::Own<kj::AsyncIoStream>> connect(std::string host, uint16_t port,
@@ -192,7 +198,7 @@ public:
                           })
                           .then([this](unique_fd socket) {
                             set_connection_options(socket.get());
-                            return make_tcp_stream(io_->unixEventPort, kj::mv(socket));
+                            return make_tcp_stream(*port_, kj::mv(socket));
                           });
     auto expired =
         timer()
@@ -246,7 +252,7 @@ private:
   }
 
   kj::Promise<unique_fd> connect_to_any(std::shared_ptr<const addresses> to, size_t next) {
-    auto made = connect_socket(io_->unixEventPort, (*to)[next]);
+    auto made = connect_socket(*port_, (*to)[next]);
     if (++next == to->size()) return made;
     return made.catch_([this, to, next](kj::Exception&&) { return connect_to_any(to, next); });
   }
@@ -257,7 +263,7 @@ private:
     KJ_IF_MAYBE (e, kj::runCatchingExceptions([this] { run(); })) {
       std::lock_guard guard{mutex_};
       // Past the start nothing may get here: tasks and connections deal with their own exceptions.
-      PESSOA_ASSERT(io_ == nullptr, "a network thread failed", e->getDescription().cStr());
+      PESSOA_ASSERT(port_ == nullptr, "a network thread failed", e->getDescription().cStr());
       failure_ = std::make_unique<kj::Exception>(kj::mv(*e));
       started_.notify_all();
     }
@@ -274,30 +280,31 @@ private:
 
   // KJ ignores SIGPIPE for all of the process. This thread blocks it, so a write to a closed connection is an error here in any
   // case, and the program keeps what it had: with `| head` it may be meant to end.
-  static kj::AsyncIoContext set_up_io() {
+  static kj::Own<kj::UnixEventPort> make_event_port() {
     static std::mutex one_at_a_time; // or one would take the other's for the program's
     std::lock_guard guard{one_at_a_time};
     struct sigaction before {};
     PESSOA_ASSERT(::sigaction(SIGPIPE, nullptr, &before) == 0, errno);
-    auto io = kj::setupAsyncIo();
+    auto port = kj::heap<kj::UnixEventPort>();
     PESSOA_ASSERT(::sigaction(SIGPIPE, &before, nullptr) == 0, errno);
-    return io;
+    return port;
   }
 
   void run() {
-    auto io = set_up_io();
-    io.waitScope.setBusyPollInterval(events_between_polls);
-    kj::UnixEventPort::FdObserver wakes{io.unixEventPort, wake_fd_.get(),
-                                        kj::UnixEventPort::FdObserver::OBSERVE_READ};
-    auto end = kj::newPromiseAndFulfiller<void>();
-    end_ = kj::mv(end.fulfiller);
-    auto draining = drain(wakes).eagerlyEvaluate(nullptr);
+    auto port = make_event_port();
+    kj::EventLoop events{*port};
+    kj::WaitScope scope{events};
+    // It only ends the port's wait. Each write to the eventfd is a new edge, so its counter of 64 bits is never read.
+    const kj::UnixEventPort::FdObserver wakes{*port, wake_fd_.get(),
+                                              kj::UnixEventPort::FdObserver::OBSERVE_READ};
     {
       std::lock_guard guard{mutex_};
-      io_ = &io;
+      port_ = port.get();
     }
     started_.notify_all();
-    end.promise.exclusiveJoin(kj::mv(draining)).wait(io.waitScope);
+    while (!ending_)
+      run_turn(events);
+    events.run(events_between_polls); // those of the last tasks
     // The last reference is gone, but running tasks may still post through raw references. So posts are
     // refused from here on, and waiting tasks are destroyed while KJ's objects still exist.
     std::vector<std::function<void()>> unrun;
@@ -307,23 +314,38 @@ private:
       unrun.swap(tasks_);
     }
     unrun.clear();
-    io.waitScope.cancelAllDetached(); // RPC calls that have outlived their connections
-    end_ = nullptr;
+    scope.cancelAllDetached(); // RPC calls that have outlived their connections
   }
 
-  kj::Promise<void> drain(kj::UnixEventPort::FdObserver& wakes) {
-    {
-      std::lock_guard guard{mutex_};
-      running_.swap(tasks_);
+  // Runs KJ's ready events and the posted tasks in alternation, and then looks for I/O. Tasks come second, so that one task
+  // can serve the messages of all sockets that were ready.
+  void run_turn(kj::EventLoop& events) {
+    for (int round = 0; round < rounds_between_polls && !ending_; ++round) {
+      events.run(events_between_polls);
+      const bool has_events = events.isRunnable();
+      {
+        std::lock_guard guard{mutex_};
+        running_.swap(tasks_);
+        if (running_.empty() && !has_events) sleeping_ = true;
+      }
+      if (running_.empty() && !has_events) {
+        port_->wait();
+        sleeping_ = false;
+        return;
+      }
+      run_tasks();
+      if (has_events) break;
     }
+    if (!ending_) port_->poll();
+  }
+
+  void run_tasks() {
     for (auto& task : running_) {
       auto current = std::move(task);
       task = nullptr;
       KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { current(); })) KJ_LOG(ERROR, "a posted task threw", *e);
     }
     running_.clear();
-    // Each write to the eventfd is a new edge, so its counter of 64 bits is never read.
-    return wakes.whenBecomesReadable().then([this, &wakes] { return drain(wakes); });
   }
 
   unique_fd wake_fd_;
@@ -332,9 +354,11 @@ private:
   std::vector<std::function<void()>> tasks_; // guarded by mutex_, as are ended_ and failure_
   bool ended_ = false;
   std::unique_ptr<kj::Exception> failure_;
-  kj::AsyncIoContext* io_ = nullptr;           // set once, before the constructor returns
-  std::vector<std::function<void()>> running_; // on the loop
-  kj::Own<kj::PromiseFulfiller<void>> end_;
+  std::atomic<bool> sleeping_{false};          // becomes true under mutex_; the next post wakes the loop
+  std::atomic<int> wakers_{0};                 // posts that are writing to wake_fd_
+  kj::UnixEventPort* port_ = nullptr;          // set once, before the constructor returns
+  std::vector<std::function<void()>> running_; // on the loop, as is ending_
+  bool ending_ = false;
   std::thread thread_;
 };
 
