@@ -15,20 +15,22 @@ std::optional<std::string_view> view_of(const std::optional<byte_view>& part) {
 
 result<void> chunk_reader::open_next() {
   auto rest = chunk_->data.view().subspan(rest_begin_);
-  auto where = to_string(chunk_->at) + " at offset " + std::to_string(position_) + ": ";
+  const auto where = [this] {
+    return to_string(chunk_->at) + " at offset " + std::to_string(position_) + ": ";
+  };
   auto named = [&](pessoa::error e) {
-    e.message = where + e.message;
+    e.message = where() + e.message;
     return e;
   };
   auto parsed = parse_batch_header(rest);
   if (!parsed.ok()) return named(parsed.error());
   auto& header = *parsed;
-  if (header.size() > rest.size()) return {ec::corrupt_message, where + "the batch is cut off"};
+  if (header.size() > rest.size()) return {ec::corrupt_message, where() + "the batch is cut off"};
   auto whole = rest.first(header.size());
-  if (!batch_crc_matches(whole)) return {ec::corrupt_message, where + "the batch's checksum is wrong"};
+  if (!batch_crc_matches(whole)) return {ec::corrupt_message, where() + "the batch's checksum is wrong"};
   if (header.base_offset < offset{0} || header.last_offset_delta < 0
       || header.base_offset.value() > INT64_MAX - 1 - header.last_offset_delta)
-    return {ec::invalid_record, where + "the batch's offsets are invalid"};
+    return {ec::invalid_record, where() + "the batch's offsets are invalid"};
   auto end = header.next_offset().value();
   rest_begin_ += whole.size();
   // Behind the position already, or nothing for people: only its place counts.

@@ -335,7 +335,6 @@ void producer_engine::wait_at_gate(const sink_ptr& sink, send_gate<sink_ptr>& ga
   if (sink->held_until) return;
   {
     const std::lock_guard lock{sink->mutex};
-    if (!sink->queue.next_wakeup()) return; // schedule() would set no time
     sink->way = partition_queue::way::busy;
   }
   gate.wait(sink);
@@ -480,6 +479,7 @@ void producer_engine::schedule(const sink_ptr& sink) {
   {
     std::lock_guard lock{sink->mutex};
     at = sink->queue.next_wakeup();
+    if (!at) sink->way = partition_queue::way::free; // no time is set, so the next record must wake the loop
   }
   if (at && sink->held_until) at = std::min(*at, *sink->held_until);
   if (at == sink->wakeup) return;

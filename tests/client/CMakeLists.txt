@@ -18,6 +18,7 @@ pessoa_test(client
     work_plan_test.cpp
     deletion_watch_test.cpp
     overloads_test.cpp
+    guarded_stream_test.cpp
   LINK pessoa_fake_node)
 pessoa_compile_alone(leader_test.cpp)
 pessoa_compile_alone(overloads_test.cpp)

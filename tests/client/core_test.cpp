@@ -192,6 +192,25 @@ TEST_CASE("partitioner: without a key it stays for a batch's worth and avoids pa
     CHECK(entry.second > 50);
 }
 
+TEST_CASE("partitioner: an open batch prolongs its partition's turn, at most to twice the bytes",
+          "[client][partitioner]") {
+  seeded_random random{1};
+  partitioner sticky{1'000};
+  std::vector<partition_info> partitions(2);
+  partitions[0].index = 0;
+  partitions[1].index = 1;
+  const auto first = sticky.without_key(partitions, 999, random);
+  CHECK(sticky.due_to_leave() == std::nullopt);
+  CHECK(sticky.without_key(partitions, 1, random) == first);
+  CHECK(sticky.due_to_leave() == first);
+  CHECK(sticky.without_key(partitions, 999, random, true) == first);
+  SECTION("the batch is closed") { CHECK(sticky.without_key(partitions, 1, random, false) != first); }
+  SECTION("it stays open") {
+    CHECK(sticky.without_key(partitions, 1, random, true) == first);
+    CHECK(sticky.without_key(partitions, 1, random, true) != first);
+  }
+}
+
 TEST_CASE("backoff: pauses double up to the maximum, give or take a fifth", "[client][retry]") {
   seeded_random random{3};
   backoff_policy policy{100ms, 1000ms};

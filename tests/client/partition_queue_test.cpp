@@ -207,6 +207,20 @@ TEST_CASE("partition queue: who lingers is not held back by a busy way", "[clien
   b.run();
 }
 
+TEST_CASE("partition queue: on a busy way only a full batch wakes the loop", "[client][producer]") {
+  using wake = partition_queue::wake;
+  queue_settings settings;
+  settings.batch_bytes = 1'000;
+  const std::string value(600, 'v');
+  pessoa::record_view record;
+  record.time = timestamp{1};
+  record.value = as_bytes(value);
+  partition_queue free{"t-0", settings}, busy{"t-1", settings};
+  CHECK(free.append(record, 0, {}, {}) == wake::yes);
+  CHECK(busy.append(record, 0, {}, {}, partition_queue::way::busy) == wake::no);
+  CHECK(busy.append(record, 0, {}, {}, partition_queue::way::busy) == wake::yes);
+}
+
 TEST_CASE("send gate: who waits goes in the order of waiting, once, and only when there is room",
           "[client][producer]") {
   send_gate<int> gate{2, 1};

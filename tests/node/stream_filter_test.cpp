@@ -135,6 +135,20 @@ TEST_CASE("stream_filter: a byte at a time gives the same", "[node][filter]") {
   CHECK(r.data == stream);
 }
 
+TEST_CASE("stream_filter: a read with room to spare ends with its table or body, and loses nothing",
+          "[node][filter]") {
+  gate g;
+  const auto large = message_of({1000, 2}, 1),
+             small = message_of({2}, 2); // the first exceeds the filter's buffer
+  g.send(large + small);
+  CHECK(g.read(8, 264).data == table_of({1000, 2}));
+  const size_t spare = GENERATE(8, 5000);
+  CHECK(g.read(large.size() - 16, large.size() - 16 + spare).data == blob(large.begin() + 16, large.end()));
+  CHECK(g.read(8, 264).data == table_of({2}));
+  CHECK(g.read(16, 24).data == blob(small.begin() + 8, small.end()));
+  CHECK(g.traffic.read == large.size() + small.size());
+}
+
 TEST_CASE("stream_filter: Cap'n Proto reads its messages through it", "[node][filter]") {
   gate g;
   capnp::MallocMessageBuilder builder{8, capnp::AllocationStrategy::FIXED_SIZE};

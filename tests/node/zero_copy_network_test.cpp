@@ -55,6 +55,25 @@ TEST_CASE_METHOD(zero_copy_fixture,
   CHECK(watched.expired());
 }
 
+TEST_CASE_METHOD(zero_copy_fixture, "zero copy: responses of one moment share a write", "[node][rpc]") {
+  for (int count = 0; count < 3; ++count)
+    response_with({bytes::copy(as_bytes("answer"))})->send();
+  const auto queued = network.queued_bytes();
+  std::vector<uint8_t> received(4096);
+  const auto size = pipe.ends[1]->tryRead(received.data(), 1, received.size()).wait(loop.scope());
+  CHECK(size == queued + 3 * sizeof(capnp::word)); // with the segment tables
+  loop.run();
+  CHECK(network.queued_bytes() == 0);
+}
+
+TEST_CASE_METHOD(zero_copy_fixture, "zero copy: a failed write ends the connection", "[node][rpc]") {
+  auto ended = network.on_disconnect();
+  pipe.ends[1] = nullptr;
+  CHECK_FALSE(ended.poll(loop.scope()));
+  response_with({})->send();
+  CHECK(ended.poll(loop.scope()));
+}
+
 TEST_CASE_METHOD(zero_copy_fixture, "zero copy: a response that is never sent frees its buffer",
                  "[node][rpc]") {
   auto buffer = std::make_shared<std::vector<uint8_t>>(100'000);

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include <cstring>
+#include <thread>
 
 namespace pessoa::cli {
 
@@ -130,9 +131,13 @@ std::string_view payload::at(uint64_t index) const {
 std::optional<int64_t> pace::await(int64_t index, const interrupts& signals) const {
   if (!rate_) return nanoseconds_now();
   auto due = begin_ + static_cast<int64_t>(static_cast<double>(index) / *rate_ * 1e9);
-  auto now = nanoseconds_now();
-  if (due > now && !signals.wait_for(std::chrono::nanoseconds{due - now})) return std::nullopt;
-  return due;
+  const std::chrono::nanoseconds left{due - nanoseconds_now()};
+  // A plain sleep takes less CPU time than a wait that a signal can end.
+  if (left < std::chrono::milliseconds{1})
+    std::this_thread::sleep_for(left);
+  else
+    static_cast<void>(signals.wait_for(left));
+  return signals.raised() ? std::nullopt : std::optional{due};
 }
 
 client::settings bench_settings(const target& to, const bench_options& o) {
