@@ -7,10 +7,11 @@ std::shared_ptr<credit_ledger> credit_ledger::make(io_loop& loop, size_t step,
   return std::shared_ptr<credit_ledger>{new credit_ledger{loop, step, std::move(tell)}};
 }
 
-std::shared_ptr<void> credit_ledger::charge(size_t bytes) {
+std::shared_ptr<void> credit_ledger::charge(size_t bytes, std::shared_ptr<void> memory) {
   std::lock_guard guard{mutex_};
   charged_ += bytes;
-  return {nullptr, [self = shared_from_this(), bytes](void*) { self->release(bytes); }};
+  return {static_cast<void*>(this),
+          [self = shared_from_this(), bytes, memory = std::move(memory)](void*) { self->release(bytes); }};
 }
 
 uint64_t credit_ledger::held() const {

@@ -17,8 +17,8 @@ public:
   // `tell` is called on the loop, with all that was released so far, each time another `step` bytes were.
   static std::shared_ptr<credit_ledger> make(io_loop& loop, size_t step, std::function<void(uint64_t)> tell);
 
-  // Releases the bytes when the last reference goes.
-  [[nodiscard]] std::shared_ptr<void> charge(size_t bytes);
+  // Releases the bytes, and `memory`, when the last reference goes. Never null.
+  [[nodiscard]] std::shared_ptr<void> charge(size_t bytes, std::shared_ptr<void> memory);
   [[nodiscard]] uint64_t held() const; // charged and not released
   // On the loop: the connection has ended, and neither `tell` nor the loop is touched again.
   void close();

@@ -22,7 +22,9 @@ frame_stream::frame_stream(kj::Own<kj::AsyncIoStream> stream, peer::lane lane, c
     : stream_(kj::mv(stream)), lane_(lane), limits_(limits), traffic_(traffic),
       buffer_(kj::heapArray<kj::byte>(buffer_bytes)) {}
 
-frame_stream::~frame_stream() { traffic_.queued_bytes.fetch_sub(queued_, std::memory_order_relaxed); }
+frame_stream::~frame_stream() noexcept {
+  traffic_.queued_bytes.fetch_sub(queued_, std::memory_order_relaxed);
+}
 
 // -- reading ---
 
@@ -42,8 +44,10 @@ kj::Promise<error> frame_stream::read_on() {
       }
       if (auto bad = begin_frame(); bad.code != ec::none) return bad;
     }
-    take_from_buffer();
-    if (had_ < head_->body_bytes()) return read_body();
+    if (body_) {
+      take_from_buffer();
+      if (had_ < head_->body_bytes()) return read_body();
+    }
     if (auto bad = end_frame(); bad.code != ec::none) return bad;
   }
 }
@@ -87,12 +91,14 @@ error frame_stream::begin_frame() {
   if (!head) return head.error();
   if (head->what == frame_head::kind::message && head->lane != lane_)
     return {ec::malformed_message, "a message of the other lane"};
-  if (to_.charge && head->what == frame_head::kind::message)
-    charge_ = to_.charge(frame_head_bytes + head->body_bytes());
   head_ = *head;
   had_ = 0;
   buffer_begin_ += frame_head_bytes;
-  body_ = std::make_shared_for_overwrite<uint8_t[]>(head->body_bytes());
+  // Decoding copies everything but batches.
+  if (head->batches_bytes > 0 || head->message_bytes > buffered())
+    body_ = std::make_shared_for_overwrite<uint8_t[]>(head->body_bytes());
+  if (to_.charge && head->what == frame_head::kind::message)
+    charge_ = to_.charge(frame_head_bytes + head->body_bytes(), body_);
   return {};
 }
 
@@ -105,15 +111,20 @@ void frame_stream::take_from_buffer() {
 }
 
 error frame_stream::end_frame() {
-  // On the data lane the charge lasts as long as the memory, which is large and soon written. Raft keeps
-  // small entries for long, so on the control lane the charge ends with the message.
-  auto owner = std::make_shared<std::pair<std::shared_ptr<uint8_t[]>, std::shared_ptr<void>>>(
-      std::move(body_), lane_ == peer::lane::data ? charge_ : nullptr);
-  byte_view all{owner->first.get(), head_->body_bytes()};
-  peer_frame frame{*head_, bytes{owner, all.first(head_->message_bytes)},
-                   bytes{owner, all.subspan(head_->message_bytes)}, std::move(charge_)};
+  peer_frame frame{*head_, {}, {}, std::move(charge_)};
   head_.reset();
-  charge_ = nullptr;
+  const auto body = std::move(body_);
+  if (body) {
+    const byte_view all{body.get(), frame.head.body_bytes()};
+    frame.message = all.first(frame.head.message_bytes);
+    // On the data lane the charge lasts as long as the batches, which are large and soon written. Raft keeps
+    // small entries for long, so on the control lane the charge ends with the message.
+    const bool charged = lane_ == peer::lane::data && frame.charge != nullptr;
+    frame.batches = {charged ? frame.charge : body, all.subspan(frame.head.message_bytes)};
+  } else {
+    frame.message = {buffer_.begin() + buffer_begin_, frame.head.message_bytes};
+    buffer_begin_ += frame.head.message_bytes;
+  }
   if (crc32c(frame.message) != frame.head.message_checksum)
     return {ec::malformed_message, "the message in a frame is damaged"};
   if (frame.head.what == frame_head::kind::message)
@@ -137,7 +148,7 @@ frame_stream::outgoing frame_stream::framed(frame_head::kind kind, bytes message
 void frame_stream::push(const wire::link_signal& signal) {
   if (finishing_) return;
   signals_.push_back(framed(frame_head::kind::signal, wire::encode_signal(signal), {}));
-  wake();
+  flush_soon();
 }
 
 void frame_stream::push(wire::peer_parts message) {
@@ -146,41 +157,56 @@ void frame_stream::push(wire::peer_parts message) {
       framed(frame_head::kind::message, std::move(message.message), std::move(message.batches)));
   queued_ += messages_.back().size();
   traffic_.queued_bytes.fetch_add(messages_.back().size(), std::memory_order_relaxed);
-  wake();
 }
 
 void frame_stream::set_window(uint64_t bytes) {
   window_ = bytes;
-  wake();
+  flush_soon();
 }
 
 void frame_stream::released(uint64_t so_far) {
   released_ = std::clamp(so_far, released_, sent_);
-  wake();
+  flush_soon();
 }
 
 void frame_stream::finish() {
   finishing_ = true;
-  wake();
-}
-
-void frame_stream::wake() {
-  if (wake_) wake_->fulfill();
-  wake_ = nullptr;
+  flush_soon();
 }
 
 kj::Promise<void> frame_stream::write() {
+  auto made = kj::newPromiseAndFulfiller<void>();
+  written_ = kj::mv(made.fulfiller);
+  flush();
+  return kj::mv(made.promise);
+}
+
+void frame_stream::flush_soon() {
+  if (std::exchange(flush_due_, true)) return;
+  writes_.add(kj::evalLater([this] {
+    flush_due_ = false;
+    flush();
+  }));
+}
+
+void frame_stream::flush() {
+  // Nothing more is written after write() has ended, or its caller has dropped it.
+  if (!written_ || !written_->isWaiting() || !writing_.empty()) return;
   choose();
   if (writing_.empty()) {
-    if (finishing_) return kj::READY_NOW;
-    auto made = kj::newPromiseAndFulfiller<void>();
-    wake_ = kj::mv(made.fulfiller);
-    return made.promise.then([this] { return write(); });
+    if (finishing_) written_->fulfill();
+    return;
   }
-  return stream_->write(kj::arrayPtr(pieces_.data(), pieces_.size())).then([this] {
+  writes_.add(kj::evalNow([this] {
+                return stream_->write(kj::arrayPtr(pieces_.data(), pieces_.size()));
+              }).then([this] {
     wrote();
-    return write();
-  });
+    flush();
+  }));
+}
+
+void frame_stream::taskFailed(kj::Exception&& why) {
+  if (written_) written_->reject(kj::mv(why));
 }
 
 // Chooses the next frames: all signals, and messages within the window. The last one may exceed it.

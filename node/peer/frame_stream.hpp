@@ -23,27 +23,28 @@ struct peer_traffic {
 
 struct peer_frame {
   frame_head head;
-  bytes message, batches;       // both keep the frame's memory
-  std::shared_ptr<void> charge; // on the data lane the memory has it as well
+  byte_view message;            // valid until `take` returns
+  bytes batches;                // on the data lane they keep the charge as well
+  std::shared_ptr<void> charge; // keeps the frame's memory
 };
 
 // The system's reason for a broken stream: "Broken pipe".
 error stream_error(const kj::Exception& e);
 
-class frame_stream {
+class frame_stream final : private kj::TaskSet::ErrorHandler {
 public:
   struct callbacks {
     // A whole frame; an error ends the reading with it.
     std::function<error(peer_frame)> take;
     // Bytes came.
     std::function<void()> heard;
-    // Charges a message of so many bytes until it is released; may be empty.
-    std::function<std::shared_ptr<void>(size_t bytes)> charge;
+    // Charges a message of so many bytes until it is released, and keeps `memory` as long; may be empty, or return null.
+    std::function<std::shared_ptr<void>(size_t bytes, std::shared_ptr<void> memory)> charge;
   };
   // `limits` and `traffic` must outlive it.
   frame_stream(kj::Own<kj::AsyncIoStream> stream, peer::lane lane, const peer_limits& limits,
                peer_traffic& traffic);
-  ~frame_stream();
+  ~frame_stream() noexcept;
   KJ_DISALLOW_COPY(frame_stream);
 
   // Until the peer ends (disconnected), breaks the framing, or `take` objects. Rejects when the stream does. Once.
@@ -51,8 +52,11 @@ public:
   // Until finish() was called and all signals are written. Rejects when the stream does. Once.
   kj::Promise<void> write();
 
-  void push(const wire::link_signal& signal);
-  void push(wire::peer_parts message);
+  void push(const wire::link_signal& signal); // written soon
+  void push(wire::peer_parts message);        // call flush() after the last one
+  // Passes the queued frames to the stream within this call. Those that must wait for an earlier write or for the window
+  // follow by themselves.
+  void flush();
   void set_window(uint64_t bytes); // what the other side takes at a time; 0 before
   void released(uint64_t so_far);  // by the other side, since the beginning
   void finish();                   // no more messages
@@ -83,7 +87,8 @@ private:
   [[nodiscard]] size_t buffered() const { return buffer_end_ - buffer_begin_; }
 
   outgoing framed(frame_head::kind kind, bytes message, bytes batches) const;
-  void wake();
+  void flush_soon();
+  void taskFailed(kj::Exception&& why) override;
   void choose();
   void wrote();
 
@@ -95,19 +100,20 @@ private:
   callbacks to_;
   kj::Array<kj::byte> buffer_;
   size_t buffer_begin_ = 0, buffer_end_ = 0;
-  std::optional<frame_head> head_; // of the frame at hand
-  std::shared_ptr<uint8_t[]> body_;
+  std::optional<frame_head> head_;  // of the frame at hand
+  std::shared_ptr<uint8_t[]> body_; // null for a frame that is taken from the buffer
   std::shared_ptr<void> charge_;
   size_t had_ = 0; // bytes of the body
 
   std::deque<outgoing> signals_, messages_;
   std::vector<outgoing> writing_;
   std::vector<kj::ArrayPtr<const kj::byte>> pieces_; // of `writing_`
-  kj::Own<kj::PromiseFulfiller<void>> wake_;
+  kj::Own<kj::PromiseFulfiller<void>> written_;      // set while write() runs
   uint64_t window_ = 0, sent_ = 0, released_ = 0;
   size_t queued_ = 0;
-  bool finishing_ = false;
+  bool finishing_ = false, flush_due_ = false;
   foreign_protocol foreign_ = foreign_protocol::unknown;
+  kj::TaskSet writes_{*this}; // last: they go first
 };
 
 } // namespace pessoa::node

@@ -34,7 +34,9 @@ kj::Promise<void> incoming_lane::run() {
   to.heard = [this] {
     if (owner_ != nullptr) owner_->heard();
   };
-  to.charge = [this](size_t bytes) { return ledger_ ? ledger_->charge(bytes) : nullptr; };
+  to.charge = [this](size_t bytes, std::shared_ptr<void> memory) {
+    return ledger_ ? ledger_->charge(bytes, std::move(memory)) : nullptr;
+  };
   reading_ = frames_.read(std::move(to))
                  .then([this](error why) { end(std::move(why)); })
                  .eagerlyEvaluate([this](kj::Exception&& e) { broken(e); });

@@ -123,6 +123,11 @@ void link_room::send(node_id to, const peer::message& what) {
   found->second->send(what);
 }
 
+void link_room::flush() {
+  for (auto& [node, link] : links_)
+    link->flush();
+}
+
 wire::peer_addresses link_room::known() const {
   wire::peer_addresses out{{setup_.self.node, setup_.self.address}};
   for (auto& [node, link] : links_)

@@ -34,6 +34,7 @@ public:
   void listen(std::shared_ptr<listening_socket> socket);
   void set_address(node_id node, const std::string& address); // as metadata says
   void send(node_id to, const peer::message& what);
+  void flush(); // call it after the last send()
   // Refuses new connections and tells all nodes; calls `done` when all connections are closed.
   void stop(std::function<void()> done);
 

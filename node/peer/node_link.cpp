@@ -298,6 +298,12 @@ void node_link::send(const peer::message& what) {
   }
 }
 
+void node_link::flush() {
+  if (!whole_) return;
+  for (auto& lane : out_)
+    lane->flush();
+}
+
 void node_link::took(incoming_lane&, peer::message what, std::shared_ptr<void> charge) {
   held_word word{std::move(what), std::move(charge)};
   if (whole_)

@@ -42,6 +42,7 @@ public:
   void arrived(incoming_lane& lane, const wire::link_hello& hello, wire::link_welcome welcome);
 
   void send(const peer::message& what); // dropped while the link is not whole
+  void flush();                         // writes what was sent
   void beat(instant now);               // every heartbeat
   void leave();                         // makes no more connections
 

@@ -28,6 +28,7 @@ public:
 
   void push(wire::peer_parts message) { frames_->push(std::move(message)); } // requires: ready
   void push(const wire::link_signal& signal) { frames_->push(signal); }      // requires: ready
+  void flush() { frames_->flush(); }                                         // requires: ready
   // From now on no callback is called.
   void abandon() { ended_ = true; }
 

@@ -61,7 +61,8 @@ public:
       waiting_.emplace_back(to, std::move(what));
       if (waiting_.size() > 1) return; // a task for the waiting messages is posted already
     }
-    setup_.loop->post([self = shared_from_this()] { self->send_waiting(); });
+    // The task of drop() comes later, and keeps this object until then.
+    setup_.loop->post([this] { send_waiting(); });
   }
 
   void set_address(node_id node, const std::string& address) {
@@ -110,6 +111,7 @@ private:
     }
     for (auto& [to, what] : sending_)
       room_->send(to, what);
+    room_->flush();
   }
 
   peer_links_setup setup_;

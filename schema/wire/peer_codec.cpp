@@ -11,6 +11,11 @@
 #include "schema/wire/peer_queue_codec.hpp"
 #include "schema/wire/peer_transaction_codec.hpp"
 
+#include <kj/io.h>
+
+#include <iterator>
+#include <memory>
+
 namespace pessoa::wire {
 
 namespace {
@@ -787,9 +792,15 @@ result<peer::message> read_message(PeerMessage::Reader in, bytes batches) {
 
 peer_parts encode_peer(const peer::message& message) {
   peer_parts out;
-  out.message = to_flat<PeerMessage>([&](PeerMessage::Builder root) {
-    std::visit(message_writer{root, out.batches}, message);
-  });
+  // Not to_flat(), which allocates twice: each commit sends several of these.
+  capnp::word first[128]{}; // most messages fit
+  capnp::MallocMessageBuilder builder{kj::arrayPtr(first, std::size(first))};
+  std::visit(message_writer{builder.initRoot<PeerMessage>(), out.batches}, message);
+  const auto size = capnp::computeSerializedSizeInWords(builder) * sizeof(capnp::word);
+  const auto flat = std::make_shared_for_overwrite<uint8_t[]>(size);
+  kj::ArrayOutputStream into{kj::arrayPtr(flat.get(), size)};
+  capnp::writeMessage(into, builder);
+  out.message = {flat, byte_view{flat.get(), size}};
   return out;
 }
 
