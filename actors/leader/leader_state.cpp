@@ -267,7 +267,8 @@ void leader_state::carry_out(protocol::effects effects) {
   if (archiver_ != nullptr) archiver_->update();
   if (leader_->take_room_request()) make_room();
   next_job();
-  if (commits_ == 0) late_sync_->look(env_->time->now());
+  // Only a commit leaves records unsynced, and its end has set the deadline.
+  if (commits_ == 0 && late_sync_->due()) late_sync_->look(env_->time->now());
   schedule_tick();
 }
 
@@ -426,17 +427,18 @@ void leader_state::perform(answer_fetch& answer) {
 // -- the log: one job at a time ---
 
 void leader_state::next_job() {
-  if (commits_ > 0 && may_write_on() && !waiting_.empty() && env_->commits->extend(*log_, waiting_))
+  if (commits_ > 0 && !waiting_.empty() && may_write_on() && env_->commits->extend(*log_, waiting_))
     return void(take_waiting());
-  if (commits_ == 1 && may_write_on() && waiting_bytes_ >= env_->commit_overlap_bytes) return write_waiting();
+  if (commits_ == 1 && waiting_bytes_ >= env_->commit_overlap_bytes && may_write_on()) return write_waiting();
   if (commits_ > 0 || upkeep_running_) return;
   if (new_config_) log_->apply(env_->logs.with(*std::exchange(new_config_, std::nullopt)));
-  if (!log_->failed()) delete_waiting();
-  if (!upkeep_running_ && !log_->failed() && retention_ && *retention_ <= leader_->removable())
+  // failed() takes the log's lock, so it is asked last.
+  if (!waiting_deletes_.empty() && !log_->failed()) delete_waiting();
+  if (!upkeep_running_ && retention_ && *retention_ <= leader_->removable() && !log_->failed())
     retire_records();
-  if (!upkeep_running_ && !log_->failed() && has_eviction_work()) evict();
+  if (!upkeep_running_ && has_eviction_work() && !log_->failed()) evict();
   if (!upkeep_running_ && std::exchange(upkeep_due_, false)) look_after();
-  if (!upkeep_running_ && !log_->failed() && compactor_->wants_to_be_alone()) compact_alone();
+  if (!upkeep_running_ && compactor_->wants_to_be_alone() && !log_->failed()) compact_alone();
   if (!upkeep_running_) write_waiting();
 }
 

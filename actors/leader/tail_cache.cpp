@@ -4,14 +4,13 @@
 
 #include <algorithm>
 #include <atomic>
+#include <memory>
 
 namespace pessoa::actors {
 
 namespace {
 
 std::atomic<size_t> total_bytes{0};
-
-void append(std::vector<uint8_t>& to, byte_view data) { to.insert(to.end(), data.begin(), data.end()); }
 
 // The position in a commit's data at which a batch begins at `at`.
 std::optional<size_t> position_in(const persistence::read_batches& commit, offset at) {
@@ -45,16 +44,16 @@ void tail_cache::add(const std::vector<persistence::frame_input>& frames, offset
   auto& commit = commits_.emplace_back();
   commit.first = parse_batch_header(frames.front().batch).value().base_offset;
   // A copy, because a batch pins its whole request and that request's share of the memory budget.
-  std::vector<uint8_t> data;
-  data.reserve(size);
+  const auto data = std::make_shared_for_overwrite<uint8_t[]>(size);
+  auto* end = data.get();
   for (auto& frame : frames) {
     const auto header = parse_batch_header(frame.batch).value();
     commit.next = header.next_offset();
     if (header.transactional() || header.record_count == 0) plain_from_ = std::max(plain_from_, commit.next);
-    append(data, frame.batch);
+    end = std::copy_n(frame.batch.data(), frame.batch.size(), end);
     commit.append_time = std::max(commit.append_time, frame.append_time);
   }
-  commit.data = bytes::take(std::move(data));
+  commit.data = {data, byte_view{data.get(), size}};
   bytes_ += size;
   total_bytes += size;
 }
@@ -78,13 +77,15 @@ std::optional<persistence::read_batches> tail_cache::read(offset from, offset li
   if (size > read_bytes_max) return std::nullopt;
   // A part is copied: a slice would keep more memory than its reader is charged for.
   if (begin == last && size == begin->data.size()) return *begin;
-  std::vector<uint8_t> data;
-  data.reserve(size);
-  for (auto commit = begin; data.size() < size; ++commit) {
+  const auto data = std::make_shared_for_overwrite<uint8_t[]>(size);
+  size_t filled = 0;
+  for (auto commit = begin; filled < size; ++commit) {
     const auto rest = commit->data.view().subspan(commit == begin ? *skipped : 0);
-    append(data, rest.first(std::min(rest.size(), size - data.size())));
+    const auto count = std::min(rest.size(), size - filled);
+    std::copy_n(rest.data(), count, data.get() + filled);
+    filled += count;
   }
-  out.data = bytes::take(std::move(data));
+  out.data = {data, byte_view{data.get(), size}};
   return out;
 }
 

@@ -88,6 +88,7 @@ std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, 
     f.news_due.reset();
     f.reading = data;
     f.told_cleaned = cleaned_by_all;
+    out.reserve(followers_.size());
     out.push_back({node, *f.parked, data});
     if (f.parked->window_bytes == 0) {
       f.parked.reset();

@@ -229,6 +229,16 @@ std::vector<node_id> in_sync_set::wanted(offset log_start, offset needed, offset
 std::optional<change_in_sync_request> in_sync_set::propose(offset log_start, offset high_watermark,
                                                            offset own_end, duration lag_max, instant now) {
   if (proposal_ || followers_.empty()) return std::nullopt;
+  // The usual case, after each report: all replicas are members and keep up, and none moves.
+  const auto& state = committed_.state;
+  const auto keeps_up = [&](const auto& entry) {
+    const auto node = entry.first;
+    return has(members_, node) && alive(node) && reaches(node) && !lost_records(node)
+           && !lags(node, own_end, lag_max, now);
+  };
+  if (state.adding.empty() && state.removing.empty()
+      && std::all_of(followers_.begin(), followers_.end(), keeps_up))
+    return std::nullopt;
   bool swap = false;
   auto next = wanted(log_start, std::max(high_watermark, begin_), own_end, lag_max, now, swap);
   if (next == members_ && !swap) return std::nullopt;

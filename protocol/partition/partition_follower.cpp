@@ -13,7 +13,8 @@ namespace {
 
 struct received {
   std::vector<bytes> batches;
-  std::vector<batch_header> headers;
+  std::vector<epoch_begin> new_epochs;
+  offset end{0};
 };
 
 // Compaction may have left one gap in the leader's log where this log has several batches: then this log ends
@@ -47,11 +48,12 @@ result<received> cut_batches(const bytes& data, offset from, bool empty, leader_
       return error{ec::corrupt_message,
                    joined("a batch of epoch ", header.epoch, " at offset ", header.base_offset,
                           " cannot follow offset ", from, " of epoch ", last)};
+    if (header.epoch > last) out.new_epochs.push_back({header.epoch, header.base_offset});
     from = header.next_offset();
     last = header.epoch;
     out.batches.push_back(std::move(batch));
-    out.headers.push_back(header);
   }
+  out.end = from;
   return out;
 }
 
@@ -206,10 +208,8 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
   told_ = std::max(told_, data.high_watermark);
   learn_high_watermark();
   if (first) report(out);
-  for (auto& header : got->headers) {
-    if (header.epoch > last_epoch()) lineage_.push_back({header.epoch, header.base_offset});
-    log_end_ = header.next_offset();
-  }
+  lineage_.insert(lineage_.end(), got->new_epochs.begin(), got->new_epochs.end());
+  log_end_ = got->end;
   if (!got->batches.empty()) {
     unsynced_.push_back({log_end_, data.batches.size()});
     unsynced_bytes_ += data.batches.size();

@@ -374,7 +374,9 @@ void partition_leader::advance(effects& out) {
   if (reached <= high_watermark_) return;
   high_watermark_ = reached;
   // Also repetitions of what an earlier leader wrote.
-  for (auto& item : waiting_.take_committed(high_watermark_)) {
+  const auto committed = waiting_.take_committed(high_watermark_);
+  out.reserve(out.size() + committed.size() + std::min<size_t>(parked_.size(), 1));
+  for (const auto& item : committed) {
     if (!item.answered) answer(out, item);
   }
   std::erase_if(closing_, [this](auto& each) { return each.second.marker < high_watermark_; });

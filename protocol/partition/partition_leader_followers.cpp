@@ -204,8 +204,10 @@ void partition_leader::confirm_epoch(effects& out) {
 void partition_leader::feed(effects& out) {
   if (ended_) return;
   confirm_epoch(out);
-  for (auto& due : followers_.take_due(wanted_start_, local_start_to_tell(), written_end_, high_watermark_,
-                                       cleaned_by_all(), now_)) {
+  const auto all_due = followers_.take_due(wanted_start_, local_start_to_tell(), written_end_,
+                                           high_watermark_, cleaned_by_all(), now_);
+  out.reserve(out.size() + all_due.size());
+  for (const auto& due : all_due) {
     if (due.data) {
       // check_disks() lets nothing more in, so this is bounded. Without these records nothing commits, and nothing is deleted.
       const bool may_use_reserve = due.fetch.from >= high_watermark_ && in_sync_.is_short_of_space();
