@@ -44,10 +44,11 @@ struct fetched {
   offset last_stable = no_offset;          // -1: the high watermark
   std::vector<aborted_range> aborted = {}; // if asked for: those that overlap the batches
   bool cold = false;                       // read from behind the page cache's budget
-  node_id read_replica{-1}; // not -1: nothing was read, and the client is to fetch from this follower
-  bool downloading = false; // nothing was read, because the records are still to come from the bucket
-  purge_marks purged = {};  // of the log, after the read
-  offset cleaned_by_all{0}; // before the read, every replica had compacted the log below it
+  node_id read_replica{-1};      // not -1: nothing was read, and the client is to fetch from this follower
+  bool downloading = false;      // nothing was read, because the records are still to come from the bucket
+  purge_marks purged = {};       // of the log, after the read
+  offset cleaned_by_all{0};      // before the read, every replica had compacted the log below it
+  bool all_have_records = false; // true: no batch is empty; false: some may be
 
   [[nodiscard]] offset stable_end() const { return last_stable == no_offset ? high_watermark : last_stable; }
 };

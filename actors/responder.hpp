@@ -7,11 +7,33 @@
 
 #include "schema/base/result.hpp"
 
+#include <cstddef>
 #include <functional>
 #include <memory>
+#include <string>
 #include <utility>
 
 namespace pessoa::actors {
+
+// An error that is seldom needed. Given a literal, it takes no memory until then.
+class lazy_error {
+public:
+  template <size_t Size>
+  lazy_error(ec code, const char (&literal)[Size]) : error_{code, {}}, literal_(literal) {}
+  lazy_error(ec code, std::string message) : error_{code, std::move(message)} {}
+  lazy_error(error whole) : error_(std::move(whole)) {}
+
+  [[nodiscard]] error take() && {
+    if (literal_ != nullptr) error_.message = literal_;
+    return std::move(error_);
+  }
+
+private:
+  error error_;
+  const char* literal_ = nullptr;
+};
+
+inline lazy_error leader_has_ended() { return {ec::not_leader, "the partition's leader has ended"}; }
 
 // One owner at a time, handed on by message; not for use from two threads at once.
 template <class T>
@@ -21,15 +43,14 @@ public:
 
   // `if_dropped` is the answer if the request is dropped: definite ("not_leader") as long as nothing was
   // done.
-  responder(handler on_answer, error if_dropped)
+  responder(handler on_answer, lazy_error if_dropped)
       : handler_(std::move(on_answer)), if_dropped_(std::move(if_dropped)) {}
   responder(const responder&) = delete;
   responder& operator=(const responder&) = delete;
   ~responder() {
     if (!handler_) return;
-    if (begun_)
-      if_dropped_ = error{ec::unknown_result, "the request was in progress when its leader stopped"};
-    answer(std::move(if_dropped_));
+    if (begun_) if_dropped_ = {ec::unknown_result, "the request was in progress when its leader stopped"};
+    answer(std::move(if_dropped_).take());
   }
 
   // The first answer counts; later ones are ignored.
@@ -42,7 +63,7 @@ public:
 
 private:
   handler handler_;
-  error if_dropped_;
+  lazy_error if_dropped_;
   bool begun_ = false;
 };
 
@@ -51,7 +72,7 @@ using responder_ptr = std::shared_ptr<responder<T>>;
 
 template <class T>
 responder_ptr<T> make_responder(typename responder<T>::handler on_answer,
-                                error if_dropped = {ec::not_leader, "the partition's leader has ended"}) {
+                                lazy_error if_dropped = leader_has_ended()) {
   return std::make_shared<responder<T>>(std::move(on_answer), std::move(if_dropped));
 }
 

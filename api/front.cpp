@@ -196,8 +196,7 @@ admission front::produce(produce_request request, actors::responder_ptr<protocol
 }
 
 kj::Promise<result<protocol::produced>> front::produce(produce_request request) {
-  static const error leader_ended{ec::not_leader, "the partition's leader has ended"};
-  auto made = bridge<protocol::produced>(loop(), leader_ended);
+  auto made = bridge<protocol::produced>(loop(), actors::leader_has_ended());
   produce(std::move(request), std::move(made.reply));
   return kj::mv(made.promise);
 }

@@ -5,13 +5,20 @@
 
 #include <kj/exception.h>
 
+#include <type_traits>
+
 namespace pessoa::kafka {
 
 namespace {
 
+// Without an owner: what is read from it must go before the frame does.
+bytes borrowed(const request_frame& frame) { return {nullptr, byte_view{frame.data.get(), frame.size}}; }
+
 template <class Handler>
 kj::Promise<answer> decode_and_handle(exchange x, const request_head& head) {
-  auto asked = decode_request<typename Handler::request>(x.frame.view(), head);
+  constexpr bool has_no_payload = std::is_same_v<Handler, fetch_handler>;
+  auto asked =
+      decode_request<typename Handler::request>(has_no_payload ? borrowed(x.frame) : x.frame.view(), head);
   if (!asked) return closing(asked.error());
   return Handler::handle(std::move(x), std::move(*asked));
 }
@@ -230,8 +237,7 @@ public:
   bool serve_directly(const std::shared_ptr<caller>& from, request_frame& frame,
                       const std::shared_ptr<answer_listener>& to) override {
     if (!is_produce(frame) || from->is_login_raw) return false;
-    // Without an owner: what is read from it goes before the frame does.
-    bytes message{nullptr, byte_view{frame.data.get(), frame.size}};
+    const auto message = borrowed(frame);
     auto head = read_request_head(message);
     if (!head || !is_served(*head)) return false;
     note_client(*from, *head);
@@ -273,7 +279,7 @@ private:
 
   kj::Promise<answer> begin(exchange x) {
     if (x.from->is_login_raw) return serve_raw_login(x);
-    auto head = read_request_head(x.frame.view());
+    auto head = read_request_head(borrowed(x.frame));
     if (!head) return closing(head.error());
     x.key = static_cast<api_key>(head->key);
     x.version = head->version;

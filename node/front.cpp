@@ -11,6 +11,7 @@
 #include "protocol/archive/restore_origin.hpp"
 #include "schema/internal_topics.hpp"
 
+#include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 
 #include <optional>
@@ -19,13 +20,13 @@
 namespace pessoa::node {
 
 using actors::leader_actor;
+using actors::leader_has_ended;
 using actors::partition_status;
 using api::bridge;
 using api::fetched_records;
 
 namespace {
 
-const error leader_ended{ec::not_leader, "the partition's leader has ended"};
 const error node_stops{ec::shutting_down, "the node is stopping"};
 
 const error node_isolated{ec::leader_not_available,
@@ -49,16 +50,30 @@ std::shared_ptr<const actors::replica_handle> hosted_replica(const actors::routi
   return route != nullptr ? route->hosted : nullptr;
 }
 
-// When the result is dropped because the caller has gone, a parked fetch ends before its deadline. The result must not own the
-// command: the responder in it answers when its last owner, the partition, drops it.
+// Ends a parked fetch before its deadline when the caller has gone. It must not own the command: the responder in it answers
+// when its last owner, the partition, drops it.
+class fetch_watch {
+public:
+  fetch_watch(caf::strong_actor_ptr partition, const std::shared_ptr<actors::fetch_command>& command)
+      : partition_(std::move(partition)), command_(command) {}
+  fetch_watch(fetch_watch&&) noexcept = default;
+  ~fetch_watch() {
+    if (auto open = command_.lock())
+      caf::anon_send(caf::actor_cast<caf::actor>(partition_),
+                     std::make_shared<actors::fetch_abandoned>(actors::fetch_abandoned{std::move(open)}));
+  }
+
+  void answered() { command_.reset(); }
+
+private:
+  caf::strong_actor_ptr partition_;
+  std::weak_ptr<actors::fetch_command> command_;
+};
+
 template <class Actor>
-kj::Own<void> send_fetch(const actors::environment& env, const Actor& to,
-                         std::shared_ptr<actors::fetch_command> command,
-                         std::shared_ptr<const bool> answered) {
-  auto watch = kj::heap(kj::defer([to, sent = std::weak_ptr{command}, answered = std::move(answered)] {
-    if (auto open = sent.lock(); open && !*answered)
-      caf::anon_send(to, std::make_shared<actors::fetch_abandoned>(actors::fetch_abandoned{std::move(open)}));
-  }));
+fetch_watch send_fetch(const actors::environment& env, const Actor& to,
+                       std::shared_ptr<actors::fetch_command> command) {
+  fetch_watch watch{caf::actor_cast<caf::strong_actor_ptr>(to), command};
   env.direct.send(to, std::move(command));
   return watch;
 }
@@ -131,6 +146,16 @@ result<leader_actor> front::local_leader(const actors::topic_route& topic, parti
   return partition.local->actor;
 }
 
+const leader_actor* front::find_leader(const actors::routing_snapshot& routes,
+                                       const partition_key& key) const {
+  const auto* topic = routes.find(key.topic);
+  if (topic == nullptr || topic->restore.refuses_consumers()) return nullptr;
+  const auto* partition = topic->find(key.index);
+  if (partition == nullptr || partition->offline || partition->local == nullptr) return nullptr;
+  const bool is_elsewhere = partition->leader != node_id{-1} && partition->leader != node_.env->self;
+  return is_elsewhere ? nullptr : &partition->local->actor;
+}
+
 void front::send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,
                        partition_id partition, std::shared_ptr<actors::produce_command> command) {
   auto leader = local_leader(topic, partition);
@@ -167,15 +192,14 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
   command->reserve = [replies = replies_](size_t bytes) { return reserve(*replies, bytes); };
   if (reader_ == 0 && node_.env->bucket != nullptr) reader_ = node_.env->bucket->blocks().new_reader();
   command->reader = reader_;
-  auto made = bridge<actors::fetched>(loop_, leader_ended);
-  command->reply = made.reply;
-  auto answered = std::make_shared<bool>(false);
-  auto watch = leader ? send_fetch(*node_.env, *leader, std::move(command), answered)
-                      : send_fetch(*node_.env, follower->actor, std::move(command), answered);
+  auto made = bridge<actors::fetched>(loop_, leader_has_ended());
+  command->reply = std::move(made.reply);
+  auto watch = leader ? send_fetch(*node_.env, *leader, std::move(command))
+                      : send_fetch(*node_.env, follower->actor, std::move(command));
   return kj::mv(made.promise)
-      .then([this, answered, may_redirect, topic,
-             partition](result<actors::fetched> outcome) -> result<actors::fetched> {
-        *answered = true;
+      .then([this, watch = std::move(watch), may_redirect, topic,
+             partition](result<actors::fetched> outcome) mutable -> result<actors::fetched> {
+        watch.answered();
         PESSOA_CHECK(
             api::permit(*this, api::rights::fetch, topic)); // the rules may have changed while it was parked
         if (outcome && (!may_redirect || !outcome->batches.empty())) return outcome;
@@ -183,12 +207,11 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
         note_cut_off_request();
         if (outcome) return leader_cut_off;
         return outcome;
-      })
-      .attach(kj::mv(watch));
+      });
 }
 
 std::optional<actors::readable_offsets> front::readable_offsets(const partition_key& key) const {
-  if (!api::permit(*this, api::rights::fetch, key.topic) || !local_leader(key.topic, key.index))
+  if (!api::permit(*this, api::rights::fetch, key.topic) || find_leader(*routes(), key) == nullptr)
     return std::nullopt;
   return node_.env->offsets_of_leaders.find(key);
 }
@@ -208,7 +231,7 @@ kj::Promise<result<fetched_records>> front::fetch_records(const topic_id& topic,
       .then([this, decode](result<actors::fetched> read) -> kj::Promise<result<fetched_records>> {
         if (!read) return result<fetched_records>{read.error()};
         if (node_.env == nullptr) return result<fetched_records>{node_stops};
-        auto made = bridge<fetched_records>(loop_, node_stops);
+        auto made = bridge<fetched_records>(loop_, {ec::shutting_down, "the node is stopping"});
         node_.env->reads->post(
             [decode, batches = std::move(*read), reply = made.reply] { reply->answer(decode(batches)); });
         return kj::mv(made.promise);
@@ -223,7 +246,7 @@ kj::Promise<result<actors::offset_answer>> front::find_offset(const topic_id& to
   const bool needs_followers =
       query->at != place::start && query->at != place::local_start && query->at != place::uploaded;
   if (needs_followers && cut_off(topic, partition)) note_cut_off_request();
-  auto made = bridge<actors::offset_answer>(loop_, leader_ended);
+  auto made = bridge<actors::offset_answer>(loop_, leader_has_ended());
   query->reply = made.reply;
   caf::anon_send(*leader, std::move(query));
   return kj::mv(made.promise);
@@ -233,7 +256,7 @@ kj::Promise<result<protocol::epoch_end>> front::find_epoch_end(const topic_id& t
                                                                std::shared_ptr<actors::epoch_query> query) {
   auto leader = local_leader(topic, partition);
   if (!leader) return result<protocol::epoch_end>{leader.error()};
-  auto made = bridge<protocol::epoch_end>(loop_, leader_ended);
+  auto made = bridge<protocol::epoch_end>(loop_, leader_has_ended());
   query->reply = made.reply;
   const auto asked = query->epoch;
   caf::anon_send(*leader, std::move(query));
@@ -256,7 +279,7 @@ kj::Promise<result<offset>> front::send_deletion(const topic_id& topic, partitio
   if (route == nullptr) return result<offset>{api::no_topic_with_id(topic)};
   auto leader = local_leader(*route, partition);
   if (!leader) return result<offset>{leader.error()};
-  auto made = bridge<offset>(loop_, leader_ended);
+  auto made = bridge<offset>(loop_, leader_has_ended());
   caf::anon_send(*leader, std::make_shared<actors::delete_records_command>(
                               actors::delete_records_command{before, made.reply}));
   return kj::mv(made.promise);
@@ -267,7 +290,7 @@ kj::Promise<result<partition_status>> front::status(const actors::partition_rout
     auto why = route.offline.value_or(error{ec::leader_not_available, "it has no leader here yet"});
     return result<partition_status>{std::move(why)};
   }
-  auto made = bridge<partition_status>(loop_, leader_ended);
+  auto made = bridge<partition_status>(loop_, leader_has_ended());
   caf::anon_send(route.local->actor,
                  std::make_shared<actors::status_query>(actors::status_query{made.reply, {}, confirmed}));
   return kj::mv(made.promise);
@@ -287,7 +310,7 @@ kj::Promise<result<partition_status>> front::send_cut_query(const partition_key&
   const auto* topic = snapshot->find(key.topic);
   if (topic == nullptr) return result<partition_status>{api::no_topic_with_id(key.topic)};
   if (auto leader = local_leader(*topic, key.index); !leader) return result<partition_status>{leader.error()};
-  auto made = bridge<partition_status>(loop_, leader_ended);
+  auto made = bridge<partition_status>(loop_, leader_has_ended());
   caf::anon_send(topic->find(key.index)->hosted->actor,
                  std::make_shared<actors::status_query>(
                      actors::status_query{.reply = made.reply, .confirmed = true, .with_cut = true}));

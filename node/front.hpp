@@ -106,6 +106,9 @@ private:
   [[nodiscard]] result<actors::leader_actor> local_leader(const topic_id& topic, partition_id index) const;
   [[nodiscard]] result<actors::leader_actor> local_leader(const actors::topic_route& topic,
                                                           partition_id index) const;
+  // Null where local_leader() has an error.
+  [[nodiscard]] const actors::leader_actor* find_leader(const actors::routing_snapshot& routes,
+                                                        const partition_key& key) const;
   // Whether this node is cut off as the leader of the partition (actors/routing.hpp).
   [[nodiscard]] bool cut_off(const topic_id& topic, partition_id index) const;
 

@@ -34,8 +34,11 @@ void outbox::flush() {
   due_ = false;
   if (trains_.empty()) return;
   env_.commits->together([this] {
-    for (auto& next : std::exchange(trains_, {}))
+    auto leaving = std::exchange(trains_, {});
+    for (auto& next : leaving)
       env_.direct.send(next.to, std::move(next.first));
+    leaving.clear();
+    if (trains_.empty()) trains_.swap(leaving); // keeps its memory
   });
 }
 

@@ -29,6 +29,7 @@ result<fetched> read_segment(const persistence::partition_log& log, const protoc
   out.batches = std::move(data.data);
   out.next = data.next;
   out.cold = data.cold;
+  out.all_have_records = data.all_have_records;
   return out;
 }
 
@@ -64,6 +65,7 @@ result<fetched> read_for_consumer(const persistence::partition_log& log, const p
       if (std::ranges::count(out.aborted, range.marker, &aborted_range::marker) == 0)
         out.aborted.push_back(range);
     out.next = more->next;
+    out.all_have_records = out.all_have_records && more->all_have_records;
   }
   out.batches = bytes::take(std::move(all));
   out.charge = std::move(charges);

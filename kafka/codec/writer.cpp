@@ -33,6 +33,7 @@ result<encoded> writer::finish() && {
   if (framing_ == framing::length_first)
     store_be(own_.data(), static_cast<int32_t>(out.size - frame_length_bytes));
   auto own = bytes::take(std::move(own_));
+  out.pieces.reserve(2 * splices_.size() + 1);
   size_t from = 0;
   for (auto& next : splices_) {
     if (next.at > from) out.pieces.push_back(own.slice(from, next.at - from));

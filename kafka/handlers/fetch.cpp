@@ -25,16 +25,35 @@ constexpr int16_t first_with_empty_batch_at_end = 11;
 // kafka-go also hands markers to the application, as if they were records.
 constexpr int16_t first_with_marker_for_empty_batch = 11;
 
+// A response that fits the processor's cache costs less to read and send, but each one costs the client a round trip, and
+// the node some work for every partition of the request. These three weigh that up.
+constexpr size_t bytes_enough_min = 3u << 19, bytes_enough_per_partition = 4u << 10;
+constexpr size_t bytes_enough_per_idle_microsecond = 3u << 10;
+
+struct open_request;
+kj::Promise<answer> after_reading(open_request& r);
+
 struct open_request {
+  open_request(exchange x, fetch_request asked, fetch_bounds bounds, std::shared_ptr<fetch_session> session)
+      : x(std::move(x)), asked(std::move(asked)), bounds(std::move(bounds)), session(std::move(session)) {}
+
   exchange x;
   fetch_request asked;
   fetch_bounds bounds;
   std::shared_ptr<fetch_session> session; // or null
-  std::unique_ptr<fetch_reads> reads = nullptr;
+  fetch_reads reads{x.to(), bounds, [this] { return after_reading(*this); }};
   int restarts_left = fetch_rounds_max; // for idle partitions that wake
 
   [[nodiscard]] bool is_incremental() const { return session != nullptr && asked.session_epoch != 0; }
 };
+
+size_t bytes_enough_for(const open_request& r, size_t partitions) {
+  const auto& idle = r.x.from->idle_time;
+  if (!idle) return SIZE_MAX;
+  const auto microseconds = static_cast<size_t>(*idle / std::chrono::microseconds{1});
+  return std::max({bytes_enough_min, r.bounds.bytes_min, partitions * bytes_enough_per_partition,
+                   microseconds * bytes_enough_per_idle_microsecond});
+}
 
 size_t bytes_of(int32_t asked, size_t most) {
   return std::min(static_cast<size_t>(std::max(asked, 0)), most);
@@ -49,10 +68,8 @@ result<const actors::topic_route*> find_topic(const exchange& x, const actors::r
   return error{ec::unknown_topic_id, "there is no topic with the id " + to_string(wanted.topic_id)};
 }
 
-partition_read read_of(const exchange& x, const fetch_request& asked,
-                       const result<const actors::topic_route*>& topic,
-                       const fetch_request::topic::partition& in) {
-  partition_read out;
+void fill_read(const exchange& x, const fetch_request& asked, const result<const actors::topic_route*>& topic,
+               const fetch_request::topic::partition& in, partition_read& out) {
   out.partition = partition_id{in.partition};
   out.from = offset{in.fetch_offset};
   out.committed = asked.isolation_level == read_committed;
@@ -66,7 +83,6 @@ partition_read read_of(const exchange& x, const fetch_request& asked,
     out.failed = topic.error();
   else
     out.topic = (*topic)->id;
-  return out;
 }
 
 // Reads on until a record is left or the log ends, because clients take responses without a record for a batch that is
@@ -97,48 +113,50 @@ kj::Promise<void> translate_offsets(api::front& to, partition_read& read, offset
       });
 }
 
-kj::Promise<void> adapt_batches(open_request& r) {
+// Returns the work that is left, if there is any.
+std::optional<kj::Promise<void>> adapt_batches(open_request& r) {
   constexpr int reads_max = 64;
   const auto routes = r.x.to().routes();
   const auto* offsets = routes->find(offsets_topic);
-  kj::Promise<void> all = kj::READY_NOW;
-  for (auto& read : r.reads->all()) {
+  std::optional<kj::Promise<void>> all;
+  for (auto& read : r.reads.all()) {
     if (read.got.batches.empty()) continue;
-    if (offsets == nullptr || read.topic != offsets->id)
+    if (offsets != nullptr && read.topic == offsets->id) {
+      if (!all) all.emplace(kj::READY_NOW);
+      all = all->then([&to = r.x.to(), &read] { return translate_offsets(to, read, read.from, reads_max); });
+    } else if (!read.got.all_have_records) {
       read.got.batches = without_empty_batches(std::move(read.got.batches));
-    else
-      all = all.then([&to = r.x.to(), &read] { return translate_offsets(to, read, read.from, reads_max); });
+    }
   }
   return all;
 }
 
-partition_entry entry_of(const open_request& r, const partition_read& from) {
-  partition_entry out;
+void fill_entry(const open_request& r, const partition_read& from, partition_entry& out) {
   out.partition_index = from.partition.value();
   out.records = payload{}; // not null: several clients want to see an empty one
   if (r.asked.isolation_level == read_committed) out.aborted_transactions.emplace();
   if (from.failed) {
     out.error_code = r.x.number_of(from.failed->code);
     out.high_watermark = -1;
-    return out;
+    return;
   }
   if (from.diverging) {
     out.diverging_epoch = {from.diverging->epoch.value(), from.diverging->end.value()};
     out.high_watermark = -1;
-    return out;
+    return;
   }
   out.high_watermark = from.got.high_watermark.value();
   out.last_stable_offset = from.got.stable_end().value();
+  out.preferred_read_replica = from.got.read_replica.value();
+  out.log_start_offset = from.got.log_start.value();
   auto aborted = from.got.aborted;
   std::ranges::sort(aborted, {}, &aborted_range::first);
   for (const auto& range : aborted)
     out.aborted_transactions->push_back({range.producer.value(), range.first.value()});
-  out.preferred_read_replica = from.got.read_replica.value();
-  out.log_start_offset = from.got.log_start.value();
+  if (from.got.batches.empty()) return;
   out.records =
       payload{r.x.version >= first_with_marker_for_empty_batch ? with_marker_for_empty_batch(from.got.batches)
                                                                : from.got.batches};
-  return out;
 }
 
 // How much of the records goes out from where the log was read to; the rest is small and was copied.
@@ -147,9 +165,8 @@ void count(counters& to, const std::vector<partition_read>& reads, const encoded
   auto piece = message.pieces.begin();
   for (auto& read : reads) {
     all += read.got.batches.size();
-    auto is_it = [&](const bytes& b) {
-      return !read.got.batches.empty() && b.data() == read.got.batches.data();
-    };
+    if (read.got.batches.size() < payload_bytes_by_reference_min) continue;
+    auto is_it = [&](const bytes& b) { return b.data() == read.got.batches.data(); };
     auto found = std::find_if(piece, message.pieces.end(), is_it);
     if (found == message.pieces.end()) continue;
     in_place += found->size();
@@ -164,7 +181,7 @@ bool send_back_to_leaders(open_request& r) {
   if (r.asked.rack_id.empty()) return false;
   auto& refusals = r.x.from->refusals;
   if (!refusals) refusals = std::make_shared<follower_refusals>();
-  return refusals->apply(r.x, r.reads->all());
+  return refusals->apply(r.x, r.reads.all());
 }
 
 answer finish(open_request& r) {
@@ -173,14 +190,16 @@ answer finish(open_request& r) {
   answer made;
   leader_hints hints{r.x};
   size_t i = 0;
-  auto& reads = r.reads->all();
+  auto& reads = r.reads.all();
   for (auto& topic : r.asked.topics) {
     auto& entry = out.topics.emplace_back();
     entry.topic = topic.topic;
     entry.topic_id = topic.topic_id;
-    for (size_t n = topic.partitions.size(); n > 0; --n) {
-      auto& read = reads[i++];
-      hints.add(read.topic, read.partition.value(), entry.partitions.emplace_back(entry_of(r, read)));
+    entry.partitions.resize(topic.partitions.size());
+    for (auto& partition : entry.partitions) {
+      const auto& read = reads[i++];
+      fill_entry(r, read, partition);
+      hints.add(read.topic, read.partition.value(), partition);
     }
   }
   hints.write_endpoints(out.node_endpoints);
@@ -189,7 +208,7 @@ answer finish(open_request& r) {
   for (const auto& read : reads)
     bytes += read.got.batches.size();
   // The leader may name this follower again, and Java's client follows without a pause.
-  const bool pauses = r.reads->held_back() || (names_leader && bytes == 0);
+  const bool pauses = r.reads.held_back() || (names_leader && bytes == 0);
   made.mute = std::max<duration>(r.x.to().charge(quota_kind::consume_bytes, bytes),
                                  pauses ? held_back_pause : duration{0});
   out.throttle_time_ms = throttle_ms(made.mute);
@@ -199,7 +218,7 @@ answer finish(open_request& r) {
   if (made.message && r.x.options->counted != nullptr) count(*r.x.options->counted, reads, *made.message);
   for (auto& read : reads)
     if (read.got.charge) made.charges.push_back(std::move(read.got.charge));
-  if (made.mute == duration{0}) r.bounds.ahead->begin(reads, r.bounds.bytes_max);
+  if (made.mute == duration{0}) r.bounds.ahead->begin(reads, r.bounds);
   return made;
 }
 
@@ -224,11 +243,17 @@ bool skip_empty_ends(std::vector<partition_read>& reads) {
 std::vector<partition_read> plan_reads(open_request& r) {
   if (r.is_incremental()) r.asked.topics = r.session->take_active_topics();
   const auto routes = r.x.to().routes();
+  size_t partitions = 0;
+  for (const auto& topic : r.asked.topics)
+    partitions += topic.partitions.size();
+  r.bounds.bytes_enough = bytes_enough_for(r, partitions);
   std::vector<partition_read> all;
+  all.reserve(partitions);
   for (auto& topic : r.asked.topics) {
     auto found = find_topic(r.x, *routes, topic);
     for (auto& partition : topic.partitions) {
-      auto& read = all.emplace_back(read_of(r.x, r.asked, found, partition));
+      auto& read = all.emplace_back();
+      fill_read(r.x, r.asked, found, partition, read);
       // Only the leader can tell whether a client's log has diverged.
       if (!read.failed && !read.last_epoch && !r.asked.rack_id.empty())
         read.locality = api::locate_read(
@@ -239,18 +264,19 @@ std::vector<partition_read> plan_reads(open_request& r) {
   return all;
 }
 
-kj::Promise<answer> read_and_answer(const std::shared_ptr<open_request>& r,
-                                    std::vector<partition_read> reads) {
-  r->reads = std::make_unique<fetch_reads>(r->x.to(), std::move(reads), r->bounds);
-  return r->reads->gather().then([r] { return adapt_batches(*r); }).then([r]() -> kj::Promise<answer> {
-    if (r->reads->interrupted()) {
-      if (--r->restarts_left == 0) r->bounds.bytes_min = 0;
-      return read_and_answer(r, plan_reads(*r));
-    }
-    const bool waits = r->x.version < first_with_empty_batch_at_end && skip_empty_ends(r->reads->all());
-    if (!waits || r->reads->held_back() || r->x.to().time().now() >= r->bounds.deadline) return finish(*r);
-    return read_and_answer(r, std::move(r->reads->all()));
-  });
+kj::Promise<answer> answer_or_read_again(open_request& r) {
+  if (r.reads.interrupted()) {
+    if (--r.restarts_left == 0) r.bounds.bytes_min = 0;
+    return r.reads.gather(plan_reads(r));
+  }
+  const bool waits = r.x.version < first_with_empty_batch_at_end && skip_empty_ends(r.reads.all());
+  if (!waits || r.reads.held_back() || r.x.to().time().now() >= r.bounds.deadline) return finish(r);
+  return r.reads.gather(std::move(r.reads.all()));
+}
+
+kj::Promise<answer> after_reading(open_request& r) {
+  auto adapting = adapt_batches(r);
+  return adapting ? adapting->then([&r] { return answer_or_read_again(r); }) : answer_or_read_again(r);
 }
 
 } // namespace
@@ -278,10 +304,11 @@ kj::Promise<answer> fetch_handler::handle(exchange x, fetch_request asked) {
   bounds.bytes_min =
       std::min(bytes_of(asked.min_bytes, fetch_answer_bytes_max / 2), std::max<size_t>(bounds.bytes_max, 1));
   bounds.deadline = x.deadline_in(asked.max_wait_ms);
-  auto r = std::make_shared<open_request>(
-      open_request{std::move(x), std::move(asked), bounds, std::move(session)});
-  if (r->is_incremental()) r->bounds.interruption = [session = r->session] { return session->when_woken(); };
-  return read_and_answer(r, plan_reads(*r));
+  if (session != nullptr && asked.session_epoch != 0 && session->may_be_interrupted())
+    bounds.interruption = [of = session.get()] { return of->when_woken(); };
+  auto r = kj::heap<open_request>(std::move(x), std::move(asked), std::move(bounds), std::move(session));
+  auto answered = r->reads.gather(plan_reads(*r));
+  return answered.attach(kj::mv(r));
 }
 
 } // namespace pessoa::kafka

@@ -3,6 +3,7 @@
 #include "kafka/handlers/read_ahead.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace pessoa::kafka {
 
@@ -51,8 +52,9 @@ void partition_read::forget_batches() {
   got.next = from;
 }
 
-fetch_reads::fetch_reads(api::front& to, std::vector<partition_read> all, fetch_bounds bounds)
-    : to_(to), all_(std::move(all)), bounds_(bounds) {}
+fetch_reads::fetch_reads(api::front& to, const fetch_bounds& bounds,
+                         std::function<kj::Promise<answer>()> on_gathered)
+    : to_(to), bounds_(bounds), on_gathered_(std::move(on_gathered)) {}
 
 size_t fetch_reads::bytes() const {
   size_t sum = 0;
@@ -77,7 +79,7 @@ size_t fetch_reads::room_left() const {
 bool fetch_reads::is_full() const {
   const auto used = bytes();
   const auto negligible = all_.size() > measured_at_first ? bounds_.bytes_max / 16 : 0;
-  return used > 0 && used >= bounds_.bytes_min && room_left() <= negligible;
+  return used > 0 && used >= bounds_.bytes_min && (used >= bounds_.bytes_enough || room_left() <= negligible);
 }
 
 size_t fetch_reads::count_open() const {
@@ -91,20 +93,23 @@ bool fetch_reads::done() const {
          || std::ranges::any_of(all_, [this](const auto& p) { return has_evicted_batches(to_, p); });
 }
 
-kj::Promise<void> fetch_reads::gather() {
+kj::Promise<answer> fetch_reads::gather(std::vector<partition_read> all) {
+  all_ = std::move(all);
+  interrupted_ = late_ = woke_early_ = false;
+  rounds_left_ = fetch_rounds_max;
   const bool compares_epochs =
       std::ranges::any_of(all_, [](const auto& p) { return p.last_epoch.has_value(); });
-  auto rounds = compares_epochs ? find_divergence().then([this] { return next_round(); }) : next_round();
-  return rounds.then([this] { return ask_again_if_ahead(); });
+  return compares_epochs ? find_divergence().then([this] { return next_round(); }) : next_round();
 }
 
-// The wait may end before a follower has answered. It may have caught up meanwhile; otherwise it refuses now.
-kj::Promise<void> fetch_reads::ask_again_if_ahead() {
-  if (!late_) return kj::READY_NOW;
+kj::Promise<answer> fetch_reads::finish() {
+  held_back_ = held_back_ || (woke_early_ && bytes() == 0);
+  if (!late_) return on_gathered_();
+  // The wait may end before a follower has answered. It may have caught up meanwhile; otherwise it refuses now.
   std::vector<kj::Promise<void>> asked;
   for (auto& p : all_)
     if (p.is_ahead()) asked.push_back(ask(p, 0, false));
-  return all_of(std::move(asked));
+  return all_of(std::move(asked)).then([this] { return on_gathered_(); });
 }
 
 // -- where the client's log parts from ours ---
@@ -132,7 +137,7 @@ kj::Promise<void> fetch_reads::find_divergence() {
 
 // -- one round ---
 
-kj::Promise<void> fetch_reads::next_round() {
+kj::Promise<answer> fetch_reads::next_round() {
   held_back_ = false;
   --rounds_left_;
   for (auto& p : all_) {
@@ -148,12 +153,13 @@ kj::Promise<void> fetch_reads::next_round() {
   return first_wave()
       .then([this] { return hand_out_room(true, measured_at_first); })
       .then([this] { return ask_held_back_for_facts(); })
-      .then([this]() -> kj::Promise<void> {
-        drop_excess();
-        held_back_ = held_back_ && !is_full();
-        if (done()) return kj::READY_NOW;
-        return wait();
-      });
+      .then([this] { return end_round(); });
+}
+
+kj::Promise<answer> fetch_reads::end_round() {
+  drop_excess();
+  held_back_ = held_back_ && !is_full();
+  return done() ? finish() : wait();
 }
 
 // Asks the partitions whose published offsets do not tell. If everything that they may give fits into the answer, they return data; otherwise they say
@@ -192,12 +198,16 @@ kj::Promise<void> fetch_reads::hand_out_room(bool first_pass, size_t measured_ma
   const size_t room_before = room_left();
   auto room = room_before;
   const bool full = is_full();
+  auto expected = bytes();
   bool first = true;
   std::vector<kj::Promise<void>> asked;
   for (auto& p : all_) {
     if (!p.has_data() || p.got.downloading) continue;
     bool must_give = std::exchange(first, false);
     if (p.read || !p.got.batches.empty()) continue;
+    // A read that has been done ahead is not thrown away.
+    if (!must_give && expected >= bounds_.bytes_enough && !(bounds_.ahead && bounds_.ahead->has_read(p)))
+      break;
     auto given = std::min(p.bytes_max, room);
     if (p.published_in) {
       // Otherwise many partitions with few records would take a pass each.
@@ -209,6 +219,7 @@ kj::Promise<void> fetch_reads::hand_out_room(bool first_pass, size_t measured_ma
           return hand_out_room(false, measured_max * measured_growth);
         });
       }
+      expected += bounds_.ahead ? bounds_.ahead->expected_bytes(p, p.from) : given;
       asked.push_back(read_unmeasured(p, given, must_give));
       p.read = must_give; // otherwise it may yet become the first, and give a batch that did not fit
     } else {
@@ -217,6 +228,7 @@ kj::Promise<void> fetch_reads::hand_out_room(bool first_pass, size_t measured_ma
       if (next == 0 || (next > given && !must_give)) continue;
       asked.push_back(ask(p, given, must_give));
       given = std::max(given, next);
+      expected += given;
       p.read = true;
     }
     room -= std::min(room, given);
@@ -287,26 +299,21 @@ void fetch_reads::take(partition_read& which, result<actors::fetched> outcome) {
 
 // -- between rounds ---
 
-kj::Promise<void> fetch_reads::wait() {
-  auto count = std::max<size_t>(all_.size(), 1);
-  auto missing = bounds_.bytes_min - bytes();
-  auto part = missing / count + (missing % count != 0 ? 1 : 0);
-  auto share = std::max(share_min, bounds_.bytes_max / count);
+kj::Promise<answer> fetch_reads::wait() {
+  const auto missing = bounds_.bytes_min - bytes();
+  // A leader answers at the deadline, so a lone partition needs no timer.
+  if (all_.size() == 1 && all_.front().published_in && all_.front().bytes_max > 0 && !bounds_.interruption)
+    return park(all_.front(), missing).then([this](result<actors::fetched> outcome) {
+      take(all_.front(), std::move(outcome));
+      return woken();
+    });
   auto bell = std::make_shared<kj::PromiseFulfillerPair<void>>(kj::newPromiseAndFulfiller<void>());
-  wakes_.clear();
-  parked_.clear();
-  for (size_t i = 0; i < all_.size(); ++i) {
-    auto& p = all_[i];
+  parked_.reserve(all_.size());
+  for (auto& p : all_) {
     if (p.bytes_max == 0) continue; // never gives anything
-    const auto bytes_min = p.got.batches.size() + part;
-    auto command =
-        p.command(std::max(std::min({p.bytes_max, share, bounds_.bytes_max}), bytes_min), bounds_.deadline);
-    command->bytes_min = bytes_min;
-    command->whole_batch = count == 1;
-    p.forget_batches();
-    parked_.push_back(to_.fetch(p.topic, p.partition, std::move(command))
-                          .then([this, i, bell](result<actors::fetched> outcome) {
-                            wakes_.push_back({i, std::move(outcome)});
+    parked_.push_back(park(p, missing)
+                          .then([this, &p, bell](result<actors::fetched> outcome) {
+                            take(p, std::move(outcome));
                             bell->fulfiller->fulfill();
                           })
                           .eagerlyEvaluate(nullptr));
@@ -321,27 +328,36 @@ kj::Promise<void> fetch_reads::wait() {
       .then([this] { return all_.size() == 1 ? woken() : kj::evalLater([this] { return woken(); }); });
 }
 
-kj::Promise<void> fetch_reads::woken() {
+// Waits for this partition's part of the bytes that are missing.
+kj::Promise<result<actors::fetched>> fetch_reads::park(partition_read& which, size_t bytes_missing) {
+  const auto count = all_.size();
+  const auto bytes_min = which.got.batches.size() + (bytes_missing + count - 1) / count;
+  const auto share = std::max(share_min, bounds_.bytes_max / count);
+  auto command = which.command(std::max(std::min({which.bytes_max, share, bounds_.bytes_max}), bytes_min),
+                               bounds_.deadline);
+  command->bytes_min = bytes_min;
+  command->whole_batch = count == 1;
+  which.forget_batches();
+  return to_.fetch(which.topic, which.partition, std::move(command));
+}
+
+kj::Promise<answer> fetch_reads::woken() {
   parked_.clear();
   late_ |= to_.time().now() >= bounds_.deadline;
-  size_t found = 0;
-  bool failed = false;
-  for (auto& w : wakes_) {
-    take(all_[w.index], std::move(w.outcome));
-    failed |= all_[w.index].settled();
-    found += all_[w.index].got.batches.size();
-  }
-  wakes_.clear();
+  const auto found = bytes();
+  const bool failed = count_open() < all_.size();
   interrupted_ = interrupted_ && !held_back_ && !failed && found < bounds_.bytes_min;
-  if (held_back_) return ask_held_back_for_facts();
-  if (interrupted_) return kj::READY_NOW;
+  if (held_back_) return ask_held_back_for_facts().then([this] { return finish(); });
+  if (interrupted_) return finish();
   // The usual end: the client asked for any record at all, and one has come, or the time is up.
-  if (found >= bounds_.bytes_min || failed || (late_ && bounds_.bytes_min <= 1)) return kj::READY_NOW;
+  if (found >= bounds_.bytes_min || failed || (late_ && bounds_.bytes_min <= 1)) return finish();
   // Otherwise everything is read once more. A partition that woke early without data had reached a bound and
   // could not wait, and would not the next time.
-  bool early = !late_ && found == 0;
-  if (early) rounds_left_ = 1;
-  return next_round().then([this, early] { held_back_ |= early && bytes() == 0; });
+  if (!late_ && found == 0) {
+    woke_early_ = true;
+    rounds_left_ = 1;
+  }
+  return next_round();
 }
 
 } // namespace pessoa::kafka

@@ -14,8 +14,10 @@
 #pragma once
 
 #include "api/front.hpp"
+#include "kafka/service.hpp"
 #include "schema/limits.hpp"
 
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -60,6 +62,7 @@ struct partition_read {
 
 struct fetch_bounds {
   size_t bytes_min = 0, bytes_max = 0;
+  size_t bytes_enough = SIZE_MAX; // with so many, no further partition is read
   instant deadline;
   // Optional: its promise ends the waiting, because there are more partitions to read.
   std::function<kj::Promise<void>()> interruption = {};
@@ -68,10 +71,11 @@ struct fetch_bounds {
 
 class fetch_reads {
 public:
-  fetch_reads(api::front& to, std::vector<partition_read> all, fetch_bounds bounds);
+  // `on_gathered` makes the answer, and may call gather() again. Requires: `bounds` outlives this object.
+  fetch_reads(api::front& to, const fetch_bounds& bounds, std::function<kj::Promise<answer>()> on_gathered);
 
   // Until bytes_min are there, a partition fails, diverges or is redirected, or the deadline comes. Lives until it is done.
-  kj::Promise<void> gather();
+  kj::Promise<answer> gather(std::vector<partition_read> all);
 
   [[nodiscard]] std::vector<partition_read>& all() { return all_; }
   // Something could not be read, or not be waited for, because a bound of the node was reached: ask a little later.
@@ -81,7 +85,8 @@ public:
 
 private:
   kj::Promise<void> find_divergence();
-  kj::Promise<void> next_round();
+  kj::Promise<answer> next_round();
+  kj::Promise<answer> end_round();
   kj::Promise<void> first_wave();
   bool take_published_offsets(partition_read& which) const;
   kj::Promise<void> hand_out_room(bool first_pass, size_t measured_max);
@@ -89,11 +94,12 @@ private:
   void drop_excess();
   kj::Promise<void> read_unmeasured(partition_read& which, size_t bytes_max, bool whole_batch);
   kj::Promise<void> ask_held_back_for_facts();
-  kj::Promise<void> ask_again_if_ahead();
+  kj::Promise<answer> finish();
   kj::Promise<void> ask(partition_read& which, size_t bytes_max, bool whole_batch);
   void take(partition_read& which, result<actors::fetched> outcome);
-  kj::Promise<void> wait();
-  kj::Promise<void> woken();
+  kj::Promise<answer> wait();
+  kj::Promise<result<actors::fetched>> park(partition_read& which, size_t bytes_missing);
+  kj::Promise<answer> woken();
   [[nodiscard]] bool done() const;
   [[nodiscard]] size_t bytes() const;
   [[nodiscard]] size_t room_left() const;
@@ -101,18 +107,15 @@ private:
   [[nodiscard]] size_t count_open() const;
 
   api::front& to_;
+  const fetch_bounds& bounds_;
+  const std::function<kj::Promise<answer>()> on_gathered_;
   std::vector<partition_read> all_;
-  fetch_bounds bounds_;
   bool held_back_ = false;
   bool interrupted_ = false;
-  bool late_ = false; // the deadline has come
+  bool late_ = false;       // the deadline has come
+  bool woke_early_ = false; // a partition could not wait
   int rounds_left_ = fetch_rounds_max;
 
-  struct wake {
-    size_t index;
-    result<actors::fetched> outcome;
-  };
-  std::vector<wake> wakes_;
   std::vector<kj::Promise<void>> parked_;
 };
 

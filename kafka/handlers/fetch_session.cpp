@@ -144,7 +144,11 @@ bool fetch_session::update(partitions::iterator which, const partition_read& rea
   const bool changed = std::exchange(state.told, now) != now;
   if (!read.got.batches.empty()) {
     // Behind the others, so that a full response does not starve them.
-    active_.erase(std::exchange(state.turn, 0));
+    auto place = active_.extract(state.turn);
+    if (place) {
+      place.key() = state.turn = ++turns_;
+      active_.insert(std::move(place));
+    }
     activate(which);
     return true;
   }
@@ -161,15 +165,17 @@ void fetch_session::finish(const std::vector<partition_read>& reads, bool increm
   auto read = reads.begin();
   for (auto& topic : out.topics) {
     key name{topic.topic_id, topic.topic};
-    std::vector<fetch_response::topic::partition> kept;
+    auto kept = topic.partitions.begin();
     for (auto& partition : topic.partitions) {
       name.partition = partition.partition_index;
       const auto which = partitions_.find(name);
       const bool has_news = which == partitions_.end() || update(which, *read, partition);
       ++read;
-      if (has_news || !incremental) kept.push_back(std::move(partition));
+      if (!has_news && incremental) continue;
+      if (&*kept != &partition) *kept = std::move(partition);
+      ++kept;
     }
-    topic.partitions = std::move(kept);
+    topic.partitions.erase(kept, topic.partitions.end());
   }
   if (incremental) std::erase_if(out.topics, [](const auto& topic) { return topic.partitions.empty(); });
 }

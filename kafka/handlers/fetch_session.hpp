@@ -32,6 +32,10 @@ public:
 
   // Those that have waited longest for their turn come first.
   [[nodiscard]] std::vector<fetch_request::topic> take_active_topics();
+  // False: a request has partitions to read, and no idle one can wake meanwhile.
+  [[nodiscard]] bool may_be_interrupted() const {
+    return active_.empty() || active_.size() < partitions_.size();
+  }
   // Resolves when an idle partition has become active since the last call of take_active_topics().
   kj::Promise<void> when_woken();
   // Ends the request. Requires: `out` has an entry for each of `reads`, in order. An incremental response keeps only those with news.

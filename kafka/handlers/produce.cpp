@@ -20,8 +20,6 @@ constexpr int16_t reused_sequences = 59;
 // A client's timeout is for the other replicas, and often small: a write that waits only for this node's disk
 // gets at least this much.
 constexpr int32_t own_disk_ms = 30'000;
-// Each batch carries a copy. A text of up to 15 characters needs no memory of its own.
-const error leader_ended{ec::not_leader, "leader ended"};
 
 bool has_one_replica(const actors::topic_route& route, int32_t partition) {
   auto index = static_cast<size_t>(partition);
@@ -86,7 +84,8 @@ private:
     // The captures are small enough to be stored inside the function object.
     held_reply(std::shared_ptr<open_produce> request, size_t place)
         : of(std::move(request)),
-          reply([to = of.get(), place](outcome done) { to->heard(place, std::move(done)); }, leader_ended) {}
+          reply([to = of.get(), place](outcome done) { to->heard(place, std::move(done)); },
+                actors::leader_has_ended()) {}
 
     std::shared_ptr<open_produce> of;
     actors::responder<protocol::produced> reply;

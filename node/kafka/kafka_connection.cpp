@@ -80,8 +80,8 @@ kj::Promise<void> kafka_connection::read_on() {
     } else if (!**got) {
       peer_gone_ = true;
       end();
-    } else if (!serve(std::move(***got))) {
-      // Its answer may be there as soon as the loop turns, and end the connection.
+    } else if (!serve(std::move(***got)) && frames_.has_bytes()) {
+      // Its answer may be there as soon as the loop turns, and end the connection. A read takes such a turn too.
       return kj::evalLater([this] { return read_on(); });
     }
   }
@@ -108,6 +108,8 @@ void kafka_connection::wake_reader() {
 bool kafka_connection::serve(kafka_frame frame) {
   kafka::request_frame request{std::move(frame.data), frame.size,
                                std::make_shared<byte_budget::ticket>(std::move(frame.ticket))};
+  const duration idle_time{(loop_.timer().now() - last_written_) / kj::NANOSECONDS};
+  caller_->idle_time = turns_.empty() ? std::optional{idle_time} : std::nullopt;
   auto& t = *turns_.emplace_back(std::make_shared<turn>(this, *std::exchange(next_kind_, std::nullopt)));
   order_.begin(t.kind);
   traffic_.unanswered.fetch_add(1, std::memory_order_relaxed);
@@ -118,13 +120,17 @@ bool kafka_connection::serve(kafka_frame frame) {
   }
   auto serving = kj::evalNow([&] { return service_.serve(caller_, std::move(request)); });
   t.serving = serving
-                  .then([this, &t](kafka::answer answer) {
-                    answered(t, std::move(answer));
-                    write_soon(); // not now: this is in the turn
-                  })
-                  .eagerlyEvaluate([this](kj::Exception&& e) {
-                    refuse({ec::internal, std::string{"a request failed: "} + e.getDescription().cStr()});
-                  });
+                  .then(
+                      [this, &t](kafka::answer answer) {
+                        const bool has_bytes = answer.message && answer.message->size > 0;
+                        answered(t, std::move(answer));
+                        // Without bytes to write, the turn would end here, and this promise with it.
+                        has_bytes ? write() : write_soon();
+                      },
+                      [this](kj::Exception&& e) {
+                        refuse({ec::internal, std::string{"a request failed: "} + e.getDescription().cStr()});
+                      })
+                  .eagerlyEvaluate(nullptr);
   return false;
 }
 
@@ -146,44 +152,45 @@ void kafka_connection::answered(turn& of, kafka::answer answer) {
 
 // -- answers ---
 
-// Answers of one moment go out together. One that is alone need not wait for others. Requires: no promise of a turn, nor of
-// writing, is at work.
+// Answers of one moment go out together. One that is alone need not wait for others.
 void kafka_connection::write() {
   if (turns_.size() > 1) return write_soon();
-  if (write_due_ || writing_now_ || ended_) return;
-  writing_ = write_on().eagerlyEvaluate([this](kj::Exception&& e) { broken(e); });
+  if (!write_due_ && !writing_now_ && !ended_ && advance()) write_chunk();
 }
 
 void kafka_connection::write_soon() {
   if (write_due_ || writing_now_ || ended_) return;
   write_due_ = true;
-  writing_ = kj::evalLater([this] {
-               write_due_ = false;
-               return write_on();
-             }).eagerlyEvaluate([this](kj::Exception&& e) { broken(e); });
+  before_writing_ = kj::evalLater([this] {
+                      const bool has_bytes = advance();
+                      write_due_ = false;
+                      if (has_bytes) write_chunk();
+                    }).eagerlyEvaluate([this](kj::Exception&& e) { broken(e); });
 }
 
-kj::Promise<void> kafka_connection::write_on() {
+bool kafka_connection::advance() {
   line_up();
   settle();
-  if (ended_) return kj::READY_NOW;
-  if (outgoing_.empty()) {
-    if (leaving_ && turns_.empty()) end();
-    return kj::READY_NOW;
-  }
-  auto count = fill_chunk();
+  if (outgoing_.empty() && leaving_ && turns_.empty()) end();
+  return !ended_ && !outgoing_.empty();
+}
+
+// Requires: `writing_` is not at work, because it is replaced.
+void kafka_connection::write_chunk() {
+  const auto count = fill_chunk();
   writing_now_ = true;
   write_began_ = loop_.timer().now();
-  return stream_->write(kj::arrayPtr(chunk_.data(), chunk_.size()))
-      .then(
-          [this, count] {
-            wrote(count);
-            return write_on();
-          },
-          [](kj::Exception&& e) -> kj::Promise<void> {
-            rethrow_as_peer_gone(kj::mv(e));
-            return kj::READY_NOW;
-          });
+  writing_ = kj::evalNow([this] { return stream_->write(kj::arrayPtr(chunk_.data(), chunk_.size())); })
+                 .then(
+                     [this, count] {
+                       wrote(count);
+                       if (advance()) write_soon();
+                     },
+                     [this](kj::Exception&&) { // any failure of a socket means that the peer has gone
+                       peer_gone_ = true;
+                       end();
+                     })
+                 .eagerlyEvaluate(nullptr);
 }
 
 // Queues the answers whose turn it is for writing.
@@ -307,6 +314,7 @@ void kafka_connection::let_go(turn& of) {
 kj::Promise<void> kafka_connection::finish() {
   ended_ = leaving_ = true;
   reading_ = nullptr;
+  before_writing_ = nullptr;
   writing_ = nullptr;
   traffic_.unanswered.fetch_sub(turns_.size(), std::memory_order_relaxed);
   for (auto& open : turns_)

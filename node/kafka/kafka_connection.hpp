@@ -103,7 +103,8 @@ private:
 
   void write();
   void write_soon();
-  kj::Promise<void> write_on();
+  void write_chunk();
+  bool advance(); // true: there is something to write
   void line_up();
   void settle();
   size_t fill_chunk();
@@ -146,7 +147,7 @@ private:
   std::vector<kj::ArrayPtr<const kj::byte>> chunk_; // being written
   bool write_due_ = false, writing_now_ = false;
 
-  kj::Promise<void> reading_ = nullptr, writing_ = nullptr; // last: they go first
+  kj::Promise<void> reading_ = nullptr, before_writing_ = nullptr, writing_ = nullptr; // last: they go first
 };
 
 } // namespace pessoa::node

@@ -78,6 +78,8 @@ public:
   kj::Promise<void> more();
   // The API key of the next request, from when it is here until it takes its memory; else none.
   [[nodiscard]] std::optional<int16_t> next_api_key() const;
+  // Whether a part of the next request is here.
+  [[nodiscard]] bool has_bytes() const { return buffered() > 0; }
   // The node has kept that request waiting, which does not count against the peer.
   void restart_deadlines() { began_ = last_byte_ = loop_.timer().now(); }
 

@@ -185,6 +185,7 @@ result<read_batches> log_reader::read_batches_from(offset from, offset limit, si
   batch_collector frames{*file, at.position, at.facts.size, bytes_max,
                          cache != nullptr && !cache->holds(*at.file, at.position)};
   read_batches out{{}, from, from};
+  out.all_have_records = true;
   auto defect = frame_defect::none;
   bool crosses = false; // the batch asked for ends above the limit
   std::optional<offset> expected;
@@ -213,6 +214,7 @@ result<read_batches> log_reader::read_batches_from(offset from, offset limit, si
     if (defect != frame_defect::none || crosses) break;
     if (first) out.first = view.header.base;
     frames.keep(view.header);
+    if (view.batch.record_count == 0) out.all_have_records = false;
     out.next = view.next_offset();
     out.append_time = std::max(out.append_time, view.header.append_time);
   }

@@ -136,6 +136,7 @@ struct read_batches {
   timestamp append_time = no_timestamp; // of the newest frame; another copy of it keeps that time
   std::vector<aborted_range> aborted = {}; // of read_with_aborted(), by marker
   bool cold = false;                       // from behind the page cache's budget
+  bool all_have_records = false;           // true: no batch is empty; false: some may be
 };
 
 // How far partition_log::verify() has come.
