@@ -1,5 +1,6 @@
 #include "node/node.hpp"
 
+#include "node/async_writer_posix.hpp"
 #include "node/log_stderr.hpp"
 #include "node/supervision.hpp"
 #include "node/wiring.hpp"
@@ -113,6 +114,7 @@ ec run_node(const node_settings& settings) {
   seams.boot = machine_boot();
   seams.memory_bytes = usable_memory_bytes();
   seams.make_pool = make_thread_pool;
+  seams.make_async_writer = make_async_writer;
   seams.make_store = [&log](const node_settings& given) {
     std::vector<std::string> warnings;
     auto store = persistence::open_object_store(

@@ -91,6 +91,7 @@ running_node::~running_node() {
   joining_.reset();
   env_.peers = nullptr; // the calls of queues that are dropped with their actors would answer through it
   peers_.reset();
+  if (journal_writer_) journal_writer_->close();
   peer_loop_.reset();
   // Actors that were not stopped do not end by themselves: do not wait for them.
   if (system_ && !stopped_) system_->await_actors_before_shutdown(false);
@@ -179,11 +180,16 @@ result<void> running_node::open_stores() {
   set_aside_ = std::make_unique<persistence::set_aside_store>(*seams_.disk, directory_->path());
   PESSOA_CHECK(set_aside_->load());
 
+  // On the loop of the links, so that a follower syncs and confirms a batch without waking another thread.
+  if (settings_.async_journal && seams_.make_async_writer)
+    journal_writer_ = seams_.make_async_writer(*peer_loop_, directory_->path(), *seams_.log);
   persistence::commit_settings commit;
+  commit.writer = journal_writer_.get();
   commit.reserve_bytes = settings_.disk_reserve_bytes;
   commit.journal_from_logs = settings_.journal_from_logs;
   commit.overlap_bytes_min = settings_.commit_overlap_bytes;
   commit.journal_bytes_max = settings_.journal_bytes_max;
+  commit.write_behind_bytes_max = std::min(commit.write_behind_bytes_max, settings_.journal_bytes_max / 2);
   PESSOA_TRY(commits_, persistence::commit_service::open(*seams_.disk, directory_->journal_path(),
                                                          *commit_pool_, *seams_.time, commit));
 

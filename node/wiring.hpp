@@ -17,6 +17,7 @@
 #include "node/settings/settings.hpp"
 #include "node/stream/byte_budget.hpp"
 #include "node/stream/listener_security.hpp"
+#include "persistence/commit/async_writer.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/log/page_cache.hpp"
 #include "persistence/log/set_aside.hpp"
@@ -56,6 +57,10 @@ struct node_seams {
   std::string boot;                   // of the machine: another text each time it starts; empty: unknown
   uint64_t memory_bytes = 512u << 20; // that the node can use; 0: unknown
   std::function<std::unique_ptr<thread_pool>(size_t threads, std::string name)> make_pool;
+  // For the journal in `directory`. It may be empty, or return null.
+  std::function<std::unique_ptr<persistence::async_writer>(io_loop& loop, const std::string& directory,
+                                                           log_sink& log)>
+      make_async_writer;
   // Called once in start(), if the settings name a bucket. An error stops the start.
   std::function<result<std::unique_ptr<object_store>>(const node_settings&)> make_store;
   // The last word on the actor system's configuration (the simulator brings its own scheduler). May be empty.
@@ -164,6 +169,7 @@ private:
   std::unique_ptr<persistence::set_aside_store> set_aside_;
   std::unique_ptr<persistence::page_cache> page_cache_; // null: switched off
   std::unique_ptr<thread_pool> commit_pool_, read_pool_;
+  std::unique_ptr<persistence::async_writer> journal_writer_; // may be null
   std::unique_ptr<persistence::commit_service> commits_;
   actors::routing_table routes_;
   actors::actor_counters counters_;

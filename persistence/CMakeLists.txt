@@ -7,6 +7,7 @@ pessoa_library(pessoa_persistence PLANTED
     vote_file.cpp
     commit/direct_appender.cpp
     commit/group_commit.cpp
+    commit/group_commit_async.cpp
     commit/group_commit_journal.cpp
     commit/journal.cpp
     commit/journal_format.cpp
@@ -47,6 +48,7 @@ pessoa_library(pessoa_persistence PLANTED
     log/set_aside.cpp
     log/shared_log.cpp
     log/transaction_index.cpp
+    log/write_behind.cpp
     table/compaction_gate.cpp
     table/folded_table.cpp
     table/key_filter.cpp

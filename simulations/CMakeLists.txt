@@ -70,6 +70,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/snapshot_check.cpp
     check/survival.cpp
     check/leader_return_check.cpp
+    check/journalled.cpp
     run/bucket_run.cpp
     run/clients.cpp
     run/faults.cpp

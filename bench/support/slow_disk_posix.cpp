@@ -84,6 +84,9 @@ Function* real(const char* name) {
   return reinterpret_cast<Function*>(found);
 }
 
+// A write through io_uring would bypass the calls below.
+[[gnu::constructor]] void turn_off_async_journal() { ::setenv("PESSOA_ASYNC_JOURNAL", "off", 1); }
+
 } // namespace
 
 #define PESSOA_REAL(name) static auto* const next = real<decltype(name)>(#name)

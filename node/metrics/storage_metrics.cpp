@@ -45,6 +45,8 @@ metric_handles storage_metrics(metrics_registry& registry, const actors::environ
             {{"file", "segment"}}),
       count("pessoa_storage_syncs_total", "Syncs that acknowledgements waited for.", &counters::journal_syncs,
             {{"file", "journal"}}),
+      count("pessoa_storage_async_rounds_total", "Group commits whose journal was written with io_uring.",
+            &counters::async_rounds),
       count("pessoa_storage_journal_bytes_total", "Bytes written to the journal.", &counters::journal_bytes),
       count("pessoa_storage_refused_total", "Commits refused because the disk is full.",
             &counters::refused_disk_full),

@@ -321,6 +321,11 @@ const std::vector<row>& rows() {
       {{"journal-max", "bytes", "16KiB to 1TiB", "256MiB",
         "Size of the journal above which it waits until its logs are synced.", "16KiB", "16GiB"},
        set_bytes<&s::journal_bytes_max, 16ull << 10, 1ull << 40>},
+      {{"async-journal", "switch", "", "on",
+        "Whether small commits use io_uring, and their segments are written up to 1 s later. Only on ext4 "
+        "and XFS.",
+        "off", "on"},
+       set_switch<&s::async_journal>},
       {{"commit-overlap", "bytes", "1 to 1TiB", "256KiB",
         "Size from which the next commit is written while the one before is synced.", "1", "1TiB"},
        set_bytes<&s::commit_overlap_bytes, 1, 1ull << 40>},

@@ -12,7 +12,10 @@
 // Writers that a round has just answered are likely to write again. So a small round that follows at once waits for as many
 // batches as were on their way, for a part of the last round's duration. A writer that sends one batch at a time never waits.
 //
-// `done` runs on a storage thread, exactly once per request, or is
+// With an async_writer, the logs of a round that uses the journal keep its frames in memory (log/write_behind.hpp). A small round then
+// needs no blocking call, so it runs on the writer's thread, and waits for no further batches.
+//
+// `done` runs on a storage thread or the writer's, exactly once per request, or is
 // destroyed unrun when the service dies first. A commit that `done` requests goes with the next round.
 #pragma once
 
@@ -25,6 +28,8 @@
 #include <utility>
 
 namespace pessoa::persistence {
+
+class async_writer;
 
 struct commit_outcome {
   // Of a log that may be acknowledged before it is synced: what was written. The actors see to its sync.
@@ -41,11 +46,17 @@ struct commit_settings {
   uint64_t overlap_bytes_min = 256u << 10;
   uint64_t journal_bytes_max = 256u << 20; // beyond it, segments are synced until it can be trimmed
   uint64_t reserve_bytes = 64u << 20;      // free space below which writes are refused with ec::disk_full
+  // Null: every round runs on the pool, and writes its segments at once. It must be closed before the service is destroyed.
+  async_writer* writer = nullptr;
+  // Frames stay in memory for so long at most, and up to so many bytes for all logs.
+  duration write_behind_delay = std::chrono::seconds{1};
+  uint64_t write_behind_bytes_max = 32U << 20;
 };
 
 struct commit_counters { // cumulative; for /metrics and the benches
   uint64_t rounds = 0, requests = 0, frames = 0, bytes = 0;
   uint64_t segment_syncs = 0, journal_syncs = 0, journal_bytes = 0;
+  uint64_t async_rounds = 0; // whose journal was written asynchronously
   uint64_t refused_disk_full = 0, failures = 0;
   uint64_t queued_bytes = 0;                   // now
   std::vector<uint64_t> sync_micros_histogram; // bucket i counts syncs below 2^i microseconds
@@ -74,7 +85,7 @@ public:
               std::function<void(commit_outcome)> done) {
     commit_in_steps(std::move(log), std::move(frames), {}, std::move(done));
   }
-  // Likewise. While a sync is still to come, `written` gets the end of the frames, on a storage thread. A full disk can no
+  // Likewise. While a sync is still to come, `written` gets the end of the frames, as `done` is run. A full disk can no
   // longer undo them then: they become durable, or the log fails. It runs before `done`.
   virtual void commit_in_steps(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
                                std::function<void(offset)> written,

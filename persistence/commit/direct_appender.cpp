@@ -42,6 +42,25 @@ result<uint64_t> direct_appender::append(std::span<const byte_view> parts, byte_
 
 result<void> direct_appender::sync() { return file_->sync(); }
 
+bool direct_appender::start_append(std::span<const byte_view> parts, uint64_t room, async_writer& writer,
+                                   std::function<void()> ended) {
+  if (block_bytes_ == 0) return false;
+  uint64_t bytes = last_block_.size();
+  for (const auto part : parts)
+    bytes += part.size();
+  const auto position = end_ - last_block_.size();
+  const auto size = round_up(bytes, block_bytes_);
+  if (position + size > room || size > write_bytes_max) return false;
+  const auto blocks = aligned_buffer(size);
+  auto filled = std::ranges::copy(last_block_, blocks.begin()).out;
+  for (const auto part : parts)
+    filled = std::copy(part.begin(), part.end(), filled);
+  std::fill(filled, blocks.end(), uint8_t{0});
+  if (!writer.start(*file_, position, blocks, std::move(ended))) return false;
+  advance(blocks.subspan(last_block_.size(), bytes - last_block_.size()));
+  return true;
+}
+
 result<uint64_t> direct_appender::write_blocks(std::span<const byte_view> parts, uint64_t bytes) {
   const auto buffer = aligned_buffer(std::min<uint64_t>(round_up(bytes, block_bytes_), write_bytes_max));
   auto position = end_ - last_block_.size();

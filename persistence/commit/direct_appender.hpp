@@ -4,6 +4,7 @@
 // write-back of a page does, and ends with zeros. For one thread at a time.
 #pragma once
 
+#include "persistence/commit/async_writer.hpp"
 #include "persistence/env/storage_env.hpp"
 
 namespace pessoa::persistence {
@@ -17,6 +18,9 @@ public:
   // including zeros. Errors: those of write_at(); then it must not be used again.
   result<uint64_t> append(std::span<const byte_view> parts, byte_view filler);
   result<void> sync();
+  // Begins to append and sync with `writer`, if the blocks end within `room`. Never blocks. False: nothing was done.
+  bool start_append(std::span<const byte_view> parts, uint64_t room, async_writer& writer,
+                    std::function<void()> ended);
 
 private:
   result<uint64_t> write_blocks(std::span<const byte_view> parts, uint64_t bytes);

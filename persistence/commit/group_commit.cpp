@@ -14,6 +14,8 @@ namespace {
 constexpr duration space_probe_interval = 1s; // while writes are refused
 constexpr duration round_wait_max = 1ms;
 constexpr size_t wait_backoff_max = 64; // rounds
+// Even starting a write can block when the disk is congested. So after such a round the pool runs all rounds for a while.
+constexpr duration slow_round = 100ms, async_pause = 10s;
 
 thread_local const group_commit* collecting_for = nullptr; // within together()
 
@@ -61,6 +63,10 @@ result<void> group_commit::open() {
   journal_ = std::make_unique<journal>(
       env_, directory_, time_, recovery_.next_number(), recovery_.newest_bytes(),
       journal::limits{settings_.journal_bytes_max, settings_.journal_bytes_max / 8});
+  // Named like a spare, so that every start removes it.
+  if (settings_.writer != nullptr)
+    buffers_ = std::make_shared<write_behind>(env_, directory_ + "/reservation.spare",
+                                              settings_.write_behind_bytes_max);
   return {};
 }
 
@@ -70,8 +76,10 @@ void group_commit::commit_in_steps(std::shared_ptr<partition_log> log, std::vect
                                    std::function<void(offset)> written,
                                    std::function<void(commit_outcome)> done) {
   const auto bytes = bytes_of(frames);
+  const bool is_unsynced = log->unsynced_max() > 0s;
   std::lock_guard lock{mutex_};
   ++counters_.requests;
+  has_waiting_unsynced_ = has_waiting_unsynced_ || is_unsynced;
   const auto* of = log.get();
   note_waiting(frames.size(), bytes);
   newest_waiting_[of] = waiting_.size();
@@ -141,6 +149,7 @@ void group_commit::post_round_if_due() {
   if (rounds_ > 1 || (rounds_ == 1 && waiting_bytes_ < settings_.overlap_bytes_min)) return;
   writing_ = true;
   ++rounds_;
+  if (may_run_async()) return settings_.writer->post([this] { run_async_round(); });
   auto current = std::make_shared<round>(*this);
   pool_.post([this, current] { run_round(current); },
              [this, current] { share_written(current, current->shares.front()); });
@@ -148,9 +157,8 @@ void group_commit::post_round_if_due() {
 
 // -- a round ---
 
+// Requires: mutex_ held.
 void group_commit::take_waiting(round& current) {
-  std::unique_lock lock{mutex_};
-  await_expected_frames(lock);
   if (newest_waiting_.size() == waiting_.size()) {
     current.requests.swap(waiting_);
   } else { // a log's second request waits for the next round
@@ -162,17 +170,25 @@ void group_commit::take_waiting(round& current) {
   for (size_t i = 0; i < waiting_.size(); ++i)
     newest_waiting_[waiting_[i].of] = i;
   ++counters_.rounds;
-  uint64_t bytes = 0;
   for (auto& r : current.requests) {
-    r.follows = ++in_flight_[r.of] > 1;
+    r.follows = in_flight_.contains(r.of);
     current.frames += r.frames.size();
-    bytes += r.bytes;
+    current.bytes += r.bytes;
   }
+  has_waiting_unsynced_ = has_waiting_unsynced_ && !waiting_.empty();
   counters_.frames += current.frames;
   waiting_frames_ -= current.frames;
-  counters_.bytes += bytes;
-  waiting_bytes_ -= bytes;
-  current.overlaps = bytes >= settings_.overlap_bytes_min;
+  counters_.bytes += current.bytes;
+  waiting_bytes_ -= current.bytes;
+  current.overlaps = current.bytes >= settings_.overlap_bytes_min;
+  if (!current.overlaps) return;
+  for (const auto& r : current.requests)
+    ++in_flight_[r.of];
+}
+
+// The journal is written over, so even a single log saves the writes of its file's length and blocks.
+bool group_commit::journal_pays(size_t logs, uint64_t bytes) const {
+  return logs >= settings_.journal_from_logs && bytes <= (logs + 1) * settings_.journal_bytes_per_log_max;
 }
 
 void group_commit::divide(round& current) const {
@@ -189,10 +205,7 @@ void group_commit::divide(round& current) const {
   const auto logs = synced.size();
   if (logs == 0) return;
   current.began = time_.now();
-  // The journal is written over, so even a single log saves the writes of its file's length and blocks.
-  const auto bytes_max = (logs + 1) * settings_.journal_bytes_per_log_max;
-  const bool pays = logs >= settings_.journal_from_logs && bytes <= bytes_max;
-  if (pays && journal_->usable() && !journal_->full() && !refusing())
+  if (journal_pays(logs, bytes) && journal_->usable() && !journal_->full() && !refusing())
     return current.shares.push_back({std::move(synced), true});
   const auto first = current.shares.size(), count = std::min(logs, file_shares_max);
   current.shares.resize(first + count);
@@ -200,9 +213,17 @@ void group_commit::divide(round& current) const {
     current.shares[first + i % count].requests.push_back(synced[i]);
 }
 
-// This job takes the first share.
 void group_commit::run_round(const round_ptr& current) {
-  take_waiting(*current);
+  {
+    std::unique_lock lock{mutex_};
+    await_expected_frames(lock);
+    take_waiting(*current);
+  }
+  write_round(current);
+}
+
+// This job takes the first share.
+void group_commit::write_round(const round_ptr& current) {
   check_space(*current);
   divide(*current);
   if (current->shares.empty()) current->shares.emplace_back(); // the service has dropped the requests
@@ -215,7 +236,7 @@ void group_commit::run_round(const round_ptr& current) {
 
 void group_commit::run_share(const round& current, share& part) {
   if (part.uses_journal)
-    write_for_journal(part);
+    write_for_journal(part, true);
   else
     write_to_files(part);
   for (const auto* unsynced : {&part.to_sync, &part.journalled})
@@ -242,6 +263,10 @@ void group_commit::sync_share(share& part) {
   if (part.uses_journal) sync_journal(part);
   for (auto* r : part.to_sync)
     sync(*r);
+  return_loans(part);
+}
+
+void group_commit::return_loans(share& part) {
   for (auto* r : part.requests) {
     r->log.reset();
     r->written = nullptr; // like the loan, it must not outlive the answer
@@ -249,7 +274,7 @@ void group_commit::sync_share(share& part) {
 }
 
 void group_commit::answer_share(round& current, share& part) {
-  {
+  if (current.overlaps) {
     std::lock_guard lock{mutex_};
     for (const auto* r : part.requests)
       if (auto found = in_flight_.find(r->of); --found->second == 0) in_flight_.erase(found);
@@ -261,6 +286,8 @@ void group_commit::answer_share(round& current, share& part) {
     if (--current.unanswered > 0) return;
     --rounds_;
     expect_frames_after(current);
+    if (const auto now = time_.now(); current.began && now - *current.began >= slow_round)
+      async_paused_until_ = now + async_pause;
     if (!current.overlaps) writing_ = false;
   });
   post_deferred_work();
@@ -286,10 +313,9 @@ std::optional<error> group_commit::short_of_space(uint64_t bytes) const {
 
 // Refuses what does not fit.
 void group_commit::check_space(round& current) {
-  uint64_t bytes = 0;
-  for (auto& r : current.requests)
-    bytes += r.bytes;
+  const auto bytes = current.bytes;
   auto refused = short_of_space(2 * bytes); // segments and journal
+  if (refused && buffers_ && buffers_->release()) refused = short_of_space(2 * bytes);
   if (refused && journal_->remove_spares()) refused = short_of_space(2 * bytes);
   // The journal holds only copies, so it gives up its space before a write is refused.
   if (refused && journal_->bytes() > 0 && journal_->flush()) refused = short_of_space(2 * bytes);
@@ -383,6 +409,16 @@ bool group_commit::write(request& r) {
   r.outcome.durable_end = written.error();
   if (written.error().code != ec::internal) count_failure(); // that one comes behind a refused commit
   return false;
+}
+
+bool group_commit::write_to_memory(request& r) {
+  const auto begin = time_.now();
+  if (!buffers_ || !r.log->write_to_memory(r.frames, buffers_)) return false;
+  write_times_.add(time_.now() - begin);
+  r.outcome.generation = r.log->generation();
+  r.end = r.log->log_end();
+  r.frames.clear();
+  return true;
 }
 
 void group_commit::sync(request& r) {

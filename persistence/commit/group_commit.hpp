@@ -3,12 +3,15 @@
 // A round takes everything that waits, and divides it into shares, which are written, synced and answered side by side.
 // Only one round writes at a time. Each pool job holds its round, so that a pool which drops its jobs drops the round and
 // every answer in it, unrun. Files path: group_commit.cpp. Journal path: group_commit_journal.cpp.
+// Small rounds of that path on the writer's thread: group_commit_async.cpp.
 #pragma once
 
+#include "persistence/commit/async_writer.hpp"
 #include "persistence/commit/commit_service.hpp"
 #include "persistence/commit/journal.hpp"
 #include "persistence/commit/journal_recovery.hpp"
 #include "persistence/commit/latency_histogram.hpp"
+#include "persistence/log/write_behind.hpp"
 
 #include <atomic>
 #include <condition_variable>
@@ -55,6 +58,7 @@ private:
   struct share {
     std::vector<request*> requests; // without a log: refused
     bool uses_journal = false;
+    size_t written = 0; // of the requests of the journal path
     // -- once it is written ---
     std::vector<request*> to_sync = {};
     std::vector<request*> journalled = {};
@@ -85,6 +89,8 @@ private:
     std::vector<request> requests;
     std::vector<share> shares;
     size_t frames = 0;
+    uint64_t bytes = 0;
+    instant journal_began{};
     std::optional<instant> began;         // if it syncs
     bool overlaps = false;                // the next round may be written while this one is synced
     size_t unwritten = 0, unanswered = 0; // shares; under mutex_
@@ -97,19 +103,32 @@ private:
   void expect_frames_after(const round& ended);
   void await_expected_frames(std::unique_lock<std::mutex>& lock);
   void take_waiting(round& current);
+  [[nodiscard]] bool journal_pays(size_t logs, uint64_t bytes) const;
   void divide(round& current) const;
   void run_round(const round_ptr& current);
+  void write_round(const round_ptr& current);
   void run_share(const round& current, share& part);
   void share_written(const round_ptr& current, share& part);
   void write_to_files(share& part);
-  void write_for_journal(share& part);
+  // Goes on with the next request. False if that needs to block, and may not.
+  bool write_for_journal(share& part, bool may_block);
   void sync_share(share& part);
   void sync_journal(share& part);
+  void note_journalled(share& part, const result<uint64_t>& written, instant began);
+  void look_after_buffers();
+  [[nodiscard]] uint64_t spare_disk_bytes() const;
+  [[nodiscard]] bool may_run_async() const;
+  void run_async_round();
+  void start_journal_write(const round_ptr& current);
+  void journal_write_ended(const round_ptr& current);
+  static void return_loans(share& part);
   void answer_share(round& current, share& part);
   void post_deferred_work();
   void trim();
+  void make_spare();
   void trim_if_wanted();
   bool write(request& r);
+  bool write_to_memory(request& r);
   void sync(request& r);
   void count_failure();
   void check_space(round& current);
@@ -129,13 +148,15 @@ private:
   std::unordered_map<const partition_log*, size_t> newest_waiting_; // of each log: its index in waiting_
   uint64_t waiting_bytes_ = 0;
   size_t waiting_frames_ = 0;
+  bool has_waiting_unsynced_ = false; // a log that is acknowledged before its sync
+  instant async_paused_until_{};
   size_t expected_frames_ = 0; // for the next round, until expected_until_
   instant expected_until_{};
   size_t rounds_without_wait_ = 0, wait_backoff_ = 0;
-  std::condition_variable arrived_; // the expected frames
-  size_t rounds_ = 0;               // in flight
-  bool writing_ = false;            // one of them, or it does not overlap
-  std::map<const partition_log*, int> in_flight_;
+  std::condition_variable arrived_;               // the expected frames
+  size_t rounds_ = 0;                             // in flight
+  bool writing_ = false;                          // one of them, or it does not overlap
+  std::map<const partition_log*, int> in_flight_; // in rounds that overlap
   bool stopping_ = false;
   mutable size_t jobs_ = 0;
   mutable std::optional<error> refusing_;
@@ -147,6 +168,8 @@ private:
   bool runs_deferred_ = false;
   bool trimming_ = false;
   std::unique_ptr<journal> journal_;
+  std::shared_ptr<write_behind> buffers_; // null without a writer
+  bool buffers_timed_ = false;            // their next write is scheduled
 
   std::mutex recovery_mutex_;
   journal_recovery recovery_;

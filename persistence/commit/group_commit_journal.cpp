@@ -5,39 +5,50 @@
 
 namespace pessoa::persistence {
 
-void group_commit::write_for_journal(share& part) {
+bool group_commit::write_for_journal(share& part, bool may_block) {
   part.entries.reserve(part.requests.size());
-  for (auto* r : part.requests) {
+  for (; part.written < part.requests.size(); ++part.written) {
+    auto* r = part.requests[part.written];
     auto base = r->log->log_end();
     auto count = static_cast<uint32_t>(r->frames.size());
-    if (!write(*r)) continue;
     auto handle = r->log->background_sync();
     // If the segment lacked frames below these, there would be a hole between it and the journal.
-    const bool may_leave_hole = r->follows || r->log->durable_end() < base;
-    if (!handle || count == 0 || may_leave_hole) {
-      part.to_sync.push_back(r);
-      continue;
+    const auto fits_journal = [&] {
+      return handle && count > 0 && !r->follows && r->log->durable_end() >= base;
+    };
+    if (!fits_journal() || !write_to_memory(*r)) {
+      if (!may_block) return false;
+      if (!write(*r)) continue;
+      if (!fits_journal()) {
+        part.to_sync.push_back(r);
+        continue;
+      }
     }
     journal::entry entry;
     entry.record.frame_count = count;
     entry.record.key = r->log->key();
     entry.record.generation = static_cast<uint32_t>(r->outcome.generation);
     entry.record.base = base;
-    entry.record.end = r->log->log_end();
+    entry.record.end = r->end;
     entry.frames = r->log->last_written_frames();
     entry.log = std::move(handle);
     part.entries.push_back(std::move(entry));
     part.journalled.push_back(r);
   }
+  return true;
 }
 
 void group_commit::sync_journal(share& part) {
   auto entries = std::move(part.entries);
-  const auto& journalled = part.journalled;
-  auto begin = time_.now();
-  auto written = entries.empty() ? result<uint64_t>{uint64_t{0}} : journal_->append(entries);
-  if (!entries.empty()) {
-    sync_times_.add(time_.now() - begin);
+  if (entries.empty()) return trim_if_wanted();
+  const auto began = time_.now();
+  note_journalled(part, journal_->append(entries), began);
+}
+
+// Blocks only after a failure, or for a log that has written its segment.
+void group_commit::note_journalled(share& part, const result<uint64_t>& written, instant began) {
+  sync_times_.add(time_.now() - began);
+  {
     std::lock_guard lock{mutex_};
     ++counters_.journal_syncs;
     if (written.ok())
@@ -45,21 +56,43 @@ void group_commit::sync_journal(share& part) {
     else
       ++counters_.failures;
   }
-  for (size_t i = 0; i < journalled.size(); ++i) {
-    auto& r = *journalled[i];
+  for (auto* r : part.journalled) {
     if (written.ok()) {
-      r.log->note_durable_in_journal(entries[i].record.end);
-      r.outcome.durable_end = entries[i].record.end;
-      if (auto work = r.log->take_deferred_work()) {
+      r->log->note_durable_in_journal(r->end);
+      r->outcome.durable_end = r->end;
+      if (auto work = r->log->take_deferred_work()) {
         const std::lock_guard lock{mutex_};
         deferred_.push_back(std::move(work));
       }
     } else {
       PESSOA_PROBE("journal_failed");
-      sync(r); // the journal is over, the segments are not
+      sync(*r); // the journal is over, the segments are not
     }
   }
+  if (buffers_) look_after_buffers();
   trim_if_wanted();
+}
+
+// The disk space that files which only make commits faster may take: a nearly full disk has none.
+uint64_t group_commit::spare_disk_bytes() const {
+  const auto free = space().value_or(space_info{}).free_bytes;
+  return free - std::min(free, 2 * settings_.reserve_bytes);
+}
+
+void group_commit::look_after_buffers() {
+  const auto needs = buffers_->take_needs(spare_disk_bytes());
+  const std::lock_guard lock{mutex_};
+  if (needs.write_all) deferred_.emplace_back([this] { buffers_->write_all(); });
+  if (needs.grow) deferred_.emplace_back([this] { buffers_->grow(); });
+  if (!needs.has_frames || std::exchange(buffers_timed_, true)) return;
+  settings_.writer->post_after(settings_.write_behind_delay, [this] {
+    {
+      const std::lock_guard due{mutex_};
+      buffers_timed_ = false;
+      deferred_.emplace_back([this] { buffers_->write_all(); });
+    }
+    post_deferred_work();
+  });
 }
 
 // One job at a time, so that rounds always find a thread.
@@ -79,13 +112,23 @@ void group_commit::post_deferred_work() {
 }
 
 void group_commit::trim_if_wanted() {
-  if (!journal_->wants_trim()) return;
+  const bool trims = journal_->wants_trim();
+  // Only a write over existing blocks can be asynchronous.
+  if (!trims
+      && !(buffers_ && journal_->wants_spare() && spare_disk_bytes() >= settings_.journal_bytes_max / 8))
+    return;
   std::lock_guard lock{mutex_};
   if (trimming_ || stopping_) return;
   trimming_ = true;
   auto alive = std::make_shared<job_count>(*this);
   // One step per job, so that rounds run between two syncs.
-  pool_.post([this, alive] { trim(); });
+  pool_.post([this, alive, trims] { trims ? trim() : make_spare(); });
+}
+
+void group_commit::make_spare() {
+  journal_->make_spare();
+  const std::lock_guard lock{mutex_};
+  trimming_ = false;
 }
 
 void group_commit::trim() {
@@ -117,11 +160,16 @@ result<void> group_commit::recovery_complete() {
   return {};
 }
 
-result<void> group_commit::flush() { return journal_->flush(); }
+result<void> group_commit::flush() {
+  if (buffers_) buffers_->release();
+  return journal_->flush();
+}
 
 result<void> group_commit::detach(partition_log& log) {
   auto handle = log.background_sync();
   if (!handle) return {};
+  // A failed log is not synced, but its files may be set aside.
+  if (buffers_ && log.failed()) buffers_->write_all();
   bool held_before;
   {
     std::lock_guard lock{recovery_mutex_};

@@ -15,11 +15,15 @@ namespace {
 constexpr size_t zeros_ahead_max = 256u << 10;
 constexpr size_t rounds_ahead_min = 8;
 
-byte_view zeros_behind(uint64_t round_bytes, uint64_t file_bytes, uint64_t file_bytes_max) {
+byte_view journal_zeros() {
   static const std::vector<uint8_t> zeros(zeros_ahead_max);
+  return zeros;
+}
+
+byte_view zeros_behind(uint64_t round_bytes, uint64_t file_bytes, uint64_t file_bytes_max) {
   // At most as many as the file has bytes, so that a quiet node keeps a small journal.
   auto size = std::min({zeros_ahead_max, file_bytes, file_bytes_max - std::min(file_bytes, file_bytes_max)});
-  return byte_view{zeros}.first(size >= rounds_ahead_min * round_bytes ? size : 0);
+  return journal_zeros().first(size >= rounds_ahead_min * round_bytes ? size : 0);
 }
 
 } // namespace
@@ -27,7 +31,7 @@ byte_view zeros_behind(uint64_t round_bytes, uint64_t file_bytes, uint64_t file_
 journal::journal(storage_env& env, std::string directory, const clock& time, uint64_t next_number,
                  uint64_t previous_bytes, limits sizes)
     : env_(env), directory_(std::move(directory)), time_(time), sizes_(sizes), next_number_(next_number),
-      previous_bytes_(previous_bytes) {}
+      previous_bytes_(previous_bytes), new_spare_number_(next_number + journal_series_files) {}
 
 result<void> journal::remove_old_spares(storage_env& env, const std::string& directory) {
   PESSOA_TRY(auto names, env.list_directory(directory));
@@ -60,26 +64,78 @@ result<uint64_t> journal::append(std::vector<entry>& round) {
   return written;
 }
 
-// Requires: append_ held.
+bool journal::start_append(std::vector<entry>& round, async_writer& writer, std::function<void()> ended) {
+  const std::unique_lock one{append_, std::try_to_lock};
+  if (!one) return false;
+  std::unique_lock lock{mutex_};
+  auto* to = broken_ ? nullptr : open_file();
+  lock.unlock();
+  if (to == nullptr) return false;
+  const auto encoded = encode(round, *to);
+  if (!encoded || !to->open->start_append(parts_, to->room, writer, std::move(ended))) return false;
+  PESSOA_PROBE("journal_written_asynchronously");
+  const std::lock_guard starting{started_mutex_};
+  started_ = {*encoded, std::move(round), &writer};
+  return true;
+}
+
+result<uint64_t> journal::finish_append() {
+  await_started_append();
+  const std::lock_guard finishing{started_mutex_};
+  return *std::exchange(outcome_, std::nullopt);
+}
+
+// Every other write calls it first, because the next record is chained to the started ones, and shares a block with them.
+void journal::await_started_append() {
+  const std::lock_guard finishing{started_mutex_};
+  auto started = std::exchange(started_, std::nullopt);
+  if (!started) return;
+  const auto synced = started->writer->wait();
+  if (synced) {
+    note_synced(started->encoded, started->entries, started->encoded.to->room);
+    outcome_ = started->encoded.bytes;
+    return;
+  }
+  outcome_ = synced.error();
+  const std::lock_guard lock{mutex_};
+  if (!broken_) broken_ = synced.error();
+}
+
+journal::file* journal::open_file() const {
+  if (files_.empty()) return nullptr;
+  auto& newest = *files_.back();
+  // A new spare replaces the file that grows.
+  const bool is_replaced = newest.room < sizes_.file_bytes_max && !spares_.empty() && spares_.back().is_new;
+  return newest.open && newest.size < sizes_.file_bytes_max && !is_replaced ? &newest : nullptr;
+}
+
+// Requires: append_ held, and no append is started.
 result<uint64_t> journal::write(std::vector<entry>& round) {
   file* to = nullptr;
   {
     std::lock_guard lock{mutex_};
     if (broken_) return *broken_;
-    if (!files_.empty() && files_.back()->open && files_.back()->size < sizes_.file_bytes_max)
-      to = files_.back().get();
+    to = open_file();
   }
   if (!to) {
     PESSOA_CHECK(begin_file());
     std::lock_guard lock{mutex_};
     to = files_.back().get();
   }
-  // Only this function writes the newest file's size and chain, under append_.
-  std::vector<uint8_t> headers(round.size() * journal_record_header_size);
-  std::vector<byte_view> parts;
-  parts.reserve(4 * round.size()); // a record header and the three pieces of a frame
-  uint64_t bytes = 0;
-  auto previous_crc = to->last_crc;
+  PESSOA_TRY(const auto encoded, encode(round, *to));
+  const auto end = to->size + encoded.bytes;
+  const auto zeros = end > to->room ? zeros_behind(encoded.bytes, end, sizes_.file_bytes_max) : byte_view{};
+  PESSOA_TRY(const auto written_end, to->open->append(parts_, zeros));
+  PESSOA_CHECK(to->open->sync());
+  note_synced(encoded, round, std::max(to->room, written_end));
+  return encoded.bytes;
+}
+
+// Into `parts_`. Requires: as write(), so that the file's size and chain stay.
+result<journal::encoded_round> journal::encode(std::vector<entry>& round, file& to) {
+  headers_.assign(round.size() * journal_record_header_size, 0);
+  parts_.clear();
+  encoded_round out{&to, 0, to.last_crc};
   for (size_t i = 0; i < round.size(); ++i) {
     auto& record = round[i].record;
     uint64_t length = journal_record_header_size;
@@ -91,34 +147,32 @@ result<uint64_t> journal::write(std::vector<entry>& round) {
     if (length > UINT32_MAX)
       return error{ec::internal, "a journal record of " + std::to_string(length) + " bytes"};
     record.length = static_cast<uint32_t>(length);
-    record.durable_bytes = to->size;
-    record.file_number = to->number;
-    record.previous_crc = previous_crc;
-    record.tag = to->tag;
+    record.durable_bytes = to.size;
+    record.file_number = to.number;
+    record.previous_crc = out.last_crc;
+    record.tag = to.tag;
     record.frames_crc = frames_crc;
-    auto* at = headers.data() + i * journal_record_header_size;
+    auto* at = headers_.data() + i * journal_record_header_size;
     encode_journal_record(record, at);
-    previous_crc = record.crc;
-    parts.push_back({at, journal_record_header_size});
+    out.last_crc = record.crc;
+    parts_.emplace_back(at, journal_record_header_size);
     for (auto& piece : round[i].frames)
-      parts.push_back(piece.view());
-    bytes += length;
+      parts_.push_back(piece.view());
+    out.bytes += length;
   }
-  const auto end = to->size + bytes;
-  const auto zeros = end > to->room ? zeros_behind(bytes, end, sizes_.file_bytes_max) : byte_view{};
-  {
-    // Before the write: a failed write may have reached the disk.
-    std::lock_guard lock{mutex_};
-    for (auto& entry : round)
-      if (entry.record.kind == journal_kind::frames) to->holds[entry.record.key] = true;
-  }
-  PESSOA_PROBE("journal_written");
-  PESSOA_TRY(const auto written_end, to->open->append(parts, zeros));
-  const auto room = std::max(to->room, written_end);
-  PESSOA_CHECK(to->open->sync());
+  // Before the write: a failed write may have reached the disk.
   std::lock_guard lock{mutex_};
-  to->size += bytes;
-  to->last_crc = previous_crc;
+  for (auto& entry : round)
+    if (entry.record.kind == journal_kind::frames) to.holds[entry.record.key] = true;
+  PESSOA_PROBE("journal_written");
+  return out;
+}
+
+void journal::note_synced(const encoded_round& encoded, std::vector<entry>& round, uint64_t room) {
+  auto* to = encoded.to;
+  std::lock_guard lock{mutex_};
+  to->size += encoded.bytes;
+  to->last_crc = encoded.last_crc;
   bytes_ += room - to->room;
   to->room = room;
   for (auto& entry : round) {
@@ -132,7 +186,6 @@ result<uint64_t> journal::write(std::vector<entry>& round) {
     }
     to->leans[key] = {entry.record.end, entry.log};
   }
-  return bytes;
 }
 
 result<void> journal::begin_file() {
@@ -178,6 +231,45 @@ result<std::unique_ptr<random_file>> journal::make_file(byte_view header, uint64
   made.reset();
   PESSOA_CHECK(env_.rename(spare_path(old->number), path(number)));
   return env_.open_file(path(number), open_mode::read_write);
+}
+
+// -- new spares ---
+
+bool journal::wants_spare() const {
+  const std::lock_guard lock{mutex_};
+  if (!makes_spares_ || broken_ || !spares_.empty() || files_.empty()) return false;
+  const auto& newest = *files_.back();
+  const auto file_max = sizes_.file_bytes_max;
+  // A quiet node keeps a small journal.
+  const bool is_due = newest.size >= file_max / (newest.room < file_max ? 16 : 2);
+  return is_due && bytes_ - newest.room + std::max(newest.room, file_max) < sizes_.bytes_max / 2;
+}
+
+void journal::make_spare() {
+  const std::lock_guard one{trim_};
+  if (!wants_spare()) return;
+  const auto number = new_spare_number_++;
+  auto made = env_.open_file(spare_path(number), open_mode::create_new);
+  const auto room = made ? fill_with_zeros(std::move(*made)) : made.error();
+  if (!room) static_cast<void>(env_.remove_file(spare_path(number))); // or the next start does
+  const std::lock_guard lock{mutex_};
+  makes_spares_ = room.ok();
+  if (!room) return;
+  PESSOA_PROBE("journal_spare_made");
+  spares_.push_back({number, *room, true});
+}
+
+// In small pieces, so that a commit waits for one of them at most. Returns the file's length.
+result<uint64_t> journal::fill_with_zeros(std::unique_ptr<random_file> made) const {
+  direct_appender appender{std::move(made), {}};
+  uint64_t room = 0;
+  for (auto left = sizes_.file_bytes_max; left > 0;) {
+    const auto piece = journal_zeros().first(std::min<uint64_t>(left, zeros_ahead_max));
+    PESSOA_TRY(room, appender.append({&piece, 1}, {}));
+    left -= piece.size();
+  }
+  PESSOA_CHECK(appender.sync());
+  return room;
 }
 
 // -- trim ---
@@ -291,6 +383,7 @@ bool journal::remove_spares() {
 result<void> journal::flush() {
   std::lock_guard trim{trim_};
   std::lock_guard write{append_};
+  await_started_append();
   remove_spares();
   for (;;) {
     {
@@ -314,6 +407,7 @@ void journal::old_files_are_gone() {
 result<void> journal::forget(const partition_key& key, segment_sync& log, bool held_before) {
   PESSOA_TRY([[maybe_unused]] auto synced, log.sync());
   std::unique_lock one{append_};
+  await_started_append();
   bool held = held_before;
   std::optional<error> broken;
   {

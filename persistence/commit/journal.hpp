@@ -5,9 +5,9 @@
 // journal: what it held stays, and the caller syncs segments instead.
 //
 // A file that is trimmed is kept as a *spare*, and the next file is written over it. Then a sync finds its blocks and its
-// length on the disk, and waits for the data alone.
+// length on the disk, and waits for the data alone. Until the first trim, make_spare() provides them.
 //
-// append() is for one caller at a time (the round); everything else may run beside it.
+// Appending is for one caller at a time (the round); everything else may run beside it.
 // docs/internals/formats/journal.md has the bytes, journal_recovery.hpp the way back.
 #pragma once
 
@@ -42,9 +42,19 @@ public:
   };
   // Writes and syncs all of them. After an error the journal is over: usable() is false.
   result<uint64_t> append(std::vector<entry>& round);
+  // The same in two steps that never block, for records that fit into the blocks which the newest file has. False: nothing was
+  // done. Otherwise it has taken the entries, and `ended` is to call finish_append().
+  bool start_append(std::vector<entry>& round, async_writer& writer, std::function<void()> ended);
+  result<uint64_t> finish_append();
   [[nodiscard]] bool usable() const;
   [[nodiscard]] bool full() const;
   [[nodiscard]] uint64_t bytes() const;
+
+  // -- new spares ---
+  // Whether a busy journal will soon need a file, and no trim will provide one.
+  [[nodiscard]] bool wants_spare() const;
+  // Fills one with zeros. Blocking. After a failure it wants no more.
+  void make_spare();
 
   // -- trimming: blocking ---
   [[nodiscard]] bool wants_trim() const;
@@ -82,7 +92,24 @@ private:
   struct spare {
     uint64_t number;
     uint64_t room;
+    bool is_new = false;
   };
+  struct encoded_round {
+    file* to;
+    uint64_t bytes;
+    uint32_t last_crc;
+  };
+  struct started_append {
+    encoded_round encoded;
+    std::vector<entry> entries;
+    async_writer* writer;
+  };
+  // Null if the next round needs another file. Requires: mutex_ held.
+  [[nodiscard]] file* open_file() const;
+  result<encoded_round> encode(std::vector<entry>& round, file& to);
+  void note_synced(const encoded_round& encoded, std::vector<entry>& round, uint64_t room);
+  void await_started_append();
+  result<uint64_t> fill_with_zeros(std::unique_ptr<random_file> made) const;
   result<void> begin_file();
   result<std::unique_ptr<random_file>> make_file(byte_view header, uint64_t number,
                                                  const std::optional<spare>& old);
@@ -102,7 +129,12 @@ private:
   const clock& time_;
   const limits sizes_;
 
-  std::mutex append_;                       // one writer: a round or a forget
+  std::mutex append_;            // one writer: a round or a forget
+  std::vector<uint8_t> headers_; // under append_: of the records of a round,
+  std::vector<byte_view> parts_; // and all their pieces
+  std::mutex started_mutex_;     // the next two; held while the write is awaited
+  std::optional<started_append> started_;
+  std::optional<result<uint64_t>> outcome_; // of that, until finish_append()
   std::mutex trim_;                         // one trimmer
   mutable std::mutex mutex_;                // what follows; never held over I/O
   std::deque<std::unique_ptr<file>> files_; // oldest first
@@ -110,6 +142,8 @@ private:
   uint64_t previous_bytes_;
   uint64_t bytes_ = 0; // on the disk, without spares
   std::vector<spare> spares_;
+  uint64_t new_spare_number_; // under trim_; beyond the numbers of this life's files
+  bool makes_spares_ = true;
   std::optional<error> broken_;
   bool stuck_ = false; // the oldest file holds frames of a log that cannot be synced
 };

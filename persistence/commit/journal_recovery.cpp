@@ -90,6 +90,7 @@ result<random_file*> journal_recovery::file(uint64_t number) {
   auto& open = files_[number];
   if (!open) {
     PESSOA_TRY(open, env_->open_file(path(number), open_mode::read));
+    open->await_earlier_writes();
   }
   return open.get();
 }

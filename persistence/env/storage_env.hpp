@@ -48,7 +48,9 @@ public:
   // be multiples of it, and the file is not read. They still need sync(). 0: not supported here, and nothing has changed.
   virtual size_t bypass_page_cache() { return 0; }
   // For asynchronous writes; -1: it has none.
-  [[nodiscard]] virtual int descriptor() const { return -1; }
+  [[nodiscard]] virtual int descriptor_to_write() { return -1; }
+  // Such a write may outlast a process that is killed. This waits for those.
+  virtual void await_earlier_writes() {}
   virtual result<void> truncate(uint64_t size) = 0;
   virtual result<uint64_t> size() const = 0;
 

@@ -149,6 +149,17 @@ public:
     return 0;
   }
 
+  // The lock goes with the last reference to the open file, and a running write is one.
+  int descriptor_to_write() override {
+    is_locked_ = is_locked_ || ::flock(*fd_, LOCK_EX | LOCK_NB) == 0;
+    return is_locked_ ? *fd_ : -1;
+  }
+
+  void await_earlier_writes() override {
+    while (::flock(*fd_, LOCK_SH) != 0 && errno == EINTR) {
+    }
+  }
+
   result<void> truncate(uint64_t size) override {
     int done;
     do
@@ -167,6 +178,7 @@ public:
 private:
   std::string path_;
   descriptor fd_;
+  bool is_locked_ = false;
 };
 
 class posix_lock final : public storage_env::lock {

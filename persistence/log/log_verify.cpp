@@ -22,6 +22,7 @@ result<void> verify_log(const shared_log& log, verify_cursor& cursor, uint64_t b
     cursor.segment = current.file;
     cursor.generation = log.state.generation;
   }
+  PESSOA_CHECK(current.file->write_buffered());
   auto& path = current.file->path();
   auto file = log.directory.env().open_file(path, open_mode::read);
   if (!file)

@@ -30,6 +30,7 @@ int64_t segment_age_max_ms(const log_settings& settings, const partition_key& ke
 result<void> log_writer::write(const std::vector<frame_input>& frames) {
   std::lock_guard writing{commit_mutex_};
   written_.clear();
+  in_memory_ = false;
   PESSOA_CHECK(recovering_ ? log_.check_writable() : log_.begin_change());
   PESSOA_TRY(auto batches, check(frames));
   PESSOA_CHECK(mark_if_compacted(batches));
@@ -80,8 +81,7 @@ log_writer::check(const std::vector<frame_input>& frames) const {
 
 // A follower copies what its leader has compacted.
 result<void> log_writer::mark_if_compacted(std::span<const checked_batch> batches) {
-  auto lacks_records = [](const checked_batch& b) { return b.head.record_count <= b.head.last_offset_delta; };
-  if (std::none_of(batches.begin(), batches.end(), lacks_records)) return {};
+  if (std::ranges::none_of(batches, &checked_batch::lacks_records)) return {};
   auto state = log_.current_state();
   state.compacted = true;
   return log_.commit_state(state);
@@ -128,11 +128,66 @@ size_t log_writer::count_fitting(std::span<const checked_batch> batches, const l
   return count;
 }
 
-// The batches go from the caller's buffers to the kernel in one gathered write. Their frame headers share one
-// allocation.
+// The batches go from the caller's buffers to the kernel in one gathered write.
 result<void> log_writer::write_frames(std::span<const checked_batch> batches, const log_settings& settings) {
   auto active = log_.active_segment();
   PESSOA_TRY(auto file, active.file->file());
+  const auto pieces_before = written_.size();
+  const auto views = encode(batches);
+  std::vector<byte_view> parts;
+  parts.reserve(written_.size() - pieces_before);
+  for (const auto& piece : std::span{written_}.subspan(pieces_before))
+    parts.push_back(piece.view());
+  const auto position = active.facts.size;
+  const bool syncs_later = settings.flush_messages > 1;
+  const auto written =
+      syncs_later ? file->write_at(position, parts) : write_with_write_back(*file, position, parts);
+  PESSOA_CHECK(written);
+  note_appended(active, views, settings);
+  return {};
+}
+
+bool log_writer::write_to_memory(const std::vector<frame_input>& frames,
+                                 const std::shared_ptr<write_behind>& budget) {
+  const std::unique_lock writing{commit_mutex_, std::try_to_lock};
+  if (!writing) return false;
+  const auto settings = log_.current_settings();
+  const auto batches = check(frames);
+  if (!batches || !is_plain_append(*batches, settings)) return false;
+  auto active = log_.active_segment();
+  written_.clear();
+  const auto views = encode(*batches);
+  in_memory_ = active.file->buffer(active.facts.size, written_, budget);
+  if (!in_memory_) {
+    written_.clear();
+    return false;
+  }
+  PESSOA_PROBE("frames_buffered");
+  if (std::ranges::any_of(*batches, [](auto& batch) { return batch.head.transactional(); }))
+    transactional_end_ = batches->back().head.next_offset();
+  note_appended(active, views, settings);
+  return true;
+}
+
+// Whether the batches need no other file than the active segment.
+bool log_writer::is_plain_append(std::span<const checked_batch> batches, const log_settings& settings) const {
+  const auto state = log_.current_state();
+  if (batches.empty() || recovering_ || state.truncating || !log_.check_writable()) return false;
+  const auto active = log_.active_segment();
+  auto last_position = active.facts.size;
+  for (const auto& batch : batches) {
+    if (batch.lacks_records() && !state.compacted) return false;
+    if (batch.head.transactional() && batch.head.base_offset < state.transactions_from) return false;
+    if (&batch != &batches.back()) last_position += frame_length_of(batch.head.size());
+  }
+  if (active.facts.size == 0 || count_fitting(batches, settings) < batches.size()) return false;
+  if (tail_.is_entry_due(last_position, settings) && !active.file->index().is_in_memory()) return false;
+  return log_.producers.can_defer_snapshot(first_base(), batches.back().head.next_offset())
+         || !log_.producers.snapshot_is_due(settings, log_.directory.key().index);
+}
+
+// The frame headers share one allocation.
+std::vector<frame_view> log_writer::encode(std::span<const checked_batch> batches) {
   frame_header common;
   common.topic_hash = topic_hash(log_.directory.key().topic);
   common.partition = log_.directory.key().index;
@@ -142,9 +197,7 @@ result<void> log_writer::write_frames(std::span<const checked_batch> batches, co
     common.synced_end = log_.synced_end;
     common.generation = log_.state.generation;
   }
-  auto headers = std::make_shared<std::vector<uint8_t>>(batches.size() * frame_header_size);
-  std::vector<byte_view> parts;
-  parts.reserve(batches.size() * 3);
+  const auto headers = std::make_shared<uint8_t[]>(batches.size() * frame_header_size);
   std::vector<frame_view> views(batches.size());
   auto previous_crc = tail_.last_crc.value_or(0);
   for (size_t i = 0; i < batches.size(); ++i) {
@@ -160,25 +213,24 @@ result<void> log_writer::write_frames(std::span<const checked_batch> batches, co
     h.durable_end = std::max(h.durable_end, batches[i].input->durable_end);
     h.previous_crc = previous_crc;
     h.batch_crc = batches[i].head.crc;
-    auto* at = headers->data() + i * frame_header_size;
+    auto* at = headers.get() + i * frame_header_size;
     encode_frame_header(h, at);
     previous_crc = h.header_crc;
-    bytes header{headers, {at, frame_header_size}};
-    bytes padding{nullptr, {padding_zeros, padding_of(batch.size())}};
-    for (auto& piece : {header, batch, padding}) {
-      if (piece.empty()) continue;
-      parts.push_back(piece.view());
-      written_.push_back(piece);
-    }
+    written_.push_back(bytes{headers, {at, frame_header_size}});
+    written_.push_back(batch);
+    if (const auto padding = padding_of(batch.size()); padding > 0)
+      written_.push_back(bytes{nullptr, {padding_zeros, padding}});
   }
+  return views;
+}
+
+void log_writer::note_appended(segment_entry& active, std::span<const frame_view> views,
+                               const log_settings& settings) {
   const auto position = active.facts.size;
-  const bool syncs_later = settings.flush_messages > 1;
-  const auto written =
-      syncs_later ? file->write_at(position, parts) : write_with_write_back(*file, position, parts);
-  PESSOA_CHECK(written);
-  for (auto& view : views)
-    tail_.add_frame(active, view, active.facts.size, settings);
-  tail_.last_crc = previous_crc;
+  for (auto& view : views) {
+    tail_.add_frame(active, view, active.facts.size, settings, !in_memory_);
+    tail_.last_crc = view.header.header_crc;
+  }
   log_.producers.apply(views);
   {
     mutex_lock lock{log_.mutex};
@@ -190,7 +242,6 @@ result<void> log_writer::write_frames(std::span<const checked_batch> batches, co
   // Recovery tolerates no sync beside it.
   if (settings.cache != nullptr && !recovering_)
     settings.cache->written(active.file, {position, active.facts.size}, active.facts.end, log_.background);
-  return {};
 }
 
 void log_writer::reset_tail(const segment_tail& tail) {
@@ -328,6 +379,8 @@ void log_writer::note_durable_in_journal(offset end) {
     write_back_due_ = true;
   }
   written_.clear();
+  // A snapshot that cannot be deferred waits for the next write, which is_plain_append() sends to the file.
+  if (in_memory_ && !log_.producers.can_defer_snapshot(first_base(), log_.current_end())) return;
   snapshot_producers_if_due(timing::deferred);
 }
 

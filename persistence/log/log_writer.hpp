@@ -1,6 +1,6 @@
 // Appends frames to the active segment of a log, rolls it, and writes the snapshots and the checkpoint that
 // shorten the next start. One caller at a time, but sync() and note_durable_in_journal() may run beside write().
-// Everything blocks.
+// Everything but write_to_memory() blocks.
 #pragma once
 
 #include "persistence/log/segment_tail.hpp"
@@ -16,6 +16,7 @@ public:
 
   // -- as in partition_log ---
   result<void> write(const std::vector<frame_input>& frames);
+  bool write_to_memory(const std::vector<frame_input>& frames, const std::shared_ptr<write_behind>& budget);
   result<offset> sync();
   std::optional<offset> end_without_sync();
   void note_durable_in_journal(offset end);
@@ -53,6 +54,8 @@ private:
   struct checked_batch {
     const frame_input* input;
     batch_header head;
+
+    [[nodiscard]] bool lacks_records() const { return head.record_count <= head.last_offset_delta; }
   };
   struct undo_point { // the log before a write
     offset log_end;
@@ -70,6 +73,11 @@ private:
   [[nodiscard]] size_t count_fitting(std::span<const checked_batch> batches,
                                      const log_settings& settings) const;
   result<void> write_frames(std::span<const checked_batch> batches, const log_settings& settings);
+  [[nodiscard]] bool is_plain_append(std::span<const checked_batch> batches,
+                                     const log_settings& settings) const;
+  // Appends the pieces of the frames to `written_`.
+  std::vector<frame_view> encode(std::span<const checked_batch> batches);
+  void note_appended(segment_entry& active, std::span<const frame_view> views, const log_settings& settings);
   [[nodiscard]] undo_point current_undo_point() const;
   result<void> undo(const undo_point& before);
   void after_durable();
@@ -84,6 +92,7 @@ private:
   std::mutex commit_mutex_;
   segment_tail tail_;
   std::vector<bytes> written_;    // of the last write, until it is durable
+  bool in_memory_ = false;        // the last write went there, so what follows it must not block
   uint64_t journalled_bytes_ = 0; // since the last write-back began
   offset transactional_end_{0};   // never acknowledged without a sync
   timestamp snapshot_time_{0};    // the append time of the last producer snapshot

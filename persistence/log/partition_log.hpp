@@ -56,6 +56,7 @@ struct evicted_records {
 };
 
 class page_cache;
+class write_behind;
 
 struct log_settings {
   int64_t segment_bytes = 1ll << 30;
@@ -195,6 +196,12 @@ public:
   // batch begins at log_end, epochs do not go back. After ok, log_end is behind the last one; nothing is
   // durable yet. Roll syncs the segment it leaves, and the directory.
   virtual result<void> write(const std::vector<frame_input>& frames) = 0;
+  // As write(), for frames that go into the journal next: the log keeps them in memory, and writes them later. Never blocks,
+  // and then neither does note_durable_in_journal(). False: nothing was done, because more than an append is needed.
+  virtual bool write_to_memory(const std::vector<frame_input>& /*frames*/,
+                               const std::shared_ptr<write_behind>& /*budget*/) {
+    return false;
+  }
   // Makes all that was written durable, file and names. Returns the durable end.
   virtual result<offset> sync() = 0;
   // How long written records may stay without a sync after they were acknowledged; 0: they are synced before. Not more than
@@ -292,7 +299,7 @@ public:
   };
   virtual result<std::optional<time_position>> offset_for_time(timestamp at, offset limit) const = 0;
   // Verifies every byte of the next frames, about `bytes_max` of them, and leaves no file open. The log may change between
-  // two calls. Errors: corrupt_data (damaged, missing or unreadable), storage_failed (a file cannot be opened).
+  // two calls. Errors: corrupt_data (damaged, missing or unreadable), storage_failed (a file cannot be opened or written).
   virtual result<void> verify(verify_cursor& cursor, uint64_t bytes_max, const batch_visitor& visit) const;
 
 private:

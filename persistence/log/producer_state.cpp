@@ -91,9 +91,12 @@ bool producer_state::needs_durable_snapshot(offset first_base) const {
   return frames_gone && durable_snapshot_end_ == offset{0};
 }
 
+bool producer_state::can_defer_snapshot(offset first_base, offset log_end) const {
+  return !needs_durable_snapshot(first_base) && log_end != durable_snapshot_end_;
+}
+
 result<void> producer_state::defer_snapshot(offset first_base, offset log_end) {
-  if (needs_durable_snapshot(first_base) || log_end == durable_snapshot_end_)
-    return save_snapshot(first_base, log_end, false);
+  if (!can_defer_snapshot(first_base, log_end)) return save_snapshot(first_base, log_end, false);
   deferred_snapshot newest{log_end, durable_snapshot_end_, encode()};
   lag_ = {log_end};
   const mutex_lock lock{deferred_mutex_};
@@ -102,10 +105,14 @@ result<void> producer_state::defer_snapshot(offset first_base, offset log_end) {
 }
 
 void producer_state::write_deferred_snapshot() {
-  const mutex_lock lock{deferred_mutex_};
+  const mutex_lock writing{writing_mutex_};
+  std::optional<deferred_snapshot> due;
+  {
+    const mutex_lock lock{deferred_mutex_};
+    due.swap(deferred_);
+  }
   // A failure only makes the next start slower.
-  if (const auto due = std::exchange(deferred_, std::nullopt))
-    static_cast<void>(snapshots_.write(due->end, due->table, false, due->kept));
+  if (due) static_cast<void>(snapshots_.write(due->end, due->table, false, due->kept));
 }
 
 result<void> producer_state::save_snapshot(offset first_base, offset log_end, bool durable) {

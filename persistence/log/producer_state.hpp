@@ -41,6 +41,8 @@ public:
   result<void> save_snapshot(offset first_base, offset log_end, bool durable);
   // As save_snapshot() without `durable`, but usually leaves the file to write_deferred_snapshot().
   result<void> defer_snapshot(offset first_base, offset log_end);
+  // Whether defer_snapshot() would leave it.
+  [[nodiscard]] bool can_defer_snapshot(offset first_base, offset log_end) const;
   // Any thread; blocking. Every other change of the snapshots calls it first, so that they keep their order.
   void write_deferred_snapshot();
   // Writes a durable snapshot for an offset at which the log is about to begin anew. Blocking.
@@ -59,7 +61,8 @@ private:
     offset end, kept;
     std::vector<uint8_t> table;
   };
-  checked_mutex deferred_mutex_; // held while it is written
+  checked_mutex writing_mutex_ PESSOA_ACQUIRED_BEFORE(deferred_mutex_); // held while it is written
+  checked_mutex deferred_mutex_;                                        // never held over I/O
   std::optional<deferred_snapshot> deferred_ PESSOA_GUARDED_BY(deferred_mutex_);
 
   producer_snapshots snapshots_;

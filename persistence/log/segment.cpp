@@ -38,6 +38,21 @@ result<std::shared_ptr<random_file>> segment::file() {
   return std::shared_ptr<random_file>{file_};
 }
 
+bool segment::buffer(uint64_t position, std::span<const bytes> parts,
+                     const std::shared_ptr<write_behind>& budget) {
+  const std::unique_lock lock{mutex_, std::try_to_lock}; // it is held while a file is opened or settled
+  if (!lock || !file_ || failed_) return false;
+  last_use_.store(open_segments::of_process().turn(), std::memory_order_relaxed);
+  return file_->buffer(position, parts, budget);
+}
+
+result<void> segment::write_buffered() {
+  std::unique_lock lock{mutex_};
+  const auto open = file_;
+  lock.unlock();
+  return open ? open->write_buffered() : result<void>{};
+}
+
 void segment::release() {
   index_.release();
   std::lock_guard lock{mutex_};
@@ -45,7 +60,7 @@ void segment::release() {
 }
 
 void segment::close() {
-  if (!file_) return;
+  if (!file_ || file_->has_buffered()) return;
   open_segments::of_process().closed(this);
   synced_ = file_.use_count() == 1 && file_->synced(); // another thread may be writing to it
   file_.reset();

@@ -39,6 +39,11 @@ public:
     std::lock_guard lock{mutex_};
     return file_ != nullptr;
   }
+  // As segment_file::buffer(). False also if the file is closed, or busy.
+  bool buffer(uint64_t position, std::span<const bytes> parts, const std::shared_ptr<write_behind>& budget);
+  // For a reader that opens the file by its path.
+  result<void> write_buffered();
+  // A file with buffered bytes stays open.
   void release();
   // For want of descriptors: syncs and closes both files unless they are in use. A failed sync is returned
   // to the next caller of file(), and ends the log. Any thread.

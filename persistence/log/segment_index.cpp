@@ -204,6 +204,18 @@ void segment_index::add(const index_entry& entry) {
   if (entries_.size() - in_file_ >= pending_max) flush_locked();
 }
 
+bool segment_index::is_in_memory() const {
+  const std::unique_lock lock{mutex_, std::try_to_lock};
+  return lock && loaded_;
+}
+
+bool segment_index::add_in_memory(const index_entry& entry) {
+  const std::unique_lock lock{mutex_, std::try_to_lock};
+  if (!lock || !loaded_) return false;
+  if (entries_.empty() || entry.at > entries_.back().at) entries_.push_back(entry);
+  return true;
+}
+
 void segment_index::flush() {
   std::lock_guard lock{mutex_};
   flush_locked();

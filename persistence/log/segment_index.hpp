@@ -53,6 +53,9 @@ public:
 
   // Appends in memory; the file follows with flush(). An entry that does not ascend is dropped.
   void add(const index_entry& entry);
+  // These two never block. False also while another thread uses the index.
+  [[nodiscard]] bool is_in_memory() const;
+  bool add_in_memory(const index_entry& entry);
   void flush();
   void sync();
   // Forgets what was added since the last flush: the file stays as it is.

@@ -6,17 +6,20 @@
 namespace pessoa::persistence {
 
 void segment_tail::add_frame(segment_entry& to, const frame_view& view, uint64_t position,
-                             const log_settings& settings) {
+                             const log_settings& settings, bool may_block) {
   index_entry entry{view.header.base, position, to.facts.max_time, to.facts.last_append, index_kind::frame};
-  auto interval = static_cast<uint64_t>(settings.index_interval_bytes);
-  if (std::exchange(index_soon, false)) interval /= 16;
-  bool due = position == 0 || position - last_indexed >= interval;
-  if (due) {
-    to.file->index().add(entry);
-    last_indexed = position;
-  }
-  unindexed = due ? std::nullopt : std::optional{entry};
+  const bool due = is_entry_due(position, settings);
+  index_soon = false;
+  if (due && may_block) to.file->index().add(entry);
+  const bool added = due && (may_block || to.file->index().add_in_memory(entry));
+  if (added) last_indexed = position;
+  unindexed = added ? std::nullopt : std::optional{entry};
   extend(to.facts, view, position);
+}
+
+bool segment_tail::is_entry_due(uint64_t position, const log_settings& settings) const {
+  const auto interval = static_cast<uint64_t>(settings.index_interval_bytes) / (index_soon ? 16 : 1);
+  return position == 0 || position - last_indexed >= interval;
 }
 
 void segment_tail::begin_segment() {

@@ -14,7 +14,10 @@ struct segment_tail {
   bool index_soon = false; // a producer snapshot ends here, so a start will seek to the next frame
 
   // Accounts for the frame at `position`: extends the facts of `to`, and adds an index entry if one is due.
-  void add_frame(segment_entry& to, const frame_view& view, uint64_t position, const log_settings& settings);
+  // Unless it may block, an entry that the index cannot take at once is left to the next frame.
+  void add_frame(segment_entry& to, const frame_view& view, uint64_t position, const log_settings& settings,
+                 bool may_block = true);
+  [[nodiscard]] bool is_entry_due(uint64_t position, const log_settings& settings) const;
   // The next frame is the first of a new segment. The chain of CRCs continues.
   void begin_segment();
 };

@@ -51,6 +51,10 @@ public:
 
   // -- writing ---
   result<void> write(const std::vector<frame_input>& frames) override { return writer_.write(frames); }
+  bool write_to_memory(const std::vector<frame_input>& frames,
+                       const std::shared_ptr<write_behind>& budget) override {
+    return writer_.write_to_memory(frames, budget);
+  }
   result<offset> sync() override { return writer_.sync(); }
   std::optional<offset> end_without_sync() override;
   void note_durable_in_journal(offset end) override { writer_.note_durable_in_journal(end); }

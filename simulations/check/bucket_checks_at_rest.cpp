@@ -141,15 +141,14 @@ void bucket_checks::compare_with_leader(const partition_key& key, const partitio
       for (const auto& batch : batches_of(object).value_or(std::vector<batch_header>{}))
         archived[batch.base_offset] = {batch.epoch, batch.crc};
   const auto& node = *newest_leader(key).node;
-  each_frame(
-      node, node.settings().data + "/topics/" + to_string(key), key, [&](const auto& frame, byte_view) {
-        const auto& batch = frame.batch;
-        // The first batch may have lost its front on either side.
-        if (batch.base_offset <= newest.start || batch.base_offset >= newest.end) return;
-        if (archived[batch.base_offset] != std::pair{batch.epoch, batch.crc})
-          fail(one_history, newest,
-               joined("leads to another batch at offset ", batch.base_offset, " than ", node.name(), " has"));
-      });
+  each_frame(node, key, [&](const auto& frame, byte_view) {
+    const auto& batch = frame.batch;
+    // The first batch may have lost its front on either side.
+    if (batch.base_offset <= newest.start || batch.base_offset >= newest.end) return;
+    if (archived[batch.base_offset] != std::pair{batch.epoch, batch.crc})
+      fail(one_history, newest,
+           joined("leads to another batch at offset ", batch.base_offset, " than ", node.name(), " has"));
+  });
 }
 
 } // namespace pessoa::sim

@@ -15,7 +15,7 @@ constexpr world_time check_age_max = actors::check_trusted_for.count() + sim_buc
 
 offset end_of_frames(const node_place& node, const partition_key& key) {
   offset end{0};
-  each_frame(node, node.settings().data + "/topics/" + to_string(key), key,
+  each_frame(node, key,
              [&end](const auto& frame, byte_view) { end = std::max(end, frame.batch.next_offset()); });
   return end;
 }

@@ -3,6 +3,7 @@
 #include "persistence/log/frame.hpp"
 #include "persistence/log/log_files.hpp"
 #include "schema/batch/marker.hpp"
+#include "simulations/check/journalled.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -17,10 +18,6 @@ namespace {
 // By first offset: the epoch that wrote the batch, and the batch's checksum.
 using batches = std::map<offset, std::pair<leader_epoch, uint32_t>>;
 using values = std::map<std::string, offset>; // by key: the newest
-
-void each_frame(const node_place& node, const partition_key& key, const frame_taker& take) {
-  sim::each_frame(node, node.settings().data + "/topics/" + to_string(key), key, take);
-}
 
 batches batches_on(const node_place& node, const partition_key& key) {
   batches out;
@@ -75,6 +72,22 @@ void each_frame(const node_place& node, const std::string& directory, const part
     for (auto rest = node.disk().content(directory + "/" + file).value_or(byte_view{});
          parse_frame(rest, key, frame) == frame_defect::none; rest = rest.subspan(frame.header.frame_length))
       take(frame, rest.subspan(frame_header_size, frame.header.batch_length));
+  }
+}
+
+void each_frame(const node_place& node, const partition_key& key, const frame_taker& take) {
+  const auto directory = node.settings().data + "/topics/" + to_string(key);
+  auto end = no_offset;
+  each_frame(node, directory, key, [&](const persistence::frame_view& frame, byte_view batch) {
+    end = frame.next_offset();
+    take(frame, batch);
+  });
+  if (end == no_offset) return; // the first frame of a segment is written at once
+  for (const auto& [base, found] :
+       journalled_frames(node.disk(), node.settings().data, directory, key, end)) {
+    if (base != end) continue;
+    end = found.view.next_offset();
+    take(found.view, found.frame.subspan(persistence::frame_header_size, found.view.header.batch_length));
   }
 }
 

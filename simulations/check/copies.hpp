@@ -14,13 +14,15 @@ namespace pessoa::sim {
 using frame_taker = std::function<void(const persistence::frame_view& frame, byte_view batch)>;
 void each_frame(const node_place& node, const std::string& directory, const partition_key& key,
                 const frame_taker& take);
+// The same for a replica, and then the frames behind them that only the journal has.
+void each_frame(const node_place& node, const partition_key& key, const frame_taker& take);
 
 // As the replica's `state` file has them; 0 if that cannot be read.
 struct replica_starts {
   offset log_start{0}, local_start{0};
 };
 replica_starts starts_on_disk(const node_place& node, const partition_key& key);
-// Where the replica's segments end.
+// Where the replica's segments end, or the frames behind them in the journal.
 offset end_on_disk(const node_place& node, const partition_key& key);
 // As the replica has saved it; 0 if that cannot be read.
 offset high_watermark_on_disk(const node_place& node, const partition_key& key);

@@ -11,8 +11,12 @@ namespace pessoa::sim {
 
 using namespace pessoa::persistence;
 
+std::string durability_check::directory_of(const partition_key& key) const {
+  return data_ + (key == actors::metadata_key() ? "/metadata" : "/topics/" + to_string(key));
+}
+
 std::optional<std::string> durability_check::look(const partition_key& key, offset end) {
-  auto directory = data_ + (key == actors::metadata_key() ? "/metadata" : "/topics/" + to_string(key));
+  auto directory = directory_of(key);
   std::vector<offset> bases; // of the segments, listed when they are needed
   auto list = [&] {
     if (!bases.empty()) return;
@@ -47,6 +51,13 @@ std::optional<std::string> durability_check::look(const partition_key& key, offs
         seen.at = 0;
         continue;
       }
+      // The segment may be written later.
+      if (const auto later =
+              defect == frame_defect::incomplete ? in_journal(key, seen.next, {}, seen) : std::nullopt) {
+        seen.at += later->header.frame_length;
+        seen.next = later->next_offset();
+        continue;
+      }
       return "offset " + std::to_string(seen.next.value())
              + " is no whole frame in its segment: " + persistence::to_string(defect);
     }
@@ -62,8 +73,19 @@ std::optional<std::string> durability_check::look(const partition_key& key, offs
   return std::nullopt;
 }
 
-bool durability_check::in_journal(const partition_key& key, offset base, byte_view frame,
-                                  position& seen) const {
+std::optional<frame_view> durability_check::in_journal(const partition_key& key, offset base, byte_view frame,
+                                                       position& seen) const {
+  const auto state = log_state::decode(disk_.content(directory_of(key) + "/state").value_or(byte_view{}));
+  frame_view found;
+  auto has_frame = [&](const journal_record& record, byte_view body) {
+    if (!frame.empty())
+      return std::search(body.begin(), body.end(), frame.begin(), frame.end()) != body.end();
+    if (record.generation != (state ? state->generation : 0)) return false;
+    for (auto rest = body.subspan(journal_record_header_size);
+         parse_frame(rest, key, found) == frame_defect::none; rest = rest.subspan(found.header.frame_length))
+      if (found.header.base == base) return true;
+    return false;
+  };
   auto directory = data_ + "/journal";
   auto holds = [&](const std::string& file, uint64_t at) {
     auto number = parse_journal_file_name(file);
@@ -75,8 +97,7 @@ bool durability_check::in_journal(const partition_key& key, offset base, byte_vi
       if (!record || record->length > data->size() - at) break;
       auto body = data->subspan(at, record->length);
       if (record->kind == journal_kind::frames && record->key == key && record->base <= base
-          && base < record->end
-          && std::search(body.begin(), body.end(), frame.begin(), frame.end()) != body.end()
+          && base < record->end && has_frame(*record, body)
           && disk_.is_durable(path, 0, at + record->length)) {
         seen.journal_file = file;
         seen.journal_at = at;
@@ -87,10 +108,11 @@ bool durability_check::in_journal(const partition_key& key, offset base, byte_vi
     return false;
   };
   // A frame usually lies shortly behind the one before it.
-  if (!seen.journal_file.empty() && holds(seen.journal_file, seen.journal_at)) return true;
+  if (!seen.journal_file.empty() && holds(seen.journal_file, seen.journal_at)) return found;
   auto files = disk_.names_in(directory);
-  return std::any_of(files.rbegin(), files.rend(),
-                     [&](auto& file) { return holds(file, journal_file_header_size); });
+  const bool is_held = std::any_of(files.rbegin(), files.rend(),
+                                   [&](auto& file) { return holds(file, journal_file_header_size); });
+  return is_held ? std::optional{found} : std::nullopt;
 }
 
 } // namespace pessoa::sim

@@ -2,6 +2,7 @@
 // no power cut can take. Looks at the bytes of the disk, not at what the node believes.
 #pragma once
 
+#include "persistence/log/frame.hpp"
 #include "schema/ids.hpp"
 #include "simulations/disk/sim_disk.hpp"
 
@@ -35,7 +36,10 @@ private:
     std::string journal_file; // that held the frame before
     uint64_t journal_at = 0;  // of its record
   };
-  [[nodiscard]] bool in_journal(const partition_key& key, offset base, byte_view frame, position& seen) const;
+  [[nodiscard]] std::string directory_of(const partition_key& key) const;
+  // Looks for these bytes in the durable part. Without bytes: for the frame at `base` in the log's generation, which it returns.
+  [[nodiscard]] std::optional<persistence::frame_view> in_journal(const partition_key& key, offset base,
+                                                                  byte_view frame, position& seen) const;
 
   const sim_disk& disk_;
   std::string data_;

@@ -7,6 +7,7 @@
 #include "persistence/log/log_files.hpp"
 #include "persistence/table/folded_table.hpp"
 #include "schema/base/joined.hpp"
+#include "simulations/check/journalled.hpp"
 #include "simulations/world/quick_cast.hpp"
 
 #include <caf/stateful_actor.hpp>
@@ -44,6 +45,7 @@ public:
       if (std::exchange(segment_, newest) != newest) position_ = 0;
       auto before = next_;
       fold_segment(*node.disk().content(directory + "/" + segment_), key, end);
+      if (next_ == before) fold_journal(node, directory, key, end);
       if (next_ == before) return false;
     }
     return true;
@@ -61,13 +63,25 @@ private:
     persistence::frame_view frame;
     while (next_ < end && position_ < data.size()
            && parse_frame(data.subspan(position_), key, frame) == persistence::frame_defect::none) {
-      auto batch = data.subspan(position_ + persistence::frame_header_size, frame.header.batch_length);
-      auto reader = batch_reader::open(batch).value();
-      while (auto entry = reader.next().value())
-        if (entry->at >= next_) apply(entry->record);
-      next_ = std::max(next_, frame.next_offset());
+      fold_frame(frame, data.subspan(position_));
       position_ += frame.header.frame_length;
     }
+  }
+
+  // The frames that the segment will get later; fold_segment() passes over them then.
+  void fold_journal(const node_place& node, const std::string& directory, const partition_key& key,
+                    offset end) {
+    for (const auto& [base, found] :
+         journalled_frames(node.disk(), node.settings().data, directory, key, next_))
+      if (base == next_ && next_ < end) fold_frame(found.view, found.frame);
+  }
+
+  void fold_frame(const persistence::frame_view& frame, byte_view data) {
+    auto reader =
+        batch_reader::open(data.subspan(persistence::frame_header_size, frame.header.batch_length)).value();
+    while (auto entry = reader.next().value())
+      if (entry->at >= next_) apply(entry->record);
+    next_ = std::max(next_, frame.next_offset());
   }
 
   void apply(const record_view& record) {

@@ -30,6 +30,16 @@ void storage_world::start_first() {
     create(log);
 }
 
+void storage_world::make_pool() {
+  pool = std::make_unique<stepped_pool>(schedule);
+  if (!with_writer) return;
+  writer = std::make_unique<sim_writer>(*pool, [this](duration delay, std::function<void()> task) {
+    if (delay == duration{0}) return pool->post(std::move(task), {});
+    timers.emplace(time.now() + delay, std::move(task));
+  });
+  settings.writer = writer.get();
+}
+
 void storage_world::restart() {
   for (int attempt = 0; attempt < 4; ++attempt) {
     bool restless = manner == habit::restless;
@@ -63,7 +73,7 @@ bool storage_world::try_start() {
   auto opened = data_directory::open(disk.env(), "data");
   if (!opened.ok()) return false;
   directory = std::move(*opened);
-  pool = std::make_unique<stepped_pool>(schedule);
+  make_pool();
   bool clean = directory->was_clean_stop();
   if (!directory->begin_writing().ok()) return false;
   auto made = commit_service::open(disk.env(), directory->journal_path(), *pool, time, settings);

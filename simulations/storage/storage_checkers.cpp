@@ -25,6 +25,8 @@ const std::vector<std::pair<std::string, std::string>>& storage_checkers() {
       {"a_time_is_found_where_it_is", "the first record at or after a time is the one that is told"},
       {"a_truncation_cuts_where_it_should",
        "a truncation ends the log at the batch that holds its offset, in a new generation"},
+      {"buffered_frames_have_room",
+       "frames that a log has kept in memory can be written although the disk has filled up"},
       {"an_answer_carries_its_generation", "an answer names the generation of the log that it was asked of"},
       {"an_answer_covers_what_was_sent", "what is answered as durable reaches to the end of what was sent"},
       {"an_answer_is_durable", "at the moment of the answer no power cut can take the batch"},

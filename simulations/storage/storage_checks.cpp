@@ -120,6 +120,13 @@ void storage_world::check_recovered(hosted& log, const recovery_report& report) 
   model.acked_end = end;
 }
 
+// The disk of a seed fills up at once and then stays as it is, so the space of the reservation is enough for every frame in memory.
+void storage_world::check_reservation(const hosted& log) const {
+  const auto failure = log.log ? log.log->failed() : std::nullopt;
+  if (failure && failure->message.find("make room, then restart") != std::string::npos)
+    fail("buffered_frames_have_room", name(log) + ": " + failure->message);
+}
+
 void storage_world::check_local_start(hosted& log) {
   const auto& model = log.model;
   const auto start = model.local_start();

@@ -148,7 +148,7 @@ void storage_world::check_flipped() {
 // False when the power went.
 bool storage_world::start_flipped(flipped& flip) {
   auto& env = disk.env();
-  pool = std::make_unique<stepped_pool>(schedule);
+  make_pool();
   auto found = data_directory::open(env, "data");
   if (!found.ok() && disk.is_cut()) return false;
   directory = std::move(found).value();

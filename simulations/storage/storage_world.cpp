@@ -39,7 +39,8 @@ storage_outcome run_storage_seed(uint64_t seed) {
 storage_world::storage_world(uint64_t seed)
     : random(seed), disk_random(seed ^ 0x6469736bull), schedule(seed ^ 0x7363686564ull),
       habits(seed ^ 0x6861626974ull), lookups(seed ^ 0x6c6f6f6bull), evictions(seed ^ 0x6576696374ULL),
-      manner(draw_habit(habits)), disk(disk_random, draw_disk(disk_random, manner)) {
+      buffering(seed ^ 0x627566666572ULL), manner(draw_habit(habits)),
+      disk(disk_random, draw_disk(disk_random, manner)) {
   settings.journal_from_logs = 1 + random.below(5);
   settings.journal_bytes_max = 3000 + random.below(40'000);
   settings.reserve_bytes = 2000;
@@ -53,6 +54,9 @@ storage_world::storage_world(uint64_t seed)
   with_deletions = random.below(2) == 0;
   with_cuts_in_recovery = random.below(2) == 0;
   with_evictions = evictions.below(4) == 0;
+  with_writer = buffering.below(2) == 0;
+  settings.write_behind_bytes_max = 5000 + buffering.below(40'000);
+  settings.write_behind_delay = std::chrono::milliseconds{1 + buffering.below(20'000)};
   logs.resize(1 + random.below(6));
   if (manner == habit::restless) {
     with_deletions = with_cuts_in_recovery = true;
@@ -139,14 +143,24 @@ bool storage_world::live() {
     if (with_full_disk && random.below(manner == habit::full_starts ? 60 : 15) == 0)
       disk.set_capacity(random.below(2) == 0 ? no_limit : disk.bytes_used() + random.below(8000));
     ++outcome.steps;
-    time.pass(std::chrono::milliseconds{random.below(400)});
+    pass_time(std::chrono::milliseconds{random.below(400)});
     if (!pool->idle() && random.below(3) != 0)
       pool->step();
     else
       act();
+    for (const auto& log : logs)
+      check_reservation(log);
   }
   if (disk.is_cut() || end != 0) return false;
   return stop_cleanly();
+}
+
+// With a writer, most steps take no time: after slow rounds it would not be used.
+void storage_world::pass_time(duration span) {
+  if (with_writer && !pool->idle() && buffering.below(50) != 0) return;
+  time.pass(span);
+  while (!timers.empty() && timers.begin()->first <= time.now())
+    pool->post(std::move(timers.extract(timers.begin()).mapped()), {});
 }
 
 // A few steps, and then, but for clean stops, a change that is cut short soon after it has begun.
@@ -279,6 +293,8 @@ void storage_world::end_life() {
   for (auto& log : logs)
     if (log.log) outcome.segments += log.log->segment_count();
   pool->kill();
+  if (writer) writer->close();
+  timers.clear();
   service.reset();
   for (auto& log : logs) {
     if (log.busy) ++outcome.dropped;

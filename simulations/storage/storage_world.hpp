@@ -7,11 +7,13 @@
 #include "persistence/data_directory.hpp"
 #include "persistence/log/frame_walk.hpp"
 #include "simulations/disk/sim_disk.hpp"
+#include "simulations/disk/sim_writer.hpp"
 #include "simulations/storage/log_model.hpp"
 #include "simulations/storage/stepped_pool.hpp"
 #include "simulations/storage/storage_seed.hpp"
 
 #include <algorithm>
+#include <map>
 
 namespace pessoa::sim {
 
@@ -56,6 +58,7 @@ struct storage_world {
   explicit storage_world(uint64_t seed);
   ~storage_world() {
     if (pool) pool->kill(); // a check failed: nothing goes on
+    if (writer) writer->close();
   }
   void run();
 
@@ -75,6 +78,7 @@ struct storage_world {
   bool live();
   bool live_restlessly();
   void act();
+  void pass_time(duration span);
   void cut_something(hosted& log);
   void cut_at_names(uint64_t nth_max);
   void break_an_index();
@@ -90,6 +94,7 @@ struct storage_world {
 
   // -- storage_actions.cpp ---
   void start_first();
+  void make_pool();
   void restart();
   bool try_start();
   bool open(hosted& log, bool clean);
@@ -113,6 +118,7 @@ struct storage_world {
   void check_recovered(hosted& log, const persistence::recovery_report& report);
   void check_local_start(hosted& log);
   void check_producers(hosted& log);
+  void check_reservation(const hosted& log) const;
   void read_back(hosted& log, bool to_the_end);
 
   // -- storage_lookups.cpp ---
@@ -141,16 +147,19 @@ struct storage_world {
   seeded_random habits;
   seeded_random lookups; // what is asked beside records, and the wall clock's jumps
   seeded_random evictions;
+  seeded_random buffering;
   habit manner;
   sim_disk disk;
   stepped_clock time;
   persistence::commit_settings settings;
   persistence::log_settings log_options;
   bool with_errors = false, with_full_disk = false, with_flip = false, with_deletions = false,
-       with_cuts_in_recovery = false, with_evictions = false;
+       with_cuts_in_recovery = false, with_evictions = false, with_writer = false;
 
   std::unique_ptr<persistence::data_directory> directory;
   std::unique_ptr<stepped_pool> pool;
+  std::unique_ptr<sim_writer> writer;
+  std::multimap<instant, std::function<void()>> timers; // of the writer
   std::unique_ptr<persistence::commit_service> service;
   std::vector<hosted> logs;
 };

@@ -1,6 +1,7 @@
 #include "simulations/world/node_process.hpp"
 
 #include "schema/base/assert.hpp"
+#include "simulations/disk/sim_writer.hpp"
 #include "simulations/world/bucket.hpp"
 
 #include <caf/actor_cast.hpp>
@@ -48,6 +49,20 @@ void node_process::begin() {
     drop_pools_.push_back(made->dropper());
     return made;
   };
+  if (options_.journal != options::journal_path::threads)
+    seams.make_async_writer = [this, make_pool = seams.make_pool](io_loop& on, const std::string&,
+                                                                  log_sink&) {
+      const std::shared_ptr<thread_pool> disk = make_pool(1, "writer");
+      auto schedule = [this, &on, disk](duration delay, std::function<void()> task) {
+        if (delay == duration{0}) return on.post(std::move(task));
+        // The writer owns the pool, and ends before this process.
+        time().after(delay.count(), [this, writer = std::weak_ptr{disk}, task = std::move(task)] {
+          if (!writer.expired()) add_io(task);
+        });
+      };
+      return std::make_unique<sim_writer>(*disk, schedule,
+                                          options_.journal == options::journal_path::asynchronous);
+    };
   seams.make_store = [this](const node::node_settings& settings) -> result<std::unique_ptr<object_store>> {
     auto made = options_.bucket->connect(
         on().address(), [this](std::function<void()> answer) { add_io(std::move(answer)); }, settings.bucket);

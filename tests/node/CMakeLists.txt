@@ -31,6 +31,7 @@ pessoa_test(node_rpc CAF
     rpc_membership_test.cpp
     rpc_session_test.cpp
     supervision_test.cpp
+    async_writer_test.cpp
   LINK pessoa_node pessoa_sim_disk)
 # Links between nodes, in virtual time and over sockets.
 pessoa_test(node_peer CAF

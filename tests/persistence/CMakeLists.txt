@@ -23,6 +23,7 @@ pessoa_test(persistence
     storage_env_test.cpp
     table_test.cpp
     vote_file_test.cpp
+    write_behind_test.cpp
   LINK pessoa_persistence pessoa_sim_disk)
 pessoa_compile_alone(log_rewrite_test.cpp)
 

@@ -91,6 +91,9 @@ Function* next_definition(const char* name) {
   return reinterpret_cast<Function*>(::dlsym(RTLD_NEXT, name));
 }
 
+// A write through io_uring would bypass the calls below.
+[[gnu::constructor]] void turn_off_async_journal() { ::setenv("PESSOA_ASYNC_JOURNAL", "off", 1); }
+
 } // namespace
 
 #define PESSOA_NEXT(name) static auto* const next = next_definition<decltype(name)>(#name)

@@ -1,0 +1,153 @@
+#include "node/async_writer_posix.hpp"
+
+#include "node/write_ring_posix.hpp"
+#include "schema/base/assert.hpp"
+#include "schema/seams/io_loop_events_posix.hpp"
+
+#include <cerrno>
+#include <linux/magic.h>
+#include <mutex>
+#include <optional>
+#include <sys/statfs.h>
+#include <system_error>
+#include <utility>
+
+namespace pessoa::node {
+
+namespace {
+
+class ring_writer final : public persistence::async_writer, private kj::TaskSet::ErrorHandler {
+public:
+  // `ring` may be null.
+  ring_writer(io_loop& loop, std::string directory, std::unique_ptr<write_ring> ring)
+      : directory_(std::move(directory)), loop_(&loop), ring_(std::move(ring)) {
+    run_on(loop, [this, &loop] {
+      timer_ = &loop.timer();
+      tasks_.emplace(static_cast<kj::TaskSet::ErrorHandler&>(*this));
+      if (!ring_) return;
+      observer_.emplace(event_port_of(loop), ring_->descriptor(),
+                        kj::UnixEventPort::FdObserver::OBSERVE_READ);
+      tasks_->add(await_completions());
+    });
+  }
+  ~ring_writer() noexcept override { close(); }
+
+  void post(std::function<void()> task) override {
+    const std::lock_guard lock{loop_mutex_};
+    if (loop_ != nullptr) loop_->post(std::move(task));
+  }
+
+  void post_after(duration delay, std::function<void()> task) override {
+    post([this, delay, task = std::move(task)] {
+      tasks_->add(timer_->afterDelay(delay.count() * kj::NANOSECONDS).then([task] { task(); }));
+    });
+  }
+
+  [[nodiscard]] bool can_write() const override { return ring_ != nullptr; }
+
+  bool start(persistence::random_file& file, uint64_t position, byte_view blocks,
+             std::function<void()> ended) override {
+    const int descriptor = file.descriptor_to_write();
+    const std::lock_guard lock{ring_mutex_};
+    if (!ring_ || descriptor < 0 || !ring_->submit(descriptor, position, blocks)) return false;
+    running_bytes_ = blocks.size();
+    ended_ = std::move(ended);
+    return true;
+  }
+
+  // A result that is taken before the loop has looked leaves the ring unreadable, so the loop is told.
+  result<void> wait() override {
+    std::unique_lock lock{ring_mutex_};
+    const bool was_running = take_outcome();
+    auto outcome = outcome_;
+    lock.unlock();
+    if (was_running) post([this] { look(); });
+    return outcome;
+  }
+
+  void close() override {
+    std::unique_lock lock{loop_mutex_};
+    auto* loop = std::exchange(loop_, nullptr);
+    lock.unlock();
+    if (loop == nullptr) return;
+    run_on(*loop, [this] {
+      tasks_.reset();
+      observer_.reset();
+    });
+    static_cast<void>(wait()); // its outcome stays for the journal
+    ended_ = nullptr;
+  }
+
+private:
+  kj::Promise<void> await_completions() {
+    return observer_->whenBecomesReadable().then([this] {
+      look();
+      return await_completions();
+    });
+  }
+
+  // The loop may be woken twice for one write. A thread that holds the lock waits for the write, and posts another look then.
+  void look() {
+    std::unique_lock lock{ring_mutex_, std::try_to_lock};
+    if (!lock) return;
+    if (running_bytes_ && !ring_->has_result()) return;
+    take_outcome();
+    lock.unlock();
+    if (const auto ended = std::exchange(ended_, nullptr)) ended();
+  }
+
+  // False if no write was running. Requires: ring_mutex_ held.
+  bool take_outcome() {
+    const auto bytes = std::exchange(running_bytes_, std::nullopt);
+    if (!bytes) return false;
+    const auto written = ring_->take_result();
+    outcome_ = {};
+    if (std::cmp_not_equal(written, *bytes))
+      outcome_ =
+          error{ec::storage_failed, "write and sync in " + directory_ + ": "
+                                        + std::generic_category().message(written < 0 ? -written : EIO)};
+    return true;
+  }
+
+  // Commits would stop unnoticed.
+  void taskFailed(kj::Exception&& failure) override {
+    PESSOA_ASSERT(false, "a task of the journal failed", failure.getDescription().cStr());
+  }
+
+  const std::string directory_;
+
+  std::mutex loop_mutex_;
+  io_loop* loop_; // under it; null once it is closed
+
+  std::mutex ring_mutex_; // the next three
+  const std::unique_ptr<write_ring> ring_;
+  std::optional<size_t> running_bytes_;
+  result<void> outcome_;
+
+  // On the loop:
+  kj::Timer* timer_ = nullptr;
+  std::optional<kj::UnixEventPort::FdObserver> observer_;
+  std::optional<kj::TaskSet> tasks_;
+  std::function<void()> ended_;
+};
+
+} // namespace
+
+std::unique_ptr<persistence::async_writer> make_async_writer(io_loop& loop, const std::string& directory,
+                                                             log_sink& log) {
+  const auto tell = [&log](const std::string& why) {
+    log.info("storage", "threads write the journal, which makes small commits slower: " + why);
+  };
+  // Others may copy blocks on write, so that no space can be reserved, or need the network even to start a write.
+  struct statfs about {};
+  if (::statfs(directory.c_str(), &about) != 0
+      || (about.f_type != EXT4_SUPER_MAGIC && about.f_type != XFS_SUPER_MAGIC)) {
+    tell(directory + " is neither on ext4 nor on XFS");
+    return nullptr;
+  }
+  auto ring = write_ring::open();
+  if (!ring) tell("io_uring is not available (" + ring.error().message + ")");
+  return std::make_unique<ring_writer>(loop, directory, ring ? std::move(*ring) : nullptr);
+}
+
+} // namespace pessoa::node

@@ -1,0 +1,64 @@
+// Lets segments keep their newest frames in memory, and write them later in large pieces. The journal has these frames.
+//
+// They may be acknowledged by then, so their write must not fail for lack of space. A *reservation*, a file of zeros, holds
+// that space, and no more is kept in memory than it covers. Thread-safe.
+#pragma once
+
+#include "persistence/env/storage_env.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+namespace pessoa::persistence {
+
+class segment_file;
+
+class write_behind {
+public:
+  // `path` is the reservation's, which begins empty and grows to `bytes_max` at most.
+  write_behind(storage_env& env, std::string path, uint64_t bytes_max);
+
+  // -- never blocking ---
+  // For a segment file. False if the reservation does not cover so many more bytes.
+  [[nodiscard]] bool take(uint64_t bytes);
+  void give_back(uint64_t bytes);
+  // Makes the next write_all() write this file.
+  void enlist(std::weak_ptr<segment_file> file);
+  struct needs {
+    bool has_frames = false;
+    bool write_all = false; // memory is short
+    bool grow = false;
+  };
+  // The last two are true once, until that was done. `spare_bytes` is the disk space that the reservation may take.
+  needs take_needs(uint64_t spare_bytes);
+
+  // -- blocking ---
+  // A file whose write fails reports that at its next write or sync.
+  void write_all();
+  // Doubles the reservation. On a full disk it is given up instead.
+  void grow();
+  // Removes the reservation, and writes the frames into its space. True if there was one.
+  bool release();
+
+private:
+  [[nodiscard]] uint64_t next_size() const;
+  result<void> extend_file(uint64_t from, uint64_t to);
+
+  storage_env& env_;
+  const std::string path_;
+  const uint64_t bytes_max_;
+
+  std::mutex file_mutex_; // held while the reservation changes; taken before mutex_
+  bool has_file_ = false;
+
+  std::mutex mutex_; // never held over I/O
+  uint64_t reserved_ = 0, bytes_ = 0;
+  bool is_small_ = false; // more than half of the reservation was asked for
+  bool growing_ = false, writing_all_ = false;
+  std::vector<std::weak_ptr<segment_file>> files_;
+};
+
+} // namespace pessoa::persistence

@@ -1,0 +1,169 @@
+// The commit service with an async_writer: frames in memory, and rounds without the pool.
+#include "simulations/disk/sim_writer.hpp"
+#include "tests/persistence/commit_fixture.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <chrono>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+using namespace pessoa;
+using namespace pessoa::persistence;
+using namespace pessoa::tests;
+using namespace std::chrono_literals;
+
+namespace {
+
+struct writer_fixture : service_fixture {
+  step_pool loop, device;
+  std::vector<std::function<void()>> timers;
+  sim::sim_writer writer{device, [this](duration delay, std::function<void()> task) {
+                           if (delay > 0s) return timers.push_back(std::move(task));
+                           loop.post(std::move(task), {});
+                         }};
+
+  // Two logs with open files, a reservation, and a journal file that has room.
+  writer_fixture() {
+    settings.writer = &writer;
+    settings.journal_from_logs = 1;
+    settings.journal_bytes_max = 1U << 20;
+    log_options.producer_snapshot_bytes = 1U << 20;
+    start(2);
+    for (int i = 0; i < 200 && service->counters().async_rounds < 2; ++i)
+      acknowledged(i % 2);
+    REQUIRE(service->counters().async_rounds == 2);
+    let_time_pass();
+  }
+  ~writer_fixture() { stop_threads(); }
+  writer_fixture(const writer_fixture&) = delete;
+  writer_fixture& operator=(const writer_fixture&) = delete;
+
+  void stop_threads() {
+    writer.close();
+    for (auto* each : {&loop, &device, &pool})
+      each->drop();
+  }
+  void run_without_pool() {
+    for (int turn = 0; turn < 3; ++turn) {
+      loop.run();
+      device.run();
+    }
+  }
+  void run_all() {
+    for (int turn = 0; turn < 3; ++turn) {
+      run_without_pool();
+      pool.run();
+    }
+  }
+  void let_time_pass() {
+    for (const auto& task : std::exchange(timers, {}))
+      task();
+    run_all();
+  }
+  void acknowledged(size_t log) {
+    const auto answer = commit(log);
+    run_all();
+    REQUIRE(answer->came);
+    REQUIRE(answer->outcome.durable_end.ok());
+  }
+  [[nodiscard]] size_t segment_bytes() const {
+    return disk.content("data/" + to_string(keys[0]) + "/00000000000000000000.log")
+        .value_or(byte_view{})
+        .size();
+  }
+  void check_all_readable(offset end) const {
+    const auto read = logs[0]->read(offset{0}, end, 1U << 20);
+    REQUIRE(read.ok());
+    CHECK(read->next == end);
+  }
+  void check_survives_power_cut() {
+    const auto end = logs[0]->log_end();
+    stop_threads();
+    crash();
+    disk.set_capacity(uint64_t{1} << 40);
+    settings.writer = nullptr;
+    start(2);
+    check_all_readable(end);
+  }
+};
+
+} // namespace
+
+TEST_CASE_METHOD(writer_fixture, "write behind: a small commit needs no pool, and its segment follows later",
+                 "[persistence][commit]") {
+  const auto before = segment_bytes();
+  const auto answer = commit(0);
+  loop.run();
+  CHECK_FALSE(answer->came);
+  device.run();
+  REQUIRE(answer->came);
+  CHECK(answer->outcome.durable_end.value() == logs[0]->log_end());
+  CHECK(segment_bytes() == before);
+  check_all_readable(logs[0]->log_end());
+  SECTION("by time") {
+    let_time_pass();
+    CHECK(segment_bytes() == logs[0]->size_bytes());
+  }
+  SECTION("for a verification") {
+    verify_cursor cursor;
+    REQUIRE(logs[0]->verify(cursor, 1U << 20, [](const batch_header&, byte_view) {}).ok());
+    CHECK(cursor.next == logs[0]->log_end());
+  }
+  SECTION("from the journal") { check_survives_power_cut(); }
+}
+
+TEST_CASE_METHOD(writer_fixture, "write behind: a disk that fills up takes the acknowledged frames",
+                 "[persistence][commit]") {
+  acknowledged(0);
+  REQUIRE(segment_bytes() < logs[0]->size_bytes());
+  disk.set_capacity(disk.bytes_used());
+  let_time_pass();
+  CHECK(segment_bytes() == logs[0]->size_bytes());
+  CHECK(logs[0]->sync().ok());
+}
+
+TEST_CASE_METHOD(writer_fixture,
+                 "write behind: frames that cannot be written end the log and stay in the journal",
+                 "[persistence][commit]") {
+  acknowledged(0);
+  disk.faults().inject(
+      {.operation = sim::disk_operation::write, .fault = sim::disk_fault::error, .path_contains = ".log"});
+  let_time_pass();
+  check_all_readable(logs[0]->log_end());
+  const auto answer = commit(0);
+  run_all();
+  REQUIRE(answer->came);
+  REQUIRE_FALSE(answer->outcome.durable_end.ok());
+  CHECK(answer->outcome.durable_end.error().code == ec::storage_failed);
+  CHECK_FALSE(service->flush().ok());
+  check_survives_power_cut();
+}
+
+TEST_CASE_METHOD(writer_fixture, "write behind: a log is detached while the journal's write runs",
+                 "[persistence][commit]") {
+  const auto answer = commit(0);
+  loop.run();
+  REQUIRE(service->detach(*logs[1]).ok());
+  run_all();
+  REQUIRE(answer->came);
+  CHECK(answer->outcome.durable_end.ok());
+  acknowledged(0);
+  check_survives_power_cut();
+}
+
+TEST_CASE_METHOD(writer_fixture, "write behind: after a slow round the pool runs the rounds for a while",
+                 "[persistence][commit]") {
+  commit(0);
+  loop.run();
+  time.pass(200ms);
+  run_all();
+  const auto before = service->counters().async_rounds;
+  acknowledged(0);
+  CHECK(service->counters().async_rounds == before);
+  time.pass(11s);
+  acknowledged(0);
+  CHECK(service->counters().async_rounds == before + 1);
+}
