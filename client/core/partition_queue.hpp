@@ -72,7 +72,7 @@ public:
   }
   // Requires: fits(batch_builder::upper_bound(record)), record.time is set.
   // `charged` is handed back (actions::released) when the batch's memory is free.
-  // Whoever calls the way busy must call advance() when it is free again.
+  // After a busy way, the caller must call advance() when it is free again.
   wake append(const pessoa::record_view& record, size_t charged, delivery_callback done, instant now,
               way towards_node = way::free);
   // The present records are sent without lingering.

@@ -54,7 +54,7 @@ public:
     if (number >= awaited_) held_until_ = {};
   }
 
-  void wait(const Waiter& who) {
+  void enqueue(const Waiter& who) {
     if (waiting_.insert(who).second) queue_.push_back(who);
   }
   // The one that has waited longest, if it may send.

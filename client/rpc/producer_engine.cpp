@@ -324,7 +324,7 @@ void producer_engine::pump(const sink_ptr& sink) {
     actions = sink->queue.advance(now, hindrance, way);
   }
   if (actions.held_back) {
-    gate->wait(sink);
+    gate->enqueue(sink);
     sink->held_until = held_until;
   }
   carry_out(sink, std::move(actions), got.ok() ? *got : nullptr);
@@ -337,7 +337,7 @@ void producer_engine::wait_at_gate(const sink_ptr& sink, send_gate<sink_ptr>& ga
     const std::lock_guard lock{sink->mutex};
     sink->way = partition_queue::way::busy;
   }
-  gate.wait(sink);
+  gate.enqueue(sink);
   sink->held_until = until;
   schedule(sink);
 }

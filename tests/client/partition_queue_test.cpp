@@ -230,7 +230,7 @@ TEST_CASE("send gate: who waits goes in the order of waiting, once, and only whe
   gate.sent();
   CHECK(gate.busy());
   for (int who : {7, 8, 7, 9})
-    gate.wait(who);
+    gate.enqueue(who);
   CHECK(gate.next({}) == std::nullopt);
   gate.answered(1);
   CHECK(gate.next({}) == 7);
@@ -239,7 +239,7 @@ TEST_CASE("send gate: who waits goes in the order of waiting, once, and only whe
   gate.answered(1);
   gate.answered(1);
   CHECK(gate.next({}) == 8);
-  gate.wait(7);
+  gate.enqueue(7);
   CHECK(gate.next({}) == 9);
   CHECK(gate.next({}) == 7);
   CHECK(gate.next({}) == std::nullopt);
@@ -252,7 +252,7 @@ TEST_CASE("send gate: waiting partitions leave in bursts, although answers come 
   for (int count = 0; count < 6; ++count)
     gate.sent();
   for (int who = 0; who < 7; ++who)
-    gate.wait(who);
+    gate.enqueue(who);
   std::vector<int> released;
   while (!gate.unused()) {
     gate.answered(1);
@@ -269,7 +269,7 @@ TEST_CASE("send gate: unfilled batches wait for the answer to the last request, 
   const instant now{std::chrono::seconds{1}};
   const auto first = gate.sent();
   gate.await_answer(first, now);
-  gate.wait(7);
+  gate.enqueue(7);
   CHECK(gate.next(now) == std::nullopt);
   SECTION("the answer releases them at once") {
     gate.answered(first);
