@@ -12,7 +12,8 @@ using replica_reports = kj::Array<result<verified_log>>;
 
 // Retention and compaction may change a log while it is read, so a difference counts only if it stays.
 constexpr int attempts_max = 3;
-constexpr int news_polls_per_delay = 10, news_polls_max = 12;
+// Quick polls cover the delay of the followers' news. Slow ones, a whole delay apart, give a busy replica five more seconds.
+constexpr int quick_polls_per_delay = 10, quick_polls = 12, slow_polls = 20;
 
 // The verification of one partition. Lives as long as its promise.
 class comparison {
@@ -33,12 +34,15 @@ public:
       }
       // Followers hear of the last commit a moment later, and its records are to be compared too.
       if (!committed_) committed_ = newest;
-      if (end < *committed_ && news_polls_++ < news_polls_max)
-        return node_.after(protocol::follower_fetches::news_delay / news_polls_per_delay)
+      if (end < *committed_ && news_polls_ < quick_polls + slow_polls) {
+        const auto delay = protocol::follower_fetches::news_delay;
+        return node_.after(news_polls_++ < quick_polls ? delay / quick_polls_per_delay : delay)
             .then([this, attempt] { return run(attempt); });
+      }
       return ask_all(from, end).then(
-          [this, attempt, from, end](replica_reports reports) -> kj::Promise<void> {
+          [this, attempt, from, end, bounds = kj::mv(bounds)](replica_reports reports) -> kj::Promise<void> {
             if (!judge(reports, from, end) && attempt < attempts_max) return run(attempt + 1);
+            report_lagging(bounds);
             return kj::READY_NOW;
           });
     });
@@ -83,6 +87,14 @@ private:
                 "in sync"
               : joined("the replicas differ between offsets ", from, " and ", end - 1, ": nodes ", groups));
     return false;
+  }
+
+  void report_lagging(const replica_reports& bounds) {
+    for (size_t i = 0; i < bounds.size(); ++i)
+      if (bounds[i] && bounds[i]->high_watermark < *committed_)
+        outcome_.problems.push_back(joined("the replica on node ", replicas_[i], " lags, so offsets ",
+                                           bounds[i]->high_watermark, " to ", *committed_ - 1,
+                                           " were not compared: try again when it is in sync"));
   }
 
   front& node_;

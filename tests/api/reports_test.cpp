@@ -15,7 +15,7 @@ struct reports_fixture : api_fixture, api::other_nodes {
   bool leader_answers = true;
   std::vector<node_id> asked;
   // Of the replica on node 3.
-  offset rewritten_end{0}, differences_end{7};
+  offset rewritten_end{0}, differences_end{7}, high_watermark{7};
 
   reports_fixture() {
     script->add_node(2, "");
@@ -53,6 +53,7 @@ struct reports_fixture : api_fixture, api::other_nodes {
   kj::Promise<result<actors::verified_log>> verify_replica(node_id other, const partition_key&, offset from,
                                                            offset end) override {
     actors::verified_log report{offset{0}, offset{7}, 100, 5};
+    if (other == node_id{3}) report.high_watermark = high_watermark;
     if (other == node_id{3} && end != no_offset) report.start = rewritten_end;
     if (other == node_id{3} && from < differences_end) report.digest = 9;
     return result<actors::verified_log>{report};
@@ -103,6 +104,27 @@ TEST_CASE_METHOD(reports_fixture, "reports: verification compares what follows a
         == std::vector<std::string>{"the replicas differ between offsets 4 and 6: nodes 1,2 against 3"});
   differences_end = rewritten_end;
   CHECK(problems().empty());
+}
+
+TEST_CASE_METHOD(reports_fixture, "reports: verification waits for a replica that lags, or names it",
+                 "[api]") {
+  script->replica = {offset{0}, offset{7}, 100, 5};
+  differences_end = offset{0};
+  high_watermark = offset{4};
+  std::optional<std::vector<std::string>> problems;
+  const auto verifying = api::verify_partition(node, *this, "t", partition_id{0})
+                             .then([&](auto report) { problems = report.value().problems; })
+                             .eagerlyEvaluate(nullptr);
+  script->pass(std::chrono::seconds{2});
+  REQUIRE_FALSE(problems.has_value());
+  std::vector<std::string> expected;
+  SECTION("it catches up") { high_watermark = offset{7}; }
+  SECTION("it does not") {
+    expected.emplace_back(
+        "the replica on node 3 lags, so offsets 4 to 6 were not compared: try again when it is in sync");
+  }
+  script->pass(std::chrono::seconds{4});
+  CHECK(problems.value() == expected);
 }
 
 TEST_CASE_METHOD(reports_fixture, "reports: the leader is asked once for the logs that this node lacks",
