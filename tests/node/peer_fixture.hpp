@@ -23,6 +23,7 @@ public:
 
   void cut() { cut_.fulfiller->fulfill(); } // as a reset
   void silence() { silent_ = true; }        // what is sent vanishes, and nothing comes
+  size_t frame_writes = 0;
 
   kj::Promise<size_t> tryRead(void* to, size_t min, size_t max) override {
     auto reading = inner_->tryRead(to, min, max).then([this](size_t count) -> kj::Promise<size_t> {
@@ -36,6 +37,7 @@ public:
     return inner_->write(data, count).exclusiveJoin(until_cut<void>());
   }
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override {
+    ++frame_writes;
     if (silent_) return kj::READY_NOW;
     return inner_->write(pieces).exclusiveJoin(until_cut<void>());
   }

@@ -137,6 +137,21 @@ TEST_CASE("peer links: a node that listens everywhere is found where it was seen
   CHECK(b.logged("started with 'advertise'"));
 }
 
+TEST_CASE("peer links: waiting messages share one write, which comes before the next task", "[peer]") {
+  pair_of_nodes w;
+  REQUIRE(w.both_up());
+  const auto writes = [&] { return w.a.loop->newest(0).frame_writes + w.a.loop->newest(1).frame_writes; };
+  const auto before = writes();
+  size_t at_next_task = 0;
+  w.a.links->send(two, data(100));
+  w.a.loop->post([&] { at_next_task = writes(); });
+  w.a.links->send(two, data(0, 1));
+  w.settle();
+  CHECK(at_next_task == before + 1);
+  CHECK(writes() == before + 1);
+  CHECK(w.b.words.size() == 2);
+}
+
 TEST_CASE("peer links: a broken connection renews the whole link and is no end of the node", "[peer]") {
   pair_of_nodes w;
   REQUIRE(w.both_up());
@@ -356,6 +371,8 @@ TEST_CASE("peer links: a queue above its bound renews the link, and what comes a
   limits.queue_bytes_max = {2 << 20, 2 << 20};
   pair_of_nodes w{limits};
   REQUIRE(w.both_up());
+  w.a.links->send(two, data(1));
+  w.settle();
   for (int i = 0; i < 40; ++i)
     w.a.links->send(two, data(100'000, i));
   REQUIRE(w.until([&] { return w.a.changes.size() == 2 && w.b.changes.size() == 2; }));

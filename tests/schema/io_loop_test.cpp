@@ -50,6 +50,8 @@ sockaddr_in loopback(uint16_t port) {
 
 std::atomic<int> refused_by_epoll{0}; // registrations to come
 
+thread_local int epoll_waits = 0;
+
 int option(int fd, int level, int name) {
   int value = -1;
   socklen_t length = sizeof value;
@@ -67,6 +69,11 @@ extern "C" int epoll_ctl(int epoll, int operation, int fd, epoll_event* event) n
     return -1;
   }
   return static_cast<int>(::syscall(SYS_epoll_ctl, epoll, operation, fd, event));
+}
+
+extern "C" int epoll_wait(int epoll, epoll_event* events, int events_max, int timeout) {
+  ++epoll_waits;
+  return ::epoll_pwait(epoll, events, events_max, timeout, nullptr);
 }
 
 PESSOA_IO_LOOP_CONTRACT("sockets", system_network_under_test)
@@ -92,6 +99,44 @@ TEST_CASE("io_loop: many threads may post at once and nothing is lost", "[io_loo
   loop.reset(); // runs what waits
   CHECK(ordered);
   CHECK(last == std::vector<int>(threads, each - 1));
+}
+
+TEST_CASE("io_loop: a loop's own posts run after its ready events, without a look for I/O", "[io_loop]") {
+  system_network_under_test t;
+  std::string order;
+  std::atomic<int> waits{-1};
+  const auto loop = t.net().make_loop("own");
+  loop->post([&] {
+    loop->post([&] { order += "first task, "; });
+    kj::evalLater([&] { order += "event, "; }).detach([](kj::Exception&&) {});
+    loop->post([&, before = epoll_waits] {
+      order += "second task";
+      waits = epoll_waits - before;
+    });
+  });
+  REQUIRE(t.run_until([&] { return waits >= 0; }));
+  CHECK(order == "event, first task, second task");
+  CHECK(waits == 0);
+}
+
+TEST_CASE("io_loop: tasks that post further tasks do not starve a connection", "[io_loop]") {
+  system_network_under_test t;
+  std::atomic<bool> stops{false};
+  std::function<void()> again;
+  const auto client = t.net().make_loop("client"), busy = t.net().make_loop("busy");
+  auto w = connect_pair(t, *busy, *client);
+  again = [&, &loop = *busy] {
+    if (!stops) loop.post(again);
+  };
+  t.on(*busy, [&] {
+    w.server->read_all();
+    again();
+  });
+  t.on(*client, [&] { w.client->write_all(pattern(100, 1)); });
+  CHECK(t.run_until([&] { return w.server->finished.load(); }));
+  stops = true;
+  t.on(*busy, [&] { w.server->drop(); });
+  t.on(*client, [&] { w.client->drop(); });
 }
 
 TEST_CASE("io_loop: run_on waits, and passes on what was thrown", "[io_loop]") {
