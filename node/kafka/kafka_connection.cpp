@@ -108,8 +108,10 @@ void kafka_connection::wake_reader() {
 bool kafka_connection::serve(kafka_frame frame) {
   kafka::request_frame request{std::move(frame.data), frame.size,
                                std::make_shared<byte_budget::ticket>(std::move(frame.ticket))};
-  const duration idle_time{(loop_.timer().now() - last_written_) / kj::NANOSECONDS};
-  caller_->idle_time = turns_.empty() ? std::optional{idle_time} : std::nullopt;
+  if (!turns_.empty())
+    caller_->idle_time.reset();
+  else
+    caller_->idle_time = idle_since_ ? caller_->to->time().now() - *idle_since_ : duration{0};
   auto& t = *turns_.emplace_back(std::make_shared<turn>(this, *std::exchange(next_kind_, std::nullopt)));
   order_.begin(t.kind);
   traffic_.unanswered.fetch_add(1, std::memory_order_relaxed);
@@ -238,6 +240,7 @@ size_t kafka_connection::fill_chunk() {
 void kafka_connection::wrote(size_t count) {
   writing_now_ = false;
   last_written_ = loop_.timer().now();
+  if (caller_->ahead != nullptr) idle_since_ = caller_->to->time().now();
   traffic_.written.fetch_add(count, std::memory_order_relaxed);
   written_ += count;
   unsent_->bytes.fetch_sub(count, std::memory_order_relaxed);
