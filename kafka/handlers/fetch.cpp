@@ -26,8 +26,9 @@ constexpr int16_t first_with_empty_batch_at_end = 11;
 constexpr int16_t first_with_marker_for_empty_batch = 11;
 
 // A response that fits the processor's cache costs less to read and send, but each one costs the client a round trip, and
-// the node some work for every partition of the request. These three weigh that up.
-constexpr size_t bytes_enough_min = 3u << 19, bytes_enough_per_partition = 4u << 10;
+// the node some work for every partition of the request. So a response grows with the time that the client
+// took to ask again, and with the number of partitions.
+constexpr size_t bytes_enough_min = 1536u << 10, bytes_enough_per_partition = 4u << 10;
 constexpr size_t bytes_enough_per_idle_microsecond = 3u << 10;
 
 struct open_request;
@@ -49,7 +50,7 @@ struct open_request {
 
 size_t bytes_enough_for(const open_request& r, size_t partitions) {
   const auto& idle = r.x.from->idle_time;
-  if (!idle) return SIZE_MAX;
+  if (!idle || r.bounds.ahead->was_cold()) return SIZE_MAX; // a disk is faster with many reads at a time
   const auto microseconds = static_cast<size_t>(*idle / std::chrono::microseconds{1});
   return std::max({bytes_enough_min, r.bounds.bytes_min, partitions * bytes_enough_per_partition,
                    microseconds * bytes_enough_per_idle_microsecond});

@@ -26,10 +26,12 @@ void read_ahead::begin(const std::vector<partition_read>& answered, const fetch_
   begun_ = 0;
   size_t bytes = 0;
   int64_t offsets = 0;
+  was_cold_ = false;
   for (const auto& read : answered) {
     if (read.got.batches.empty()) continue;
     bytes += read.got.batches.size();
     offsets += read.got.next - read.from;
+    was_cold_ = was_cold_ || read.got.cold;
   }
   if (offsets > 0) bytes_per_offset_ = static_cast<double>(bytes) / static_cast<double>(offsets);
   if (responses_to_skip_ > 0) return void(--responses_to_skip_);

@@ -28,6 +28,8 @@ public:
   // The read that was begun for the same offset, isolation level and leader epoch.
   std::optional<kj::Promise<result<actors::fetched>>> take(const partition_read& wanted);
   [[nodiscard]] bool has_reads() const { return !reads_.empty(); }
+  // Whether records of the last response came from the disk.
+  [[nodiscard]] bool was_cold() const { return was_cold_; }
 
 private:
   struct early_read {
@@ -45,6 +47,7 @@ private:
   size_t begun_ = 0; // by the last call of begin()
   int responses_to_skip_ = 0;
   double bytes_per_offset_ = 0; // 0: not known
+  bool was_cold_ = false;
   instant expires_;
   bool expiry_pending_ = false;
   kj::Promise<void> expiry_ = nullptr;
