@@ -25,16 +25,16 @@ struct writer_fixture : service_fixture {
                            loop.post(std::move(task), {});
                          }};
 
-  // Two logs with open files, a reservation, and a journal file that has room.
+  // Two logs with open files, a reservation, and a journal file that was filled with zeros.
   writer_fixture() {
     settings.writer = &writer;
     settings.journal_from_logs = 1;
     settings.journal_bytes_max = 1U << 20;
     log_options.producer_snapshot_bytes = 1U << 20;
     start(2);
-    for (int i = 0; i < 200 && service->counters().async_rounds < 2; ++i)
+    for (int i = 0; i < 100; ++i)
       acknowledged(i % 2);
-    REQUIRE(service->counters().async_rounds == 2);
+    REQUIRE(service->counters().async_rounds > 50);
     let_time_pass();
   }
   ~writer_fixture() { stop_threads(); }
