@@ -29,7 +29,7 @@ constexpr int16_t first_with_marker_for_empty_batch = 11;
 // the node some work for every partition of the request. So a response grows with the time that the client
 // took to ask again, and with the number of partitions.
 constexpr size_t bytes_enough_min = 1536u << 10, bytes_enough_per_partition = 4u << 10;
-constexpr size_t bytes_enough_per_idle_microsecond = 3u << 10;
+constexpr size_t bytes_enough_per_idle_microsecond = 1000;
 
 struct open_request;
 kj::Promise<answer> after_reading(open_request& r);
