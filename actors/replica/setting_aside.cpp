@@ -46,6 +46,10 @@ result<void> set_replica_aside(const environment& env, const partition_key& key)
   auto topic = topic_name(env, key);
   PESSOA_TRY(auto folder, env.create_partition(key));
   if (!env.disk->exists(folder)) return {};
+  env.commits->recovered_in_vain(key); // a log that has reported a loss has not appended them
+  const auto saved = env.set_aside->save_journalled(folder, key, env.commits->recovered(key));
+  env.commits->recovered_in_vain(key); // until the folder is gone
+  PESSOA_CHECK(saved);
   PESSOA_TRY(auto name, env.set_aside->move_replica(folder, key, topic, env.time->wall()));
   PESSOA_PROBE("replica_set_aside");
   env.counters->set_aside.fetch_add(1, std::memory_order_relaxed);

@@ -15,11 +15,13 @@ from pathlib import Path
 
 from counters import ALLOCATIONS, SYSTEM_CALLS, WAKE_UPS, Event, Threads, Tracer, TracingUnavailable
 from servers import HOST, Cluster
-from steady_runs import (argument_parser, batches_appended, built, empty_cluster, minimal_client, native_client, positive, run_load,
-                         run_main, scratch_directory)
+from steady_runs import (argument_parser, batches_appended, built, empty_cluster, metric_total, minimal_client, native_client, positive,
+                         run_load, run_main, scratch_directory)
 
 # The budget: for all three nodes together, with the minimal client. Lower it whenever a change lowers a count.
-BUDGET = {WAKE_UPS: 27, SYSTEM_CALLS: 54, ALLOCATIONS: 380}
+BUDGET = {WAKE_UPS: 13, SYSTEM_CALLS: 42, ALLOCATIONS: 240}
+# More for a commit whose journals threads write: where io_uring is refused, and for a while after the disk has stalled.
+THREADS_SURCHARGE = {WAKE_UPS: 14, SYSTEM_CALLS: 12, ALLOCATIONS: 20}
 
 RATE = 80  # a commit's short timers expire before the next record
 IDLE_SECONDS = 0.5
@@ -67,17 +69,25 @@ def total(cost: Cost, kind: str) -> float:
     return sum(count for event, count in cost.items() if event.kind == kind)
 
 
-def measure(meter: Meter, kinds: list[str], options: argparse.Namespace) -> Cost:
+def rounds_so_far(cluster: Cluster) -> tuple[float, float]:
+    return metric_total(cluster, "pessoa_storage_commit_rounds_total"), metric_total(cluster, "pessoa_storage_async_rounds_total")
+
+
+def measure(meter: Meter, kinds: list[str], options: argparse.Namespace) -> tuple[Cost, dict[str, float]]:
+    """Returns the counts, and their budget."""
     for attempt in range(1, ATTEMPTS_MAX + 1):
+        before = rounds_so_far(meter.cluster)
         cost = meter.cost(options.records)
+        rounds, async_rounds = (late - early for early, late in zip(before, rounds_so_far(meter.cluster)))
+        budget = {kind: BUDGET[kind] + (1 - async_rounds / rounds) * THREADS_SURCHARGE[kind] for kind in kinds}
         totals = {kind: total(cost, kind) for kind in kinds}
-        if options.native or all(0 < count <= BUDGET[kind] for kind, count in totals.items()):
+        if options.native or all(0 < count <= budget[kind] for kind, count in totals.items()):
             break
         print(f"attempt {attempt}:", ", ".join(f"{count:.1f} {kind}" for kind, count in totals.items()), file=sys.stderr)
     for kind, count in totals.items():
         if count <= 0:
             raise RuntimeError(f"no {kind} were counted; use a pessoa without a sanitizer or an allocator of its own")
-    return cost
+    return cost, budget
 
 
 def print_table(cost: Cost, threads: Threads, leader_pid: int, options: argparse.Namespace) -> None:
@@ -123,17 +133,18 @@ def main(cleanup: ExitStack) -> int:
     run_load(client, RATE, 20)  # the first commits create files
 
     status = 0
-    cost = measure(Meter(cluster, client, threads.counts), [WAKE_UPS, ALLOCATIONS], options)
+    cost, budget = measure(Meter(cluster, client, threads.counts), [WAKE_UPS, ALLOCATIONS], options)
     try:
-        cost |= measure(Meter(cluster, client, Tracer(threads, cleanup).counts), [SYSTEM_CALLS], options)
+        calls, calls_budget = measure(Meter(cluster, client, Tracer(threads, cleanup).counts), [SYSTEM_CALLS], options)
+        cost, budget = cost | calls, budget | calls_budget
     except TracingUnavailable as reason:
         print(f"bench/commit_cost: system calls are not counted: {reason}", file=sys.stderr)
         status = SKIPPED
     print_table(cost, threads, leader_pid, options)
     if options.native:
         return status
-    print("budget:", ", ".join(f"{limit} {kind}" for kind, limit in BUDGET.items()))
-    if exceeded := [kind for kind, limit in BUDGET.items() if total(cost, kind) > limit]:
+    print("budget:", ", ".join(f"{limit:.0f} {kind}" for kind, limit in budget.items()))
+    if exceeded := [kind for kind, limit in budget.items() if total(cost, kind) > limit]:
         print(f"FAILED: too many {' and '.join(exceeded)}; compare --by-thread --by-call with an earlier build")
         return 1
     return status

@@ -55,14 +55,18 @@ def empty_cluster(cleanup: ExitStack) -> Cluster:
     return cluster
 
 
-def batches_appended(cluster: Cluster) -> float:
-    """Only leaders count them, so each is one replicated commit."""
+def metric_total(cluster: Cluster, name: str) -> float:
     total = 0.0
     for address in cluster.http_addresses:
         with closing(HTTPConnection(address, timeout=60)) as connection:
             connection.request("GET", "/metrics")
-            total += float(re.findall(r"(?m)^pessoa_batches_in_total (\S+)", connection.getresponse().read().decode())[0])
+            total += sum(map(float, re.findall(rf"(?m)^{name} (\S+)", connection.getresponse().read().decode())))
     return total
+
+
+def batches_appended(cluster: Cluster) -> float:
+    """Only leaders count them, so each is one replicated commit."""
+    return metric_total(cluster, "pessoa_batches_in_total")
 
 
 def minimal_client(build: Path, cluster: Cluster, topic: str) -> list[str]:

@@ -14,8 +14,8 @@ namespace {
 constexpr duration space_probe_interval = 1s; // while writes are refused
 constexpr duration round_wait_max = 1ms;
 constexpr size_t wait_backoff_max = 64; // rounds
-// Even starting a write can block when the disk is congested. So after such a round the pool runs all rounds for a while.
-constexpr duration slow_round = 100ms, async_pause = 10s;
+// Even starting a write can block when the disk is congested. So after such a round the pool runs all rounds, ten times as long.
+constexpr duration slow_round = 100ms, async_pause_max = 60s;
 
 thread_local const group_commit* collecting_for = nullptr; // within together()
 
@@ -287,7 +287,7 @@ void group_commit::answer_share(round& current, share& part) {
     --rounds_;
     expect_frames_after(current);
     if (const auto now = time_.now(); current.began && now - *current.began >= slow_round)
-      async_paused_until_ = now + async_pause;
+      async_paused_until_ = now + std::min(10 * (now - *current.began), async_pause_max);
     if (!current.overlaps) writing_ = false;
   });
   post_deferred_work();

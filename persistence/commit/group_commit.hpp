@@ -118,8 +118,9 @@ private:
   void look_after_buffers();
   [[nodiscard]] uint64_t spare_disk_bytes() const;
   [[nodiscard]] bool may_run_async() const;
-  void run_async_round();
-  void start_journal_write(const round_ptr& current);
+  // An exception ends the process, as on the pool: the loop would go on, without any further commit.
+  void run_async_round() noexcept;
+  void start_journal_write(const round_ptr& current) noexcept;
   void journal_write_ended(const round_ptr& current);
   static void return_loans(share& part);
   void answer_share(round& current, share& part);

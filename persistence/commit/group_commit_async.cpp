@@ -22,7 +22,7 @@ bool group_commit::may_run_async() const {
          && journal_pays(newest_waiting_.size(), waiting_bytes_) && time_.now() >= async_paused_until_;
 }
 
-void group_commit::run_async_round() {
+void group_commit::run_async_round() noexcept {
   round_ptr current;
   bool is_small = false;
   {
@@ -34,12 +34,14 @@ void group_commit::run_async_round() {
   const auto on_pool = [this, &current](std::function<void()> job) {
     pool_.post(std::move(job), [this, current] { share_written(current, current->shares.front()); });
   };
+  const auto began = time_.now();
   if (is_small && !short_of_space(2 * current->bytes)) divide(*current);
   if (current->shares.size() != 1 || !current->shares.front().uses_journal) {
     current->shares.clear();
     return on_pool([this, current] { write_round(current); });
   }
   auto& part = current->shares.front();
+  current->began = began; // the question for free space can stall too
   current->unwritten = current->unanswered = 1;
   if (!write_for_journal(part, false)) {
     if (part.written > 0) PESSOA_PROBE("async_round_handed_over");
@@ -56,7 +58,7 @@ void group_commit::run_async_round() {
   settings_.writer->post([this, current] { start_journal_write(current); });
 }
 
-void group_commit::start_journal_write(const round_ptr& current) {
+void group_commit::start_journal_write(const round_ptr& current) noexcept {
   auto& part = current->shares.front();
   current->journal_began = time_.now();
   if (journal_->start_append(part.entries, *settings_.writer,

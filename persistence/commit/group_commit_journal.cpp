@@ -115,7 +115,8 @@ void group_commit::trim_if_wanted() {
   const bool trims = journal_->wants_trim();
   // Only a write over existing blocks can be asynchronous.
   if (!trims
-      && !(buffers_ && journal_->wants_spare() && spare_disk_bytes() >= settings_.journal_bytes_max / 8))
+      && !(buffers_ && journal_->wants_spare()
+           && spare_disk_bytes() >= settings_.journal_bytes_max / 8 + settings_.write_behind_bytes_max))
     return;
   std::lock_guard lock{mutex_};
   if (trimming_ || stopping_) return;
@@ -168,14 +169,15 @@ result<void> group_commit::flush() {
 result<void> group_commit::detach(partition_log& log) {
   auto handle = log.background_sync();
   if (!handle) return {};
-  // A failed log is not synced, but its files may be set aside.
-  if (buffers_ && log.failed()) buffers_->write_all();
   bool held_before;
   {
     std::lock_guard lock{recovery_mutex_};
     held_before = recovery_.holds(log.key());
   }
-  return journal_->forget(log.key(), *handle, held_before);
+  auto forgotten = journal_->forget(log.key(), *handle, held_before);
+  // A failed log is not synced, but its files may be set aside.
+  if (!forgotten && buffers_) buffers_->write_all();
+  return forgotten;
 }
 
 } // namespace pessoa::persistence

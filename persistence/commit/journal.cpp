@@ -253,7 +253,7 @@ void journal::make_spare() {
   const auto room = made ? fill_with_zeros(std::move(*made)) : made.error();
   if (!room) static_cast<void>(env_.remove_file(spare_path(number))); // or the next start does
   const std::lock_guard lock{mutex_};
-  makes_spares_ = room.ok();
+  makes_spares_ = room.ok() || room.error().code == ec::shutting_down;
   if (!room) return;
   PESSOA_PROBE("journal_spare_made");
   spares_.push_back({number, *room, true});
@@ -264,6 +264,7 @@ result<uint64_t> journal::fill_with_zeros(std::unique_ptr<random_file> made) con
   direct_appender appender{std::move(made), {}};
   uint64_t room = 0;
   for (auto left = sizes_.file_bytes_max; left > 0;) {
+    if (flushes_ > 0) return error{ec::shutting_down, "the journal is to be emptied"};
     const auto piece = journal_zeros().first(std::min<uint64_t>(left, zeros_ahead_max));
     PESSOA_TRY(room, appender.append({&piece, 1}, {}));
     left -= piece.size();
@@ -381,7 +382,9 @@ bool journal::remove_spares() {
 }
 
 result<void> journal::flush() {
+  ++flushes_;
   std::lock_guard trim{trim_};
+  --flushes_;
   std::lock_guard write{append_};
   await_started_append();
   remove_spares();

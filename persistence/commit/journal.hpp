@@ -16,6 +16,7 @@
 #include "persistence/log/partition_log.hpp"
 #include "schema/seams/clock.hpp"
 
+#include <atomic>
 #include <deque>
 #include <map>
 #include <mutex>
@@ -144,6 +145,7 @@ private:
   std::vector<spare> spares_;
   uint64_t new_spare_number_; // under trim_; beyond the numbers of this life's files
   bool makes_spares_ = true;
+  std::atomic<int> flushes_{0}; // that wait; they end make_spare()
   std::optional<error> broken_;
   bool stuck_ = false; // the oldest file holds frames of a log that cannot be synced
 };

@@ -33,7 +33,10 @@ segment_file::segment_file(std::unique_ptr<random_file> file, bool synced) : fil
 }
 
 segment_file::~segment_file() {
-  if (budget_) budget_->give_back(disk_space_of(writing_.size()) + disk_space_of(growing_.size()));
+  if (has_buffered_) {
+    budget_->give_back(disk_space_of(writing_.size()) + disk_space_of(growing_.size()));
+    budget_->delist(ticket_);
+  }
   open_segments::of_process().count(-1);
 }
 
@@ -93,7 +96,8 @@ bool segment_file::buffer(uint64_t position, std::span<const bytes> parts,
     added += part.size();
   const std::lock_guard lock{mutex_};
   const auto size = growing_.size() + added;
-  if (failure_ || !budget->take(disk_space_of(size) - disk_space_of(growing_.size()))) return false;
+  if (failure_ || !budget->take(disk_space_of(size) - disk_space_of(growing_.size()), *this, ticket_))
+    return false;
   if (!budget_) budget_ = budget;
   if (!has_buffered_) buffered_from_ = position;
   PESSOA_ASSERT(position == buffered_from_ + writing_.size() + growing_.size(), position, buffered_from_);
@@ -101,13 +105,7 @@ bool segment_file::buffer(uint64_t position, std::span<const bytes> parts,
   for (const auto& part : parts)
     growing_.insert(growing_.end(), part.view().begin(), part.view().end());
   has_buffered_ = true;
-  if (!std::exchange(enlisted_, true)) budget->enlist(weak_from_this());
   return true;
-}
-
-void segment_file::delist() {
-  const std::lock_guard lock{mutex_};
-  enlisted_ = false;
 }
 
 result<void> segment_file::write_buffered() {
@@ -147,6 +145,7 @@ result<void> segment_file::write_piece() {
   buffered_from_ += piece.size();
   has_buffered_ = !growing_.empty();
   budget_->give_back(disk_space_of(piece.size()));
+  if (!has_buffered_) budget_->delist(std::exchange(ticket_, 0));
   lock.unlock();
   return {};
 }

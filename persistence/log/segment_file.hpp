@@ -42,8 +42,6 @@ public:
   result<void> write_buffered();
   // For write_behind: the same without using the reservation, so that it may say disk_full.
   result<void> try_write_buffered();
-  // For write_behind: the next buffer() enlists it again.
-  void delist();
 
   [[nodiscard]] bool synced() const { return !has_buffered_ && covered_ == writes_; }
   // Before it is closed. Requires: no writes meanwhile.
@@ -62,7 +60,7 @@ private:
   std::shared_ptr<write_behind> budget_;
   uint64_t buffered_from_ = 0;
   std::vector<uint8_t> writing_, growing_; // the buffered bytes, in this order
-  bool enlisted_ = false;
+  uint64_t ticket_ = 0;                    // of the budget, while there are any
   std::optional<error> failure_;
   std::atomic<bool> has_buffered_{false};
 };

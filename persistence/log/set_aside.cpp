@@ -5,6 +5,7 @@
 #include "persistence/log/log_files.hpp"
 #include "schema/topic_config.hpp"
 
+#include <algorithm>
 #include <charconv>
 
 namespace pessoa::persistence {
@@ -65,6 +66,38 @@ result<size_t> visit_frame(const random_file& file, uint64_t at, const partition
   return frame.size();
 }
 
+// Returns how many bytes are damaged.
+result<uint64_t> visit_file(storage_env& env, const std::string& path, bool framed, const partition_key& key,
+                            const batch_visitor& visit) {
+  PESSOA_TRY(auto file, env.open_file(path, open_mode::read));
+  PESSOA_TRY(auto size, file->size());
+  uint64_t damaged = 0;
+  for (uint64_t at = 0; at < size;) {
+    PESSOA_TRY(auto length, framed ? visit_frame(*file, at, key, visit) : visit_batch(*file, at, visit));
+    if (length == 0) { // the next intact one may begin anywhere
+      length = framed ? frame_alignment : 1;
+      damaged += length;
+    }
+    at += length;
+  }
+  return damaged;
+}
+
+// Behind the last intact frame of the newest segment. One that cannot be read counts as empty.
+result<offset> end_of_segments(storage_env& env, const std::string& folder, const partition_key& key) {
+  PESSOA_TRY(const auto names, env.list_directory(folder));
+  const auto newest = std::find_if(names.rbegin(), names.rend(), [](const std::string& name) {
+    return parse_file_name(name, segment_suffix);
+  });
+  if (newest == names.rend()) return offset{0};
+  auto end = parse_file_name(*newest, segment_suffix).value();
+  static_cast<void>(
+      visit_file(env, folder + "/" + *newest, true, key, [&end](const batch_header& header, byte_view) {
+        end = std::max(end, header.next_offset());
+      }));
+  return end;
+}
+
 } // namespace
 
 result<void> set_aside_store::load() {
@@ -120,6 +153,20 @@ result<std::string> set_aside_store::save_tail(const partition_log& log, offset 
   return name;
 }
 
+result<void> set_aside_store::save_journalled(const std::string& folder, const partition_key& key,
+                                              const journal_frames& journal) {
+  if (journal.entries.empty()) return {};
+  PESSOA_TRY(const auto end, end_of_segments(env_, folder, key));
+  std::vector<uint8_t> batches;
+  for (const auto& each : journal.entries) {
+    const auto batch = each.frame.batch.view();
+    const auto header = parse_batch_header(batch);
+    if (header && header->base_offset >= end && each.generation == journal.entries.back().generation)
+      batches.insert(batches.end(), batch.begin(), batch.end());
+  }
+  return batches.empty() ? result<void>{} : replace_file(env_, folder + "/records", batches);
+}
+
 result<std::string> set_aside_store::move_replica(const std::string& folder, const partition_key& key,
                                                   const std::string& topic, timestamp now) {
   PESSOA_TRY(auto added, prepare(key, now));
@@ -159,17 +206,9 @@ result<uint64_t> set_aside_store::read(const entry& which, const batch_visitor& 
   for (auto& name : names) {
     const bool framed = parse_file_name(name, segment_suffix).has_value();
     if (!framed && name != "records") continue;
-    PESSOA_TRY(auto file, env_.open_file(path_of(which.name) + "/" + name, open_mode::read));
-    PESSOA_TRY(auto size, file->size());
-    for (uint64_t at = 0; at < size;) {
-      PESSOA_TRY(auto length,
-                 framed ? visit_frame(*file, at, which.key, visit) : visit_batch(*file, at, visit));
-      if (length == 0) { // the next intact one may begin anywhere
-        length = framed ? frame_alignment : 1;
-        damaged += length;
-      }
-      at += length;
-    }
+    PESSOA_TRY(const auto skipped,
+               visit_file(env_, path_of(which.name) + "/" + name, framed, which.key, visit));
+    damaged += skipped;
   }
   return damaged;
 }

@@ -2,7 +2,7 @@
 //
 //   set-aside/TOPICID-INDEX.MILLISECONDS/topic      the topic's name
 //   set-aside/TOPICID-INDEX.MILLISECONDS/records    a truncated tail: record batches, one after another
-//   set-aside/TOPICID-INDEX.MILLISECONDS/*.log      or the files of a whole replica
+//   set-aside/TOPICID-INDEX.MILLISECONDS/*.log      or the files of a whole replica; `records` then has what only the journal had
 //   set-aside/metadata.MILLISECONDS/                the files of a damaged metadata log
 //
 // Thread-safe. Everything but entries() blocks, and is durable when it returns.
@@ -34,6 +34,9 @@ public:
   // Copies the batches from the one that holds `from` to the end of the log. Returns the entry's name.
   result<std::string> save_tail(const partition_log& log, offset from, const std::string& topic,
                                 timestamp now);
+  // For a closed log that is to be moved: saves the journal's frames behind its segments in its folder. A damaged log has not taken them.
+  result<void> save_journalled(const std::string& folder, const partition_key& key,
+                               const journal_frames& journal);
   // Moves the folder of a closed log. Returns the entry's name.
   result<std::string> move_replica(const std::string& folder, const partition_key& key,
                                    const std::string& topic, timestamp now);

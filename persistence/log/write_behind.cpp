@@ -11,11 +11,14 @@ namespace pessoa::persistence {
 write_behind::write_behind(storage_env& env, std::string path, uint64_t bytes_max)
     : env_(env), path_(std::move(path)), bytes_max_(bytes_max) {}
 
-bool write_behind::take(uint64_t bytes) {
+bool write_behind::take(uint64_t bytes, segment_file& file, uint64_t& ticket) {
   const std::lock_guard lock{mutex_};
   is_small_ = is_small_ || bytes_ + bytes > reserved_ / 2;
   if (bytes_ + bytes > reserved_) return false;
   bytes_ += bytes;
+  if (ticket != 0) return true;
+  ticket = ++last_ticket_;
+  files_.emplace(ticket, file.weak_from_this());
   return true;
 }
 
@@ -24,9 +27,9 @@ void write_behind::give_back(uint64_t bytes) {
   bytes_ -= bytes;
 }
 
-void write_behind::enlist(std::weak_ptr<segment_file> file) {
+void write_behind::delist(uint64_t ticket) {
   const std::lock_guard lock{mutex_};
-  files_.push_back(std::move(file));
+  files_.erase(ticket);
 }
 
 // Requires: mutex_ held.
@@ -44,26 +47,34 @@ write_behind::needs write_behind::take_needs(uint64_t spare_bytes) {
           .grow = grows && !std::exchange(growing_, true)};
 }
 
+std::vector<std::weak_ptr<segment_file>> write_behind::enlisted() {
+  const std::lock_guard lock{mutex_};
+  std::vector<std::weak_ptr<segment_file>> out;
+  out.reserve(files_.size());
+  for (const auto& [ticket, file] : files_)
+    out.push_back(file);
+  return out;
+}
+
 void write_behind::write_all() {
-  std::unique_lock lock{mutex_};
-  const auto files = std::exchange(files_, {});
-  lock.unlock();
-  for (const auto& each : files) {
-    const auto file = each.lock();
-    if (!file) continue;
-    file->delist();
-    static_cast<void>(file->write_buffered());
-  }
-  lock.lock();
+  for (const auto& each : enlisted())
+    if (const auto file = each.lock()) static_cast<void>(file->write_buffered());
+  const std::lock_guard lock{mutex_};
   writing_all_ = false;
 }
 
+// The file system sets the space aside when it takes the write, so no sync is needed.
 void write_behind::grow() {
+  const auto releases_before = releases_.load();
+  // Without the lock: a lack of descriptors makes this thread write other segments, which may need the reservation.
+  auto file = env_.open_file(path_, open_mode::create);
   std::unique_lock changing{file_mutex_};
+  has_file_ = true;
   std::unique_lock lock{mutex_};
   const auto from = reserved_, to = next_size();
   lock.unlock();
-  const auto extended = extend_file(from, to);
+  const bool extended = file && releases_ == releases_before && wipe(**file, from, to);
+  if (file) file->reset(); // an open file would keep its space
   lock.lock();
   if (extended) reserved_ = to;
   is_small_ = growing_ = false;
@@ -72,25 +83,20 @@ void write_behind::grow() {
   if (!extended) release();
 }
 
-// The file system sets the space aside when it takes the write, so no sync is needed.
-result<void> write_behind::extend_file(uint64_t from, uint64_t to) {
-  has_file_ = true;
-  PESSOA_TRY(const auto file, env_.open_file(path_, open_mode::create));
-  return wipe(*file, from, to);
-}
-
 bool write_behind::release() {
-  std::unique_lock changing{file_mutex_};
-  std::unique_lock lock{mutex_};
-  reserved_ = 0;
-  const auto files = files_;
-  lock.unlock();
-  if (!std::exchange(has_file_, false)) return false;
-  // A file that cannot be removed only takes space; the next start tries again.
-  static_cast<void>(env_.remove_file(path_));
-  changing.unlock();
+  {
+    const std::lock_guard changing{file_mutex_};
+    if (!std::exchange(has_file_, false)) return false;
+    {
+      const std::lock_guard lock{mutex_};
+      reserved_ = 0;
+    }
+    // A file that cannot be removed only takes space; the next start tries again.
+    static_cast<void>(env_.remove_file(path_));
+    ++releases_;
+  }
   // At once, before other writes take the space.
-  for (const auto& each : files)
+  for (const auto& each : enlisted())
     if (const auto file = each.lock()) static_cast<void>(file->try_write_buffered());
   return true;
 }

@@ -6,7 +6,9 @@
 
 #include "persistence/env/storage_env.hpp"
 
+#include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -22,11 +24,12 @@ public:
   write_behind(storage_env& env, std::string path, uint64_t bytes_max);
 
   // -- never blocking ---
-  // For a segment file. False if the reservation does not cover so many more bytes.
-  [[nodiscard]] bool take(uint64_t bytes);
+  // For a segment file. False if the reservation does not cover so many more bytes. A `ticket` of 0 is replaced: it names the
+  // file's place among those that have frames in memory.
+  [[nodiscard]] bool take(uint64_t bytes, segment_file& file, uint64_t& ticket);
   void give_back(uint64_t bytes);
-  // Makes the next write_all() write this file.
-  void enlist(std::weak_ptr<segment_file> file);
+  // The file has nothing in memory any more.
+  void delist(uint64_t ticket);
   struct needs {
     bool has_frames = false;
     bool write_all = false; // memory is short
@@ -45,7 +48,7 @@ public:
 
 private:
   [[nodiscard]] uint64_t next_size() const;
-  result<void> extend_file(uint64_t from, uint64_t to);
+  [[nodiscard]] std::vector<std::weak_ptr<segment_file>> enlisted();
 
   storage_env& env_;
   const std::string path_;
@@ -53,12 +56,14 @@ private:
 
   std::mutex file_mutex_; // held while the reservation changes; taken before mutex_
   bool has_file_ = false;
+  std::atomic<uint64_t> releases_{0};
 
   std::mutex mutex_; // never held over I/O
   uint64_t reserved_ = 0, bytes_ = 0;
   bool is_small_ = false; // more than half of the reservation was asked for
   bool growing_ = false, writing_all_ = false;
-  std::vector<std::weak_ptr<segment_file>> files_;
+  std::map<uint64_t, std::weak_ptr<segment_file>> files_; // by ticket
+  uint64_t last_ticket_ = 0;
 };
 
 } // namespace pessoa::persistence

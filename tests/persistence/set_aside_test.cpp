@@ -63,6 +63,20 @@ ASIDE_TEST("set aside: a full disk leaves no part of an entry") {
   CHECK(disk.names_in("data/set-aside").empty());
 }
 
+ASIDE_TEST("set aside: a replica keeps the batches that only the journal had") {
+  log.reset();
+  journal_frames journal;
+  for (int64_t base = 18; base < 22; ++base)
+    journal.entries.push_back({{tests::make_batch(offset{base}, leader_epoch{0}), timestamp{5}}, 0});
+  set_aside_store store{disk.env(), "data"};
+  REQUIRE(store.save_journalled(directory, key, journal).ok());
+  store.move_replica(directory, key, "orders", timestamp{5}).value();
+  crash();
+  const auto bases = found_aside();
+  CHECK(bases.size() == 22);
+  CHECK(bases.back() == 21);
+}
+
 ASIDE_TEST("set aside: of a damaged replica all intact batches are read") {
   log.reset();
   disk.flip_bit(segment_path(), 20);

@@ -163,7 +163,7 @@ TEST_CASE_METHOD(writer_fixture, "write behind: after a slow round the pool runs
   const auto before = service->counters().async_rounds;
   acknowledged(0);
   CHECK(service->counters().async_rounds == before);
-  time.pass(11s);
+  time.pass(2s);
   acknowledged(0);
   CHECK(service->counters().async_rounds == before + 1);
 }

@@ -74,6 +74,25 @@ class Kill(World):
             self.assertFalse(lost, f"round {round_number}: {len(lost)} acknowledged records are not at their place")
         print(f"{ROUNDS} rounds, {len(reported)} acknowledged records, {len(there)} stored")
 
+    def test_records_that_only_the_journal_has_survive(self):
+        node = self.start(self.path("data"))
+        if "threads write the journal" in node.errors():
+            self.skipTest(node.errors())
+        self.ok("topic", "create", "t", "-p", "1")
+        before = node.metric("pessoa_storage_async_rounds_total")
+        lines = []
+
+        def is_asynchronous():
+            lines.append(b"record %d\n" % len(lines))
+            self.ok("produce", "t", stdin=lines[-1])
+            return len(lines) > 5 and node.metric("pessoa_storage_async_rounds_total") > before + 3
+
+        node.until(is_asynchronous)
+        self.assertGreater(node.metric("pessoa_storage_async_rounds_total"), before + 3)
+        node.end(signal.SIGKILL)
+        self.start(self.path("data"), new=False)
+        self.assertEqual(self.ok("consume", "t", "-o", "start", "-e").out, b"".join(lines))
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
