@@ -120,6 +120,7 @@ void storage_world::run() {
 bool storage_world::live() {
   bool is_short = manner == habit::equal_batches || manner == habit::rotten_ends;
   auto steps = is_short ? 3 + habits.below(15) : 20 + random.below(150);
+  if (with_writer) steps += steps / 2; // a round takes more of them
   auto end = random.below(4); // how it ends: 0 a clean stop, 1 between two operations, else within one
   if (manner == habit::rotten_ends && habits.below(3) == 0) end = 0;
   if (end >= 2) disk.faults().cut_power_at(1 + random.below(120));

@@ -25,16 +25,18 @@ struct writer_fixture : service_fixture {
                            loop.post(std::move(task), {});
                          }};
 
-  // Two logs with open files, a reservation, and a journal file that was filled with zeros.
+  // Two logs with open files, a reservation, and a journal file that has just doubled its room.
   writer_fixture() {
     settings.writer = &writer;
     settings.journal_from_logs = 1;
-    settings.journal_bytes_max = 1U << 20;
     log_options.producer_snapshot_bytes = 1U << 20;
     start(2);
-    for (int i = 0; i < 100; ++i)
+    const auto on_pool = [this] { return service->counters().rounds - service->counters().async_rounds; };
+    for (size_t i = 0; i < 50; ++i)
       acknowledged(i % 2);
-    REQUIRE(service->counters().async_rounds > 50);
+    for (size_t i = 0, before = on_pool(); i < 1000 && on_pool() == before; ++i)
+      acknowledged(i % 2);
+    REQUIRE(service->counters().async_rounds > 20);
     let_time_pass();
   }
   ~writer_fixture() { stop_threads(); }
