@@ -126,7 +126,7 @@ private:
   void answer_share(round& current, share& part);
   void post_deferred_work();
   void trim();
-  void make_spare();
+  void extend_spare();
   void trim_if_wanted();
   bool write(request& r);
   bool write_to_memory(request& r);

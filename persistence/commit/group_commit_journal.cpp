@@ -123,11 +123,11 @@ void group_commit::trim_if_wanted() {
   trimming_ = true;
   auto alive = std::make_shared<job_count>(*this);
   // One step per job, so that rounds run between two syncs.
-  pool_.post([this, alive, trims] { trims ? trim() : make_spare(); });
+  pool_.post([this, alive, trims] { trims ? trim() : extend_spare(); });
 }
 
-void group_commit::make_spare() {
-  journal_->make_spare();
+void group_commit::extend_spare() {
+  journal_->extend_spare();
   const std::lock_guard lock{mutex_};
   trimming_ = false;
 }

@@ -104,9 +104,7 @@ void journal::await_started_append() {
 journal::file* journal::open_file() const {
   if (files_.empty()) return nullptr;
   auto& newest = *files_.back();
-  // A new spare replaces the file that grows.
-  const bool is_replaced = newest.room < sizes_.file_bytes_max && !spares_.empty() && spares_.back().is_new;
-  return newest.open && newest.size < sizes_.file_bytes_max && !is_replaced ? &newest : nullptr;
+  return newest.open && newest.size < sizes_.file_bytes_max ? &newest : nullptr;
 }
 
 // Requires: append_ held, and no append is started.
@@ -235,42 +233,52 @@ result<std::unique_ptr<random_file>> journal::make_file(byte_view header, uint64
 
 // -- new spares ---
 
+// The zeros are written at the pace at which the newest file fills: all at once, they would delay the commits.
 bool journal::wants_spare() const {
   const std::lock_guard lock{mutex_};
   if (!makes_spares_ || broken_ || !spares_.empty() || files_.empty()) return false;
   const auto& newest = *files_.back();
   const auto file_max = sizes_.file_bytes_max;
-  // A quiet node keeps a small journal.
-  const bool is_due = newest.size >= file_max / (newest.room < file_max ? 16 : 2);
+  const auto quiet_bytes = file_max / 8; // a quiet node keeps a small journal
+  const bool is_due = newest.size > quiet_bytes + zeros_written_ / 4 * 3;
   return is_due && bytes_ - newest.room + std::max(newest.room, file_max) < sizes_.bytes_max / 2;
 }
 
-void journal::make_spare() {
+void journal::extend_spare() {
   const std::lock_guard one{trim_};
   if (!wants_spare()) return;
-  const auto number = new_spare_number_++;
-  auto made = env_.open_file(spare_path(number), open_mode::create_new);
-  const auto room = made ? fill_with_zeros(std::move(*made)) : made.error();
-  if (!room) static_cast<void>(env_.remove_file(spare_path(number))); // or the next start does
+  const auto piece = std::min<uint64_t>(sizes_.file_bytes_max - zeros_written_, zeros_ahead_max);
+  const auto room = write_zeros(piece);
+  if (!room) remove_new_spare();
   const std::lock_guard lock{mutex_};
-  makes_spares_ = room.ok() || room.error().code == ec::shutting_down;
+  makes_spares_ = room.ok();
   if (!room) return;
+  zeros_written_ += piece;
+  if (new_spare_) return;
   PESSOA_PROBE("journal_spare_made");
-  spares_.push_back({number, *room, true});
+  zeros_written_ = 0;
+  spares_.push_back({new_spare_number_++, *room});
 }
 
-// In small pieces, so that a commit waits for one of them at most. Returns the file's length.
-result<uint64_t> journal::fill_with_zeros(std::unique_ptr<random_file> made) const {
-  direct_appender appender{std::move(made), {}};
-  uint64_t room = 0;
-  for (auto left = sizes_.file_bytes_max; left > 0;) {
-    if (flushes_ > 0) return error{ec::shutting_down, "the journal is to be emptied"};
-    const auto piece = journal_zeros().first(std::min<uint64_t>(left, zeros_ahead_max));
-    PESSOA_TRY(room, appender.append({&piece, 1}, {}));
-    left -= piece.size();
+// Returns the length of the new spare, which it closes behind its last piece. Requires: trim_ held, as the next does.
+result<uint64_t> journal::write_zeros(uint64_t bytes) {
+  if (!new_spare_) {
+    PESSOA_TRY(auto made, env_.open_file(spare_path(new_spare_number_), open_mode::create_new));
+    new_spare_ = std::make_unique<direct_appender>(std::move(made), byte_view{});
   }
-  PESSOA_CHECK(appender.sync());
+  const auto piece = journal_zeros().first(bytes);
+  PESSOA_TRY(const auto room, new_spare_->append({&piece, 1}, {}));
+  if (zeros_written_ + bytes < sizes_.file_bytes_max) return room;
+  PESSOA_CHECK(new_spare_->sync());
+  new_spare_.reset();
   return room;
+}
+
+void journal::remove_new_spare() {
+  if (!std::exchange(new_spare_, nullptr)) return;
+  static_cast<void>(env_.remove_file(spare_path(new_spare_number_++))); // or the next start does
+  const std::lock_guard lock{mutex_};
+  zeros_written_ = 0;
 }
 
 // -- trim ---
@@ -382,11 +390,10 @@ bool journal::remove_spares() {
 }
 
 result<void> journal::flush() {
-  ++flushes_;
   std::lock_guard trim{trim_};
-  --flushes_;
   std::lock_guard write{append_};
   await_started_append();
+  remove_new_spare();
   remove_spares();
   for (;;) {
     {

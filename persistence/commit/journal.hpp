@@ -5,7 +5,7 @@
 // journal: what it held stays, and the caller syncs segments instead.
 //
 // A file that is trimmed is kept as a *spare*, and the next file is written over it. Then a sync finds its blocks and its
-// length on the disk, and waits for the data alone. Until the first trim, make_spare() provides them.
+// length on the disk, and waits for the data alone. Until the first trim, extend_spare() provides them.
 //
 // Appending is for one caller at a time (the round); everything else may run beside it.
 // docs/internals/formats/journal.md has the bytes, journal_recovery.hpp the way back.
@@ -16,7 +16,6 @@
 #include "persistence/log/partition_log.hpp"
 #include "schema/seams/clock.hpp"
 
-#include <atomic>
 #include <deque>
 #include <map>
 #include <mutex>
@@ -52,10 +51,10 @@ public:
   [[nodiscard]] uint64_t bytes() const;
 
   // -- new spares ---
-  // Whether a busy journal will soon need a file, and no trim will provide one.
+  // Whether the next piece of one is due: the journal is busy, and no trim will provide its next file.
   [[nodiscard]] bool wants_spare() const;
-  // Fills one with zeros. Blocking. After a failure it wants no more.
-  void make_spare();
+  // Writes that piece of zeros. Blocking. After a failure it wants no more.
+  void extend_spare();
 
   // -- trimming: blocking ---
   [[nodiscard]] bool wants_trim() const;
@@ -93,7 +92,6 @@ private:
   struct spare {
     uint64_t number;
     uint64_t room;
-    bool is_new = false;
   };
   struct encoded_round {
     file* to;
@@ -110,7 +108,8 @@ private:
   result<encoded_round> encode(std::vector<entry>& round, file& to);
   void note_synced(const encoded_round& encoded, std::vector<entry>& round, uint64_t room);
   void await_started_append();
-  result<uint64_t> fill_with_zeros(std::unique_ptr<random_file> made) const;
+  result<uint64_t> write_zeros(uint64_t bytes);
+  void remove_new_spare();
   result<void> begin_file();
   result<std::unique_ptr<random_file>> make_file(byte_view header, uint64_t number,
                                                  const std::optional<spare>& old);
@@ -143,9 +142,10 @@ private:
   uint64_t previous_bytes_;
   uint64_t bytes_ = 0; // on the disk, without spares
   std::vector<spare> spares_;
-  uint64_t new_spare_number_; // under trim_; beyond the numbers of this life's files
+  uint64_t new_spare_number_;                  // under trim_; beyond the numbers of this life's files
+  std::unique_ptr<direct_appender> new_spare_; // likewise; while it is filled
   bool makes_spares_ = true;
-  std::atomic<int> flushes_{0}; // that wait; they end make_spare()
+  uint64_t zeros_written_ = 0; // into the new spare; changes under both trim_ and mutex_
   std::optional<error> broken_;
   bool stuck_ = false; // the oldest file holds frames of a log that cannot be synced
 };
