@@ -116,7 +116,6 @@ private:
   void sync_journal(share& part);
   void note_journalled(share& part, const result<uint64_t>& written, instant began);
   void look_after_buffers();
-  [[nodiscard]] uint64_t spare_disk_bytes() const;
   [[nodiscard]] bool may_run_async() const;
   // An exception ends the process, as on the pool: the loop would go on, without any further commit.
   void run_async_round() noexcept;
@@ -126,7 +125,6 @@ private:
   void answer_share(round& current, share& part);
   void post_deferred_work();
   void trim();
-  void extend_spare();
   void trim_if_wanted();
   bool write(request& r);
   bool write_to_memory(request& r);

@@ -73,14 +73,10 @@ void group_commit::note_journalled(share& part, const result<uint64_t>& written,
   trim_if_wanted();
 }
 
-// The disk space that files which only make commits faster may take: a nearly full disk has none.
-uint64_t group_commit::spare_disk_bytes() const {
-  const auto free = space().value_or(space_info{}).free_bytes;
-  return free - std::min(free, 2 * settings_.reserve_bytes);
-}
-
 void group_commit::look_after_buffers() {
-  const auto needs = buffers_->take_needs(spare_disk_bytes());
+  // A nearly full disk has no space for a reservation.
+  const auto free = space().value_or(space_info{}).free_bytes;
+  const auto needs = buffers_->take_needs(free - std::min(free, 2 * settings_.reserve_bytes));
   const std::lock_guard lock{mutex_};
   if (needs.write_all) deferred_.emplace_back([this] { buffers_->write_all(); });
   if (needs.grow) deferred_.emplace_back([this] { buffers_->grow(); });
@@ -112,24 +108,13 @@ void group_commit::post_deferred_work() {
 }
 
 void group_commit::trim_if_wanted() {
-  const bool trims = journal_->wants_trim();
-  // Only a write over existing blocks can be asynchronous.
-  if (!trims
-      && !(buffers_ && journal_->wants_spare()
-           && spare_disk_bytes() >= settings_.journal_bytes_max / 8 + settings_.write_behind_bytes_max))
-    return;
+  if (!journal_->wants_trim()) return;
   std::lock_guard lock{mutex_};
   if (trimming_ || stopping_) return;
   trimming_ = true;
   auto alive = std::make_shared<job_count>(*this);
   // One step per job, so that rounds run between two syncs.
-  pool_.post([this, alive, trims] { trims ? trim() : extend_spare(); });
-}
-
-void group_commit::extend_spare() {
-  journal_->extend_spare();
-  const std::lock_guard lock{mutex_};
-  trimming_ = false;
+  pool_.post([this, alive] { trim(); });
 }
 
 void group_commit::trim() {

@@ -15,15 +15,11 @@ namespace {
 constexpr size_t zeros_ahead_max = 256u << 10;
 constexpr size_t rounds_ahead_min = 8;
 
-byte_view journal_zeros() {
-  static const std::vector<uint8_t> zeros(zeros_ahead_max);
-  return zeros;
-}
-
 byte_view zeros_behind(uint64_t round_bytes, uint64_t file_bytes, uint64_t file_bytes_max) {
+  static const std::vector<uint8_t> zeros(zeros_ahead_max);
   // At most as many as the file has bytes, so that a quiet node keeps a small journal.
   auto size = std::min({zeros_ahead_max, file_bytes, file_bytes_max - std::min(file_bytes, file_bytes_max)});
-  return journal_zeros().first(size >= rounds_ahead_min * round_bytes ? size : 0);
+  return byte_view{zeros}.first(size >= rounds_ahead_min * round_bytes ? size : 0);
 }
 
 } // namespace
@@ -31,7 +27,7 @@ byte_view zeros_behind(uint64_t round_bytes, uint64_t file_bytes, uint64_t file_
 journal::journal(storage_env& env, std::string directory, const clock& time, uint64_t next_number,
                  uint64_t previous_bytes, limits sizes)
     : env_(env), directory_(std::move(directory)), time_(time), sizes_(sizes), next_number_(next_number),
-      previous_bytes_(previous_bytes), new_spare_number_(next_number + journal_series_files) {}
+      previous_bytes_(previous_bytes) {}
 
 result<void> journal::remove_old_spares(storage_env& env, const std::string& directory) {
   PESSOA_TRY(auto names, env.list_directory(directory));
@@ -231,56 +227,6 @@ result<std::unique_ptr<random_file>> journal::make_file(byte_view header, uint64
   return env_.open_file(path(number), open_mode::read_write);
 }
 
-// -- new spares ---
-
-// The zeros are written at the pace at which the newest file fills: all at once, they would delay the commits.
-bool journal::wants_spare() const {
-  const std::lock_guard lock{mutex_};
-  if (!makes_spares_ || broken_ || !spares_.empty() || files_.empty()) return false;
-  const auto& newest = *files_.back();
-  const auto file_max = sizes_.file_bytes_max;
-  const auto quiet_bytes = file_max / 8; // a quiet node keeps a small journal
-  const bool is_due = newest.size > quiet_bytes + zeros_written_ / 4 * 3;
-  return is_due && bytes_ - newest.room + std::max(newest.room, file_max) < sizes_.bytes_max / 2;
-}
-
-void journal::extend_spare() {
-  const std::lock_guard one{trim_};
-  if (!wants_spare()) return;
-  const auto piece = std::min<uint64_t>(sizes_.file_bytes_max - zeros_written_, zeros_ahead_max);
-  const auto room = write_zeros(piece);
-  if (!room) remove_new_spare();
-  const std::lock_guard lock{mutex_};
-  makes_spares_ = room.ok();
-  if (!room) return;
-  zeros_written_ += piece;
-  if (new_spare_) return;
-  PESSOA_PROBE("journal_spare_made");
-  zeros_written_ = 0;
-  spares_.push_back({new_spare_number_++, *room});
-}
-
-// Returns the length of the new spare, which it closes behind its last piece. Requires: trim_ held, as the next does.
-result<uint64_t> journal::write_zeros(uint64_t bytes) {
-  if (!new_spare_) {
-    PESSOA_TRY(auto made, env_.open_file(spare_path(new_spare_number_), open_mode::create_new));
-    new_spare_ = std::make_unique<direct_appender>(std::move(made), byte_view{});
-  }
-  const auto piece = journal_zeros().first(bytes);
-  PESSOA_TRY(const auto room, new_spare_->append({&piece, 1}, {}));
-  if (zeros_written_ + bytes < sizes_.file_bytes_max) return room;
-  PESSOA_CHECK(new_spare_->sync());
-  new_spare_.reset();
-  return room;
-}
-
-void journal::remove_new_spare() {
-  if (!std::exchange(new_spare_, nullptr)) return;
-  static_cast<void>(env_.remove_file(spare_path(new_spare_number_++))); // or the next start does
-  const std::lock_guard lock{mutex_};
-  zeros_written_ = 0;
-}
-
 // -- trim ---
 
 bool journal::wants_trim() const {
@@ -393,7 +339,6 @@ result<void> journal::flush() {
   std::lock_guard trim{trim_};
   std::lock_guard write{append_};
   await_started_append();
-  remove_new_spare();
   remove_spares();
   for (;;) {
     {

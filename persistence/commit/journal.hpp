@@ -5,7 +5,7 @@
 // journal: what it held stays, and the caller syncs segments instead.
 //
 // A file that is trimmed is kept as a *spare*, and the next file is written over it. Then a sync finds its blocks and its
-// length on the disk, and waits for the data alone. Until the first trim, extend_spare() provides them.
+// length on the disk, and waits for the data alone.
 //
 // Appending is for one caller at a time (the round); everything else may run beside it.
 // docs/internals/formats/journal.md has the bytes, journal_recovery.hpp the way back.
@@ -49,12 +49,6 @@ public:
   [[nodiscard]] bool usable() const;
   [[nodiscard]] bool full() const;
   [[nodiscard]] uint64_t bytes() const;
-
-  // -- new spares ---
-  // Whether the next piece of one is due: the journal is busy, and no trim will provide its next file.
-  [[nodiscard]] bool wants_spare() const;
-  // Writes that piece of zeros. Blocking. After a failure it wants no more.
-  void extend_spare();
 
   // -- trimming: blocking ---
   [[nodiscard]] bool wants_trim() const;
@@ -108,8 +102,6 @@ private:
   result<encoded_round> encode(std::vector<entry>& round, file& to);
   void note_synced(const encoded_round& encoded, std::vector<entry>& round, uint64_t room);
   void await_started_append();
-  result<uint64_t> write_zeros(uint64_t bytes);
-  void remove_new_spare();
   result<void> begin_file();
   result<std::unique_ptr<random_file>> make_file(byte_view header, uint64_t number,
                                                  const std::optional<spare>& old);
@@ -142,10 +134,6 @@ private:
   uint64_t previous_bytes_;
   uint64_t bytes_ = 0; // on the disk, without spares
   std::vector<spare> spares_;
-  uint64_t new_spare_number_;                  // under trim_; beyond the numbers of this life's files
-  std::unique_ptr<direct_appender> new_spare_; // likewise; while it is filled
-  bool makes_spares_ = true;
-  uint64_t zeros_written_ = 0; // into the new spare; changes under both trim_ and mutex_
   std::optional<error> broken_;
   bool stuck_ = false; // the oldest file holds frames of a log that cannot be synced
 };

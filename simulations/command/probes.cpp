@@ -52,7 +52,6 @@ const named_list& probes() {
       {"buffered_write_failed", "frames in memory could not be written to their segment"},
       {"frames_buffered", "a log kept the frames of a commit in memory"},
       {"reservation_used", "frames in memory found the disk full, and took the space of the reservation"},
-      {"journal_spare_made", "a file of zeros was made for the journal"},
       {"journal_written_asynchronously", "a commit needed no thread of the pool"},
       {"journal_failed", "the journal could not be written"},
       {"journal_replayed", "a log got frames back from the journal"},
