@@ -59,10 +59,12 @@ result<void> group_commit::open() {
   PESSOA_CHECK(env_.sync_directory(directory_));
   if (auto space = env_.space(directory_)) space_ = *space;
   PESSOA_TRY(recovery_, journal_recovery::read(env_, directory_));
+  constexpr size_t few_logs = 8; // only a write over existing blocks can be asynchronous
   // Eight files: a trim frees an eighth, and waits for an eighth's logs.
-  journal_ = std::make_unique<journal>(
-      env_, directory_, time_, recovery_.next_number(), recovery_.newest_bytes(),
-      journal::limits{settings_.journal_bytes_max, settings_.journal_bytes_max / 8});
+  journal_ =
+      std::make_unique<journal>(env_, directory_, time_, recovery_.next_number(), recovery_.newest_bytes(),
+                                journal::limits{settings_.journal_bytes_max, settings_.journal_bytes_max / 8,
+                                                settings_.writer != nullptr ? few_logs : 0});
   // Named like a spare, so that every start removes it.
   if (settings_.writer != nullptr)
     buffers_ = std::make_shared<write_behind>(env_, directory_ + "/reservation.spare",

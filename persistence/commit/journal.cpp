@@ -14,6 +14,7 @@ namespace {
 // zeros cost.
 constexpr size_t zeros_ahead_max = 256u << 10;
 constexpr size_t rounds_ahead_min = 8;
+constexpr uint64_t file_bytes_of_few_logs = 8U << 20;
 
 byte_view zeros_behind(uint64_t round_bytes, uint64_t file_bytes, uint64_t file_bytes_max) {
   static const std::vector<uint8_t> zeros(zeros_ahead_max);
@@ -97,10 +98,16 @@ void journal::await_started_append() {
   if (!broken_) broken_ = synced.error();
 }
 
+bool journal::has_few_logs(const file& which) const {
+  return sizes_.few_logs > 0 && which.holds.size() <= sizes_.few_logs;
+}
+
 journal::file* journal::open_file() const {
   if (files_.empty()) return nullptr;
   auto& newest = *files_.back();
-  return newest.open && newest.size < sizes_.file_bytes_max ? &newest : nullptr;
+  const bool ends_early =
+      has_few_logs(newest) && newest.size >= std::max(file_bytes_of_few_logs, newest.room / 8 * 7);
+  return newest.open && newest.size < sizes_.file_bytes_max && !ends_early ? &newest : nullptr;
 }
 
 // Requires: append_ held, and no append is started.
@@ -232,6 +239,7 @@ result<std::unique_ptr<random_file>> journal::make_file(byte_view header, uint64
 bool journal::wants_trim() const {
   std::lock_guard lock{mutex_};
   if (stuck_ || files_.size() < 2) return false;
+  if (has_few_logs(*files_.front())) return true;
   auto& newest = *files_.back();
   // Trimming begins with the file that will make the journal half full.
   if (bytes_ - newest.room + std::max(newest.room, sizes_.file_bytes_max) < sizes_.bytes_max / 2)

@@ -27,6 +27,8 @@ public:
   struct limits {
     uint64_t bytes_max; // of all files; beyond it full() holds. Spares are kept below it
     uint64_t file_bytes_max;
+    // A file of at most so many logs ends early and is trimmed at once: that takes fewer syncs than making new files does.
+    size_t few_logs = 0;
   };
   // `time` makes the tags of files (journal_format.hpp): no client knows the nanosecond.
   journal(storage_env& env, std::string directory, const clock& time, uint64_t next_number,
@@ -97,7 +99,8 @@ private:
     std::vector<entry> entries;
     async_writer* writer;
   };
-  // Null if the next round needs another file. Requires: mutex_ held.
+  // Both require: mutex_ held. The file is null if the next round needs another.
+  [[nodiscard]] bool has_few_logs(const file& which) const;
   [[nodiscard]] file* open_file() const;
   result<encoded_round> encode(std::vector<entry>& round, file& to);
   void note_synced(const encoded_round& encoded, std::vector<entry>& round, uint64_t room);
