@@ -43,8 +43,6 @@ struct caller {
   api::unacknowledged_batches batches = {};
   std::shared_ptr<read_ahead> ahead = nullptr;
   std::shared_ptr<follower_refusals> refusals = nullptr;
-  // Set by the listener: how long the connection was idle before its latest request. nullopt: other requests were open.
-  std::optional<duration> idle_time = std::nullopt;
 };
 
 struct answer {

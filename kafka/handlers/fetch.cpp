@@ -25,12 +25,6 @@ constexpr int16_t first_with_empty_batch_at_end = 11;
 // kafka-go also hands markers to the application, as if they were records.
 constexpr int16_t first_with_marker_for_empty_batch = 11;
 
-// A response that fits the processor's cache costs less to read and send, but each one costs the client a round trip, and
-// the node some work for every partition of the request. So a response grows with the time that the client
-// took to ask again, and with the number of partitions.
-constexpr size_t bytes_enough_min = 1536u << 10, bytes_enough_per_partition = 4u << 10;
-constexpr size_t bytes_enough_per_idle_microsecond = 1000;
-
 struct open_request;
 kj::Promise<answer> after_reading(open_request& r);
 
@@ -47,14 +41,6 @@ struct open_request {
 
   [[nodiscard]] bool is_incremental() const { return session != nullptr && asked.session_epoch != 0; }
 };
-
-size_t bytes_enough_for(const open_request& r, size_t partitions) {
-  const auto& idle = r.x.from->idle_time;
-  if (!idle || r.bounds.ahead->was_cold()) return SIZE_MAX; // a disk is faster with many reads at a time
-  const auto microseconds = static_cast<size_t>(*idle / std::chrono::microseconds{1});
-  return std::max({bytes_enough_min, r.bounds.bytes_min, partitions * bytes_enough_per_partition,
-                   microseconds * bytes_enough_per_idle_microsecond});
-}
 
 size_t bytes_of(int32_t asked, size_t most) {
   return std::min(static_cast<size_t>(std::max(asked, 0)), most);
@@ -219,7 +205,7 @@ answer finish(open_request& r) {
   if (made.message && r.x.options->counted != nullptr) count(*r.x.options->counted, reads, *made.message);
   for (auto& read : reads)
     if (read.got.charge) made.charges.push_back(std::move(read.got.charge));
-  if (made.mute == duration{0}) r.bounds.ahead->begin(reads, r.bounds);
+  if (made.mute == duration{0}) r.bounds.ahead->begin(reads, r.bounds.bytes_max);
   return made;
 }
 
@@ -247,7 +233,6 @@ std::vector<partition_read> plan_reads(open_request& r) {
   size_t partitions = 0;
   for (const auto& topic : r.asked.topics)
     partitions += topic.partitions.size();
-  r.bounds.bytes_enough = bytes_enough_for(r, partitions);
   std::vector<partition_read> all;
   all.reserve(partitions);
   for (auto& topic : r.asked.topics) {

@@ -79,7 +79,7 @@ size_t fetch_reads::room_left() const {
 bool fetch_reads::is_full() const {
   const auto used = bytes();
   const auto negligible = all_.size() > measured_at_first ? bounds_.bytes_max / 16 : 0;
-  return used > 0 && used >= bounds_.bytes_min && (used >= bounds_.bytes_enough || room_left() <= negligible);
+  return used > 0 && used >= bounds_.bytes_min && room_left() <= negligible;
 }
 
 size_t fetch_reads::count_open() const {
@@ -198,16 +198,12 @@ kj::Promise<void> fetch_reads::hand_out_room(bool first_pass, size_t measured_ma
   const size_t room_before = room_left();
   auto room = room_before;
   const bool full = is_full();
-  auto expected = bytes();
   bool first = true;
   std::vector<kj::Promise<void>> asked;
   for (auto& p : all_) {
     if (!p.has_data() || p.got.downloading) continue;
     bool must_give = std::exchange(first, false);
     if (p.read || !p.got.batches.empty()) continue;
-    // A read that has been done ahead is not thrown away.
-    if (!must_give && expected >= bounds_.bytes_enough && !(bounds_.ahead && bounds_.ahead->has_read(p)))
-      break;
     auto given = std::min(p.bytes_max, room);
     if (p.published_in) {
       // Otherwise many partitions with few records would take a pass each.
@@ -219,7 +215,6 @@ kj::Promise<void> fetch_reads::hand_out_room(bool first_pass, size_t measured_ma
           return hand_out_room(false, measured_max * measured_growth);
         });
       }
-      expected += bounds_.ahead ? bounds_.ahead->expected_bytes(p, p.from) : given;
       asked.push_back(read_unmeasured(p, given, must_give));
       p.read = must_give; // otherwise it may yet become the first, and give a batch that did not fit
     } else {
@@ -228,7 +223,6 @@ kj::Promise<void> fetch_reads::hand_out_room(bool first_pass, size_t measured_ma
       if (next == 0 || (next > given && !must_give)) continue;
       asked.push_back(ask(p, given, must_give));
       given = std::max(given, next);
-      expected += given;
       p.read = true;
     }
     room -= std::min(room, given);

@@ -62,7 +62,6 @@ struct partition_read {
 
 struct fetch_bounds {
   size_t bytes_min = 0, bytes_max = 0;
-  size_t bytes_enough = SIZE_MAX; // with so many, no further partition is read
   instant deadline;
   // Optional: its promise ends the waiting, because there are more partitions to read.
   std::function<kj::Promise<void>()> interruption = {};

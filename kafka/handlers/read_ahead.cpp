@@ -2,9 +2,6 @@
 
 #include "schema/probes.hpp"
 
-#include <algorithm>
-#include <utility>
-
 namespace pessoa::kafka {
 
 namespace {
@@ -20,55 +17,32 @@ constexpr int responses_skipped = 32;
 
 read_ahead::~read_ahead() noexcept = default;
 
-void read_ahead::begin(const std::vector<partition_read>& answered, const fetch_bounds& bounds) {
+void read_ahead::begin(const std::vector<partition_read>& answered, size_t bytes_max) {
   if (reads_.size() * 2 > begun_) responses_to_skip_ = responses_skipped;
   reads_.clear();
   begun_ = 0;
-  size_t bytes = 0;
-  int64_t offsets = 0;
-  was_cold_ = false;
-  for (const auto& read : answered) {
-    if (read.got.batches.empty()) continue;
-    bytes += read.got.batches.size();
-    offsets += read.got.next - read.from;
-    was_cold_ = was_cold_ || read.got.cold;
-  }
-  if (offsets > 0) bytes_per_offset_ = static_cast<double>(bytes) / static_cast<double>(offsets);
   if (responses_to_skip_ > 0) return void(--responses_to_skip_);
-  if (bytes < std::min(response_bytes_min, bounds.bytes_max) || !to_.has_spare_reply_memory()) return;
-  auto room = bounds.bytes_max;
-  size_t expected = 0;
+  size_t bytes = 0;
+  for (const auto& read : answered)
+    bytes += read.got.batches.size();
+  if (bytes < std::min(response_bytes_min, bytes_max) || !to_.has_spare_reply_memory()) return;
+  auto room = bytes_max;
   for (const bool had_turn : {false, true}) {
     for (const auto& read : answered) {
-      if (room == 0 || expected >= bounds.bytes_enough) break;
       if (read.got.batches.empty() == had_turn || !read.has_data() || read.got.next >= read.end()) continue;
-      const auto wanted = std::min(read.bytes_max, bounds.bytes_max);
+      const auto wanted = std::min(read.bytes_max, bytes_max);
       if (wanted > 0 && wanted <= room) begin_one(read, wanted);
       room -= std::min(room, wanted);
-      expected += expected_bytes(read, read.got.next);
     }
   }
   begun_ = reads_.size();
   if (begun_ == 0) return;
-  expires_ = to_.time().now() + lifetime;
-  if (!std::exchange(expiry_pending_, true)) expiry_ = expire().eagerlyEvaluate(nullptr);
-}
-
-// One timer serves all responses of a second.
-kj::Promise<void> read_ahead::expire() {
-  return to_.after(expires_ - to_.time().now()).then([this, due = expires_]() -> kj::Promise<void> {
-    if (expires_ > due) return expire();
-    expiry_pending_ = false;
-    if (!reads_.empty()) responses_to_skip_ = responses_skipped;
-    reads_.clear();
-    return kj::READY_NOW;
-  });
-}
-
-size_t read_ahead::expected_bytes(const partition_read& read, offset from) const {
-  if (bytes_per_offset_ == 0) return read.bytes_max;
-  const auto there = static_cast<double>(read.end() - from) * bytes_per_offset_;
-  return static_cast<size_t>(std::clamp(there, 0.0, static_cast<double>(read.bytes_max)));
+  expiry_ = to_.after(lifetime)
+                .then([this] {
+                  if (!reads_.empty()) responses_to_skip_ = responses_skipped;
+                  reads_.clear();
+                })
+                .eagerlyEvaluate(nullptr);
 }
 
 void read_ahead::begin_one(const partition_read& answered, size_t bytes_max) {
@@ -82,18 +56,14 @@ void read_ahead::begin_one(const partition_read& answered, size_t bytes_max) {
   reads_.emplace(key, early_read{from, answered.committed, offsets->epoch, kj::mv(outcome)});
 }
 
-bool read_ahead::has_read(const partition_read& wanted) const {
-  const auto found = reads_.find({wanted.topic, wanted.partition});
-  if (found == reads_.end()) return false;
-  const auto& early = found->second;
-  return early.from == wanted.from && early.committed == wanted.committed
-         && early.epoch == wanted.published_in;
-}
-
 std::optional<kj::Promise<result<actors::fetched>>> read_ahead::take(const partition_read& wanted) {
-  if (!has_read(wanted)) return std::nullopt;
+  const auto found = reads_.find({wanted.topic, wanted.partition});
+  if (found == reads_.end()) return std::nullopt;
+  const auto& early = found->second;
+  if (early.from != wanted.from || early.committed != wanted.committed || early.epoch != wanted.published_in)
+    return std::nullopt;
   PESSOA_PROBE("read_ahead_used");
-  return std::move(reads_.extract(partition_key{wanted.topic, wanted.partition}).mapped().outcome);
+  return std::move(reads_.extract(found).mapped().outcome);
 }
 
 } // namespace pessoa::kafka

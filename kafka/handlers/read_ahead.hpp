@@ -20,16 +20,11 @@ public:
   read_ahead(const read_ahead&) = delete;
   read_ahead& operator=(const read_ahead&) = delete;
 
-  // Begins to read a response's worth of what follows `answered`, if that is likely to pay.
-  void begin(const std::vector<partition_read>& answered, const fetch_bounds& bounds);
-  // Estimates what a read from `from` on brings, by the size of the records in the last response.
-  [[nodiscard]] size_t expected_bytes(const partition_read& read, offset from) const;
-  [[nodiscard]] bool has_read(const partition_read& wanted) const;
+  // Begins to read at most `bytes_max` of what follows `answered`, if that is likely to pay.
+  void begin(const std::vector<partition_read>& answered, size_t bytes_max);
   // The read that was begun for the same offset, isolation level and leader epoch.
   std::optional<kj::Promise<result<actors::fetched>>> take(const partition_read& wanted);
   [[nodiscard]] bool has_reads() const { return !reads_.empty(); }
-  // Whether records of the last response came from the disk.
-  [[nodiscard]] bool was_cold() const { return was_cold_; }
 
 private:
   struct early_read {
@@ -40,16 +35,11 @@ private:
   };
 
   void begin_one(const partition_read& answered, size_t bytes_max);
-  kj::Promise<void> expire();
 
   api::front& to_;
   std::map<partition_key, early_read> reads_;
   size_t begun_ = 0; // by the last call of begin()
   int responses_to_skip_ = 0;
-  double bytes_per_offset_ = 0; // 0: not known
-  bool was_cold_ = false;
-  instant expires_;
-  bool expiry_pending_ = false;
   kj::Promise<void> expiry_ = nullptr;
 };
 

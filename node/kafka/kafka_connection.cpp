@@ -15,12 +15,6 @@ constexpr size_t write_pieces_max = 64;
 
 kj::Duration to_kj(duration d) { return d.count() * kj::NANOSECONDS; }
 
-// An idle time grows step by step, so that one stall of a near client does not make it seem distant.
-duration damped(duration idle_time, std::optional<duration> before) {
-  constexpr duration step = std::chrono::microseconds{100};
-  return before ? std::min(idle_time, 2 * *before + step) : idle_time;
-}
-
 kafka_request_budgets for_connection(const kafka_listener_budgets& all,
                                      const kafka_connection_options& options) {
   return {all.first_small, all.first_large, byte_budget::make(options.small_budget_bytes, all.small),
@@ -114,11 +108,6 @@ void kafka_connection::wake_reader() {
 bool kafka_connection::serve(kafka_frame frame) {
   kafka::request_frame request{std::move(frame.data), frame.size,
                                std::make_shared<byte_budget::ticket>(std::move(frame.ticket))};
-  if (turns_.empty())
-    caller_->idle_time =
-        idle_since_ ? damped(caller_->to->time().now() - *idle_since_, caller_->idle_time) : duration{0};
-  else
-    caller_->idle_time.reset();
   auto& t = *turns_.emplace_back(std::make_shared<turn>(this, *std::exchange(next_kind_, std::nullopt)));
   order_.begin(t.kind);
   traffic_.unanswered.fetch_add(1, std::memory_order_relaxed);
@@ -247,7 +236,6 @@ size_t kafka_connection::fill_chunk() {
 void kafka_connection::wrote(size_t count) {
   writing_now_ = false;
   last_written_ = loop_.timer().now();
-  if (caller_->ahead != nullptr) idle_since_ = caller_->to->time().now();
   traffic_.written.fetch_add(count, std::memory_order_relaxed);
   written_ += count;
   unsent_->bytes.fetch_sub(count, std::memory_order_relaxed);

@@ -133,8 +133,6 @@ private:
   bool leaving_ = false; // nothing more is read; over when all is answered
   bool ended_ = false, peer_gone_ = false;
   kj::TimePoint muted_until_, write_began_, last_written_, opened_;
-  // The last write, once the peer has fetched. The loop's timer would not do, because it stands still during a turn.
-  std::optional<instant> idle_since_;
   kj::PromiseFulfillerPair<void> end_ = kj::newPromiseAndFulfiller<void>();
   kj::Own<kj::PromiseFulfiller<void>> wake_reader_;
 

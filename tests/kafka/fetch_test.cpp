@@ -281,37 +281,6 @@ TEST_CASE("kafka: many partitions fill the bound of one answer, in the order of 
   CHECK(n.node->service().env->counters->bytes_out - read_before == 13 * batch.size());
 }
 
-TEST_CASE("kafka: responses are small for a consumer that asks again at once, and large for a distant one",
-          "[kafka]") {
-  one_thread_node n;
-  REQUIRE(n.start().ok());
-  node_peer c{n};
-  constexpr int32_t count = 6;
-  c.create("t", count);
-  auto asked = node_peer::fetch_of("t", 0);
-  for (int32_t i = 0; i < count; ++i) {
-    c.produce("t", batch_of(1, 900'000), i);
-    if (i > 0) node_peer::add(asked, 0, i);
-  }
-  const auto partitions_with_records = [&](std::optional<duration> idle_time) {
-    node_peer consumer{n};
-    consumer.from->idle_time = idle_time;
-    const auto told = consumer.ask(asked, 11);
-    int32_t found = 0;
-    for (const auto& p : told.topics.at(0).partitions) {
-      CHECK(p.high_watermark == 1);
-      if (!p.records->empty()) ++found;
-    }
-    return found;
-  };
-  CHECK(partitions_with_records(0ms) == 2);
-  CHECK(partitions_with_records(20ms) == count);
-  CHECK(partitions_with_records(std::nullopt) == count);
-  asked.min_bytes = 4'000'000;
-  asked.max_wait_ms = 60'000;
-  CHECK(partitions_with_records(0ms) == 5);
-}
-
 TEST_CASE("kafka: a fetch of one partition ends with a record or at its deadline", "[kafka]") {
   one_thread_node n;
   REQUIRE(n.start().ok());
