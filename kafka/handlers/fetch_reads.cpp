@@ -295,7 +295,7 @@ void fetch_reads::take(partition_read& which, result<actors::fetched> outcome) {
 
 kj::Promise<answer> fetch_reads::wait() {
   const auto missing = bounds_.bytes_min - bytes();
-  // A leader answers at the deadline, so a lone partition needs no timer.
+  // A leader answers at the deadline, or is reading records by then, so a lone partition needs no timer.
   if (all_.size() == 1 && all_.front().published_in && all_.front().bytes_max > 0 && !bounds_.interruption)
     return park(all_.front(), missing).then([this](result<actors::fetched> outcome) {
       take(all_.front(), std::move(outcome));

@@ -128,7 +128,7 @@ bool kafka_connection::serve(kafka_frame frame) {
                       [this](kj::Exception&& e) {
                         refuse({ec::internal, std::string{"a request failed: "} + e.getDescription().cStr()});
                       })
-                  .eagerlyEvaluate(nullptr);
+                  .eagerlyEvaluate([this](kj::Exception&& e) { broken(e); });
   return false;
 }
 
@@ -188,7 +188,7 @@ void kafka_connection::write_chunk() {
                        peer_gone_ = true;
                        end();
                      })
-                 .eagerlyEvaluate(nullptr);
+                 .eagerlyEvaluate([this](kj::Exception&& e) { broken(e); });
 }
 
 // Queues the answers whose turn it is for writing.

@@ -109,9 +109,9 @@ private:
       shared_->dropped += sending_.size();
       return;
     }
+    KJ_DEFER(room_->flush());
     for (auto& [to, what] : sending_)
       room_->send(to, what);
-    room_->flush();
   }
 
   peer_links_setup setup_;

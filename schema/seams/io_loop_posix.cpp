@@ -39,8 +39,8 @@ using unique_fd = kj::AutoCloseFd;
 constexpr auto accept_pause = 100 * kj::MILLISECONDS;
 // Events in a row before I/O is looked at: a connection that always has work must not starve the others.
 constexpr kj::uint events_between_polls = 256;
-// The same for tasks that post further tasks. The chain of one commit is shorter, so it needs no poll.
-constexpr int rounds_between_polls = 16;
+// The same for tasks, which may post further ones. The chain of one commit is shorter, so it needs no poll.
+constexpr size_t tasks_between_polls = 16;
 
 kj::Exception disconnected(const std::string& text, error_reason reason = {}) {
   return transport_failure(kj::Exception::Type::DISCONNECTED, text, reason);
@@ -320,7 +320,7 @@ private:
   // Runs KJ's ready events and the posted tasks in alternation, and then looks for I/O. Tasks come second, so that one task
   // can serve the messages of all sockets that were ready.
   void run_turn(kj::EventLoop& events) {
-    for (int round = 0; round < rounds_between_polls && !ending_; ++round) {
+    for (size_t tasks = 0; tasks < tasks_between_polls && !ending_;) {
       events.run(events_between_polls);
       const bool has_events = events.isRunnable();
       {
@@ -333,6 +333,7 @@ private:
         sleeping_ = false;
         return;
       }
+      tasks += running_.size();
       run_tasks();
       if (has_events) break;
     }
