@@ -129,7 +129,8 @@ public:
   [[nodiscard]] std::optional<instant> next_wakeup() const;
 
   [[nodiscard]] bool empty() const { return batches_.empty() && open_.records.empty(); }
-  [[nodiscard]] bool has_open_batch() const { return !open_.records.empty(); }
+  // One that will close when it is full. That of a stalled partition goes on growing.
+  [[nodiscard]] bool has_open_batch() const { return !open_.records.empty() && batches_.size() < window(); }
   [[nodiscard]] size_t record_count() const;
   [[nodiscard]] size_t in_flight() const;
   [[nodiscard]] const std::string& name() const { return name_; }

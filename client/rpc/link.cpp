@@ -240,9 +240,20 @@ void link::kill(error why) {
   listeners_.clear();
 }
 
-wire::Session::Client& link::session() { return KJ_ASSERT_NONNULL(rpc_->session); }
-wire::Admin::Client& link::admin() { return KJ_ASSERT_NONNULL(rpc_->admin); }
-wire::Producer::Client& link::producer() { return KJ_ASSERT_NONNULL(rpc_->producer); }
-wire::Consumer::Client& link::consumer() { return KJ_ASSERT_NONNULL(rpc_->consumer); }
+namespace {
+
+// An answer that was on its way when the link ended may lead to a further call.
+template <class Pointer>
+auto& still_connected(Pointer& rpc) {
+  if (!rpc) kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the connection has ended"));
+  return *rpc;
+}
+
+} // namespace
+
+wire::Session::Client& link::session() { return KJ_ASSERT_NONNULL(still_connected(rpc_).session); }
+wire::Admin::Client& link::admin() { return KJ_ASSERT_NONNULL(still_connected(rpc_).admin); }
+wire::Producer::Client& link::producer() { return KJ_ASSERT_NONNULL(still_connected(rpc_).producer); }
+wire::Consumer::Client& link::consumer() { return KJ_ASSERT_NONNULL(still_connected(rpc_).consumer); }
 
 } // namespace pessoa::client

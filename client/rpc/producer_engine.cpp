@@ -86,8 +86,8 @@ result<producer_engine::sink_ptr> producer_engine::choose(topic_sink& topic, con
     bool has_open_batch = false;
     if (const auto current = topic.sticky.due_to_leave()) {
       auto& sink = *topic.partitions[static_cast<size_t>(*current)];
-      const std::lock_guard sink_lock{sink.mutex};
-      has_open_batch = sink.queue.has_open_batch();
+      const std::unique_lock sink_lock{sink.mutex, std::try_to_lock}; // its holder may be compressing
+      has_open_batch = sink_lock && sink.queue.has_open_batch();
     }
     std::lock_guard random_lock{random_mutex_};
     index = topic.sticky.without_key(topic.infos, bytes, random_, has_open_batch);
