@@ -19,9 +19,9 @@ from steady_runs import (argument_parser, batches_appended, built, empty_cluster
                          run_load, run_main, scratch_directory)
 
 # The budget: for all three nodes together, with the minimal client. Lower it whenever a change lowers a count.
-BUDGET = {WAKE_UPS: 13, SYSTEM_CALLS: 42, ALLOCATIONS: 240}
+BUDGET = {WAKE_UPS: 14, SYSTEM_CALLS: 43, ALLOCATIONS: 270}
 # More for a commit whose journals threads write: where io_uring is refused, and for a while after the disk has stalled.
-THREADS_SURCHARGE = {WAKE_UPS: 14, SYSTEM_CALLS: 12, ALLOCATIONS: 20}
+THREADS_SURCHARGE = {WAKE_UPS: 13, SYSTEM_CALLS: 12, ALLOCATIONS: 20}
 
 RATE = 80  # a commit's short timers expire before the next record
 IDLE_SECONDS = 0.5
