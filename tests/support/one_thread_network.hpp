@@ -62,6 +62,8 @@ public:
   }
   // As a process that dies: what was posted is not run.
   void drop_tasks() {
+    scope_
+        .cancelAllDetached(); // calls that Cap'n Proto still serves; they would outlive the node and the timer
     while (!tasks_.empty()) { // destructors may post
       auto dropped = std::move(tasks_);
       tasks_.clear();
