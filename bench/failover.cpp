@@ -359,7 +359,7 @@ int measure(const arguments& o) {
   scratch_directory home;
   const auto secret = home.path() + "/secret";
   node_group nodes{home.path(), o.nodes,
-                   o.secured ? std::vector<std::string>{"--secret-file", secret}
+                   o.secured ? std::vector<std::string>{"--secret-file", secret, "--metrics-open=on"}
                              : std::vector<std::string>{}};
   client::settings settings;
   if (o.secured) settings.set("cluster.secret.file", secret).value();
