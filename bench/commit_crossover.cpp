@@ -123,7 +123,7 @@ int measure(std::string root, size_t rounds, size_t batch_bytes) {
     side files{*env, where + "/files", *pool, *time, count, SIZE_MAX};
     side journal{*env, where + "/journal", *pool, *time, count, 1};
     std::vector<double> by_files, by_journal;
-    files.round(batch_bytes); // the first writes the epoch files
+    files.round(batch_bytes); // the first creates the indexes
     journal.round(batch_bytes);
     for (size_t i = 0; i < rounds; ++i) {
       by_files.push_back(files.round(batch_bytes));

@@ -5,6 +5,7 @@
 #include "schema/probes.hpp"
 
 #include <algorithm>
+#include <array>
 
 namespace pessoa::persistence {
 
@@ -28,6 +29,7 @@ private:
   result<void> check_for_loss(const scan_result& scan, const journal_frames& journal,
                               const journal_tail& rest);
   result<void> load_epochs(const scan_result& scan);
+  result<bool> begins_with_epoch(leader_epoch epoch);
   result<void> load_evicted_epochs(result<epoch_lineage> saved, const scan_result& scan);
   result<void> rebuild_epochs(epoch_lineage earlier = {}, offset from = offset{0});
   result<void> load_producers(offset end);
@@ -50,6 +52,7 @@ result<recovered_log> log_recovery::run(bool clean_stop, const journal_frames& j
   PESSOA_CHECK(load_state());
   PESSOA_TRY(auto names, env_.list_directory(directory_.path()));
   PESSOA_CHECK(marks.load(env_, directory_.path(), names));
+  found_.needs_epoch_file = found_.state.has_evicted() || std::ranges::count(names, "epochs") > 0;
   PESSOA_CHECK(find_segments(names));
   if (found_.segments.empty()) return std::move(found_);
   bool clean = false;
@@ -85,7 +88,8 @@ result<void> log_recovery::find_segments(const std::vector<std::string>& names) 
   bool had_content = false;
   for (auto& name : names) {
     if (auto base = parse_file_name(name, segment_suffix)) bases.push_back(*base);
-    had_content = had_content || name == "epochs" || name == "checkpoint" || name == "state";
+    had_content = had_content || name == "epochs" || name == "checkpoint" || name == "state"
+                  || parse_file_name(name, index_suffix);
     if (name == rewrite_folder && !has_loss()) PESSOA_CHECK(env_.remove_tree(directory_.path_of(name)));
   }
   std::sort(bases.begin(), bases.end());
@@ -280,16 +284,33 @@ result<void> log_recovery::load_epochs(const scan_result& scan) {
   // Whether the scan covered the whole log: epochs below its start are never asked for.
   bool all_scanned = scan.from <= std::max(found_.segments[0].base(), found_.state.local_start());
   auto merged = saved.ok() ? *saved : epoch_lineage{};
+  if (!found_.needs_epoch_file && !all_scanned && !scan.epochs.empty()) {
+    const auto epoch = scan.epochs.front().epoch;
+    PESSOA_TRY(const auto is_first, begins_with_epoch(epoch));
+    if (is_first) merged.note(epoch, found_.segments[0].base());
+  }
   merged.truncate(scan.from);
-  bool contradicts =
+  const bool contradicts =
       !scan.epochs.empty() && !merged.starts().empty() && scan.epochs.front().epoch < merged.last();
-  if ((!saved.ok() && !all_scanned) || contradicts || (merged.starts().empty() && !all_scanned))
-    return rebuild_epochs();
+  if (contradicts || (merged.starts().empty() && !all_scanned)) return rebuild_epochs();
   for (auto& start : scan.epochs)
     merged.note(start.epoch, start.start);
-  found_.epochs_saved = saved.ok() ? *saved == merged : merged.starts().empty();
+  found_.epochs_saved =
+      saved.ok() ? *saved == merged : merged.starts().size() <= (found_.needs_epoch_file ? 0U : 1U);
   found_.epochs = std::move(merged);
   return {};
+}
+
+// Epochs never go back, so all frames between the first one and another of its epoch have that epoch too.
+result<bool> log_recovery::begins_with_epoch(leader_epoch epoch) {
+  const auto& first = found_.segments[0];
+  PESSOA_TRY(const auto file, first.file->file());
+  std::array<uint8_t, frame_head_size> head{};
+  PESSOA_TRY(const auto got, file->read_at(0, head.data(), head.size()));
+  report_.bytes_read += got;
+  frame_view view;
+  if (parse_frame_head({head.data(), got}, directory_.key(), view) != frame_defect::none) return false;
+  return view.header.base == first.base() && view.header.epoch == epoch;
 }
 
 // Only the file knows the epochs of evicted records.

@@ -26,7 +26,8 @@ struct recovered_log {
   segment_tail tail;
   offset log_end{0};
   epoch_lineage epochs;
-  bool epochs_saved = true; // the file has the same
+  bool epochs_saved = true; // the next start would find the same
+  bool needs_epoch_file = false;
   replayed_producers producers;
   offset durable_snapshot_end{0};
   std::optional<unclean_tail> unclean; // nullopt: the checkpoint was valid

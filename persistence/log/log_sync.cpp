@@ -61,6 +61,8 @@ result<void> save_epochs_if_changed(shared_log& log) {
   epoch_lineage saved;
   {
     mutex_lock lock{log.mutex};
+    if (log.epochs.starts().size() > 1) log.needs_epoch_file = true;
+    if (!log.needs_epoch_file) log.epochs_saved = true;
     if (log.epochs_saved) return {};
     saved = log.epochs;
   }
@@ -75,6 +77,12 @@ result<void> save_epochs_if_changed(shared_log& log) {
   mutex_lock lock{log.mutex};
   log.epochs_saved = log.epochs == saved;
   return {};
+}
+
+void require_epoch_file(shared_log& log) {
+  const mutex_lock lock{log.mutex};
+  if (!log.needs_epoch_file && !log.epochs.starts().empty()) log.epochs_saved = false;
+  log.needs_epoch_file = true;
 }
 
 result<offset> background_log_sync::sync() {

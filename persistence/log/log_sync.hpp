@@ -9,7 +9,9 @@ namespace pessoa::persistence {
 // error the caller must fail the log, unless it is disk_full: that comes from the epoch file, before the sync.
 result<offset> sync_segments(shared_log& log) PESSOA_EXCLUDES(log.sync_mutex, log.files_mutex, log.mutex);
 
+// A new log gets its epoch file with its second epoch, or after require_epoch_file(). That spares its first commit two syncs.
 result<void> save_epochs_if_changed(shared_log& log) PESSOA_EXCLUDES(log.mutex);
+void require_epoch_file(shared_log& log) PESSOA_EXCLUDES(log.mutex);
 
 // The commit service's handle for syncing a log behind the journal. It may outlive the log.
 class background_log_sync final : public segment_sync {

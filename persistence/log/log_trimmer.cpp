@@ -185,6 +185,7 @@ result<uint64_t> log_trimmer::evict_before(offset start, timestamp max_time) {
 
 // The producer snapshot needs durable frames, and the epoch file has to know all that is evicted.
 result<void> log_trimmer::sync_for_eviction() {
+  require_epoch_file(log_);
   if (auto synced = sync_segments(log_); !synced) return log_.fail_unless_disk_full(synced.error());
   {
     const mutex_lock lock{log_.mutex};

@@ -313,6 +313,7 @@ result<void> log_writer::roll() {
     mutex_lock lock{log_.mutex};
     if (log_.synced_end < log_.log_end) PESSOA_PROBE("roll_with_unsynced_data");
   }
+  require_epoch_file(log_); // without it, the start of an older release would walk through all segments
   PESSOA_CHECK(sync_segments(log_));
   const auto sealed = log_.active_segment();
   sealed.file->index().add(end_entry_of(sealed.facts));
@@ -452,6 +453,7 @@ result<void> log_writer::reload_producers() {
 // -- closing ---
 
 result<void> log_writer::checkpoint() {
+  require_epoch_file(log_);
   PESSOA_CHECK(sync());
   const auto active = log_.active_segment();
   active.file->index().sync();

@@ -29,6 +29,7 @@ result<void> segmented_log::open(bool clean_stop, const journal_frames& journal,
     if (found.unclean) log_.durable_end = log_.synced_end = found.log_end;
     log_.epochs = std::move(found.epochs);
     log_.epochs_saved = found.epochs_saved;
+    log_.needs_epoch_file = found.needs_epoch_file;
   }
   log_.fail_if_lost(report);
   log_.producers.restore(std::move(found.producers));

@@ -40,6 +40,8 @@ struct shared_log {
   offset synced_end PESSOA_GUARDED_BY(mutex){0};  // in the segments
   epoch_lineage epochs PESSOA_GUARDED_BY(mutex);
   bool epochs_saved PESSOA_GUARDED_BY(mutex) = true;
+  // Until then the log has no such file, and its first frame tells its only epoch.
+  bool needs_epoch_file PESSOA_GUARDED_BY(mutex) = false;
   std::optional<error> failure PESSOA_GUARDED_BY(mutex);
 
   // -- copies ---

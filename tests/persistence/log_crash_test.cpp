@@ -56,16 +56,16 @@ TEST_CASE("crash: a seed runs the same way twice", "[persistence][crash]") {
 }
 
 TEST_CASE("crash: every sync and check that is left out is found within 500 seeds", "[persistence][crash]") {
-  auto name =
-      GENERATE(as<std::string>{}, "skip_directory_sync", "answer_before_sync", "skip_journal_sync",
-               "trim_journal_early", "ignore_write_error", "ignore_generation", "recovered_log_not_synced",
-               "accept_bad_frame_crc", "accept_bad_batch_crc", "cut_below_durable_end", "stale_epoch_file",
-               "skip_state_file", "skip_truncation_sync", "skip_forget", "trust_the_page_cache",
-               "scan_behind_truncation", "snapshot_off_by_one", "failed_log_goes_on",
-               "forget_removed_producers", "one_series_of_journals", "old_journal_content",
-               "tidy_up_after_loss", "skip_previous_crc", "truncate_without_wiping", "answer_with_the_batch",
-               "age_of_the_first", "journal_failure_as_refusal", "buffered_write_error_ignored",
-               "buffered_frames_not_synced", "buffers_without_reservation", "async_write_error_ignored");
+  auto name = GENERATE(
+      as<std::string>{}, "skip_directory_sync", "answer_before_sync", "skip_journal_sync",
+      "trim_journal_early", "ignore_write_error", "ignore_generation", "recovered_log_not_synced",
+      "accept_bad_frame_crc", "accept_bad_batch_crc", "cut_below_durable_end", "stale_epoch_file",
+      "skip_state_file", "skip_truncation_sync", "skip_forget", "trust_the_page_cache",
+      "scan_behind_truncation", "snapshot_off_by_one", "failed_log_goes_on", "forget_removed_producers",
+      "one_series_of_journals", "old_journal_content", "tidy_up_after_loss", "skip_previous_crc",
+      "truncate_without_wiping", "answer_with_the_batch", "age_of_the_first", "journal_failure_as_refusal",
+      "buffered_write_error_ignored", "buffered_frames_not_synced", "buffers_without_reservation",
+      "async_write_error_ignored", "first_epoch_assumed", "epoch_file_never_required");
   planted bug{name};
   uint64_t seed = 1;
   while (seed <= plant_seeds_max && run_storage_seed(seed).ok)

@@ -137,7 +137,6 @@ TEST_CASE_METHOD(log_fixture, "log: damage below a durable end is loss and is ne
   crash(sim::crash_kind::kill);
   disk.flip_bit(segment_path(),
                 8 * (size / 10 * 9 + 90)); // in the last frame: only the index's mark knows of it
-  disk.env().remove_file(directory + "/epochs").value(); // (so that all of it is scanned)
   for (int again = 0; again < 3; ++again) {
     open();
     REQUIRE(report.loss);
@@ -196,6 +195,41 @@ TEST_CASE_METHOD(log_fixture, "log: epochs are known after a crash, with and wit
   if (without) disk.env().remove_file(directory + "/epochs").value();
   open();
   CHECK(log->lineage() == lineage);
+}
+
+TEST_CASE_METHOD(log_fixture, "log: a single epoch needs neither a file nor a walk through the segment",
+                 "[persistence][log][epochs]") {
+  settings.index_interval_bytes = 4096;
+  settings.producer_snapshot_bytes = 4096;
+  open();
+  append(500, 1, leader_epoch{3}, 300);
+  log->sync().value();
+  std::vector<epoch_start> lineage{{leader_epoch{3}, offset{0}}};
+  for (int again = 0; again < 2; ++again) {
+    crash();
+    open();
+    CHECK_FALSE(disk.env().exists(directory + "/epochs"));
+    CHECK(log->lineage() == lineage);
+    CHECK(report.bytes_read < log->size_bytes() / 2);
+  }
+  append(500, 1, leader_epoch{5}, 300);
+  log->sync().value();
+  lineage.push_back({leader_epoch{5}, offset{500}});
+  CHECK(disk.env().exists(directory + "/epochs"));
+  crash();
+  if (GENERATE(false, true)) disk.remove(directory + "/epochs");
+  open();
+  CHECK(log->lineage() == lineage);
+}
+
+TEST_CASE_METHOD(log_fixture, "log: the loss of the only segment is noticed without an epoch file",
+                 "[persistence][log][recovery]") {
+  open();
+  append_synced(3);
+  crash(sim::crash_kind::kill);
+  disk.remove(segment_path());
+  open();
+  CHECK_THAT(report.loss.value_or(""), Catch::Contains("all segments are missing"));
 }
 
 TEST_CASE_METHOD(log_fixture,
