@@ -11,6 +11,11 @@ namespace pessoa::persistence {
 
 namespace {
 
+bool is_made_after_a_segment(const std::string& name) {
+  return name == "epochs" || name == "checkpoint" || name == "state" || name == "high-watermark"
+         || parse_file_name(name, index_suffix) || parse_file_name(name, producers_suffix);
+}
+
 class log_recovery {
 public:
   log_recovery(const log_directory& directory, const log_settings& settings, recovery_report& report)
@@ -88,8 +93,7 @@ result<void> log_recovery::find_segments(const std::vector<std::string>& names) 
   bool had_content = false;
   for (auto& name : names) {
     if (auto base = parse_file_name(name, segment_suffix)) bases.push_back(*base);
-    had_content = had_content || name == "epochs" || name == "checkpoint" || name == "state"
-                  || parse_file_name(name, index_suffix);
+    had_content = had_content || is_made_after_a_segment(name);
     if (name == rewrite_folder && !has_loss()) PESSOA_CHECK(env_.remove_tree(directory_.path_of(name)));
   }
   std::sort(bases.begin(), bases.end());

@@ -135,6 +135,7 @@ result<void> log_repair::copy_to_new_segment(offset base, std::deque<unsynced_fr
     log_.segments.active().file = placed;
   }
   if (!replaces) {
+    require_epoch_file(log_);
     PESSOA_TRY(auto cut, old.file->file());
     PESSOA_CHECK(cut->truncate(old.facts.size));
     PESSOA_CHECK(cut->sync());

@@ -152,8 +152,10 @@ result<uint64_t> log_trimmer::remove_before(offset start) {
     mutex_lock lock{log_.mutex};
     start = std::min(start, log_.log_end);
     if (start <= log_.state.log_start) return uint64_t{0};
-    all_durable = start <= log_.durable_end;
+    // Without an epoch file, a start would read the first frame, and take damage in removed records for a loss.
+    all_durable = start <= log_.durable_end && log_.needs_epoch_file;
   }
+  require_epoch_file(log_);
   // The new start vouches for all that lies below. Some of it may have been acknowledged before it was synced.
   if (!all_durable)
     if (auto synced = sync_segments(log_); !synced.ok()) return log_.fail(synced.error());
@@ -278,12 +280,15 @@ error log_trimmer::undo_new_start(const error& why) {
 // After a crash from then on, recovery finds a log that ends below its start, and finishes this.
 result<log_state> log_trimmer::save_new_start(offset at, const producer_table& producers) {
   {
-    mutex_lock lock{log_.mutex};
-    log_.epochs = {};
-    log_.epochs_saved = false;
+    const mutex_lock one_sync{log_.sync_mutex}; // a background sync would write the same temporary file
+    {
+      mutex_lock lock{log_.mutex};
+      log_.epochs = {};
+      log_.epochs_saved = false;
+    }
+    log_.producers.clear();
+    PESSOA_CHECK(save_epochs_if_changed(log_));
   }
-  log_.producers.clear();
-  PESSOA_CHECK(save_epochs_if_changed(log_));
   PESSOA_CHECK(writer_.save_producers(true));
   auto state = log_.current_state();
   if (state.has_transactions() || !producers.transactions().is_blank()) {

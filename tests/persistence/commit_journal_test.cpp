@@ -83,8 +83,11 @@ TEST_CASE_METHOD(journal_fixture,
                  "[persistence][commit][journal]") {
   start(4);
   round();
-  for (auto& log : logs)
+  const bool has_epoch_file = GENERATE(false, true);
+  for (auto& log : logs) {
     log->sync().value();
+    if (has_epoch_file) log->checkpoint().value();
+  }
   round();
   crash(sim::crash_kind::kill);
   start(0);

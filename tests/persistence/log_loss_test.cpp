@@ -183,6 +183,20 @@ TEST_CASE_METHOD(loss_fixture, "log: the journal replaces stale frames that a po
   CHECK(content() == expected(0, 3));
 }
 
+TEST_CASE_METHOD(loss_fixture, "log: removed records are no loss in a log of one epoch",
+                 "[persistence][log][recovery]") {
+  settings.index_interval_bytes = 1;
+  open();
+  append_synced(10);
+  const auto frame = log->size_bytes() / 10;
+  log->remove_before(offset{6}).value();
+  crash(sim::crash_kind::kill);
+  flip_header_of(0, frame);
+  open();
+  CHECK(report.loss.value_or("").empty());
+  CHECK(content() == expected(6, 10));
+}
+
 TEST_CASE_METHOD(loss_fixture, "log: removed records are no loss, also when a start reads their epochs",
                  "[persistence][log][recovery]") {
   settings.index_interval_bytes = 1; // every frame has an entry
