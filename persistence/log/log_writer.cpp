@@ -258,6 +258,8 @@ log_writer::undo_point log_writer::current_undo_point() const {
 
 // Nothing of the write was acknowledged, journalled or recorded as durable.
 result<void> log_writer::undo(const undo_point& before) {
+  // A sync that ended later would record the undone frames as durable.
+  const mutex_lock one_sync{log_.sync_mutex};
   exclusive_lock files{log_.files_mutex};
   const auto segments = log_.current_segments();
   auto& active = *segments[before.segment_count - 1].file;
