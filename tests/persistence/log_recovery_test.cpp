@@ -206,7 +206,7 @@ TEST_CASE_METHOD(log_fixture, "log: a single epoch needs neither a file nor a wa
   log->sync().value();
   std::vector<epoch_start> lineage{{leader_epoch{3}, offset{0}}};
   for (int again = 0; again < 2; ++again) {
-    crash();
+    crash(sim::crash_kind::kill); // a power loss could take the index
     open();
     CHECK_FALSE(disk.env().exists(directory + "/epochs"));
     CHECK(log->lineage() == lineage);
@@ -216,7 +216,7 @@ TEST_CASE_METHOD(log_fixture, "log: a single epoch needs neither a file nor a wa
   log->sync().value();
   lineage.push_back({leader_epoch{5}, offset{500}});
   CHECK(disk.env().exists(directory + "/epochs"));
-  crash();
+  crash(sim::crash_kind::kill);
   if (GENERATE(false, true)) disk.remove(directory + "/epochs");
   open();
   CHECK(log->lineage() == lineage);
