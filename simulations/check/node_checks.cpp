@@ -25,7 +25,7 @@ using broker_self = caf::stateful_actor<actors::broker_state, actors::broker_act
 
 // Between two looks at all partitions. A step that is due may wait for others for as long.
 constexpr world_time looks_apart = 2 * second;
-// A commit that was let in while there was room may take so long.
+// A commit that was let in while there was room may take so long, once its disk no longer hangs.
 constexpr world_time commit_max = 8 * second;
 // `replica-lag-max`, and the time to notice it.
 constexpr world_time stall_max = 14 * second;
@@ -67,6 +67,7 @@ void node_checks::look(process& ran) {
     overdue_.clear();
     resumed_ = world_.now();
   }
+  disk_hangs_until_ = std::max(disk_hangs_until_, node_.speed().stuck_until);
   if (node_.disk().free_bytes() >= node_.settings().disk_reserve_bytes)
     short_since_.reset();
   else if (!short_since_)
@@ -192,7 +193,7 @@ void node_checks::look_at_disk(const actors::leader_state& partition) {
 
 // The leader of `key` has just synced more, and not a marker. Those, and the internal topics, may use the reserve.
 void node_checks::look_at_reserve(const partition_key& key) {
-  if (!short_since_ || world_.now() - *short_since_ < commit_max) return;
+  if (!short_since_ || world_.now() - std::max(*short_since_, disk_hangs_until_) < commit_max) return;
   const auto routes = node_.life()->service()->env->routes->load();
   if (const auto* topic = routes->find(key.topic); topic != nullptr && is_internal_topic(topic->name)) return;
   world_.fail("reserve_is_kept",

@@ -94,6 +94,7 @@ private:
   std::set<partition_key> failed_;                 // logs, in this life
   std::map<caf::actor_id, metadata_index> images_; // how far each actor's metadata were looked at
   std::optional<world_time> short_since_;          // of room on the disk
+  world_time disk_hangs_until_ = 0;                // for running jobs, also if the fault was ended earlier
   world_time looked_ = 0, last_step_ = 0, resumed_ = 0;
   std::map<partition_key, instant> overdue_; // that the last look found
   uint64_t life_ = 0;
