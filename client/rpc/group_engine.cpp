@@ -543,12 +543,12 @@ void group_engine::send_commits() {
 void group_engine::committed(const result<bool>& answer, std::map<topic_partition, group_position> sent,
                              std::vector<waiter> waiters) {
   committing_ = false;
-  if (ended_) return;
   auto step = answer.ok() ? next_step::give_up : judge(answer.error());
-  if (step == next_step::give_up || step == next_step::end || out_) {
+  if (step == next_step::give_up || step == next_step::end || out_ || ended_) {
     for (auto& waiter : waiters)
       waiter->fulfill(result<bool>{answer});
-    return send_commits();
+    if (!ended_) send_commits();
+    return;
   }
   // The offsets of a deleted topic can never be stored, and would hold up all others.
   size_t discarded = 0;
