@@ -24,6 +24,7 @@
 #include "simulations/run/restore_run.hpp"
 #include "simulations/run/worker_loss_run.hpp"
 #include "simulations/storage/storage_run.hpp"
+#include "simulations/workload/worker_hosts.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -237,7 +238,10 @@ void run::damaged(const std::string& path, damage how) {
 void run::come_to_rest() {
   if (what_.wants_faults()) world_.say_fault("calm: all faults are over");
   faults_->calm();
-  if (reserve_ && faults_->counts().contains("below_reserve")) reserve_->run(*what_.expect.recovery_within);
+  // A worker with a changed statement cannot record it on a full disk, so its predecessor's transaction ends only by its timeout.
+  const auto timeout = what_.table_workers > 0 ? worker_hosts::transaction_timeout : 0;
+  if (reserve_ && faults_->counts().contains("below_reserve"))
+    reserve_->run(*what_.expect.recovery_within + timeout);
   load_seconds_ = static_cast<double>(what_.seconds);
   history_.calm([this] {
     return std::all_of(checks_.begin(), checks_.end(), [](auto& c) { return c->all_online(); });

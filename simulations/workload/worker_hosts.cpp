@@ -36,8 +36,7 @@ void worker_hosts::supervise(host& at) {
 
 void worker_hosts::start(host& at) {
   auto given = settings_(at.name);
-  // Longer than any run: a takeover must not wait for it.
-  given["transaction.timeout.ms"] = "600000";
+  given["transaction.timeout.ms"] = std::to_string(transaction_timeout / millisecond);
   given["session.timeout.ms"] = "2000";
   given.erase("fetch.min.bytes");
   at.has_ended = false;

@@ -32,6 +32,8 @@ class worker_hosts {
 public:
   // The directory that a wipe removes.
   static constexpr const char* state_dir = "/state";
+  // Longer than a run, so that a takeover cannot wait for it.
+  static constexpr world_time transaction_timeout = 600 * second;
 
   worker_hosts(world& of, client_settings_source settings, int32_t count, worker_kind kind);
   ~worker_hosts();
