@@ -183,7 +183,9 @@ bool storage_world::start_flipped(flipped& flip) {
     // A rotten last record of the journal looks like one that was never finished, and it may have been the one that a
     // deletion left; only here is a log made anew under the same key.
     bool undone = flip.owner == logs.size() && log.forgotten_at_round == outcome.journal_rounds;
-    if (end > log.model.end() && !undone)
+    // A log that has lost its state during a new beginning has the old segments, and the empty one at the new start.
+    const bool began_anew = reported && !log.model.skipped.empty() && end == log.model.skipped.back().next;
+    if (end > log.model.end() && !undone && !began_anew)
       fail("nothing_invented", name(log) + " after a flip in " + flip.file);
     // A rotten last commit may look like one that was never finished: nothing after it says that it was
     // durable.
