@@ -190,6 +190,13 @@ result<void> running_node::open_stores() {
   commit.overlap_bytes_min = settings_.commit_overlap_bytes;
   commit.journal_bytes_max = settings_.journal_bytes_max;
   commit.write_behind_bytes_max = std::min(commit.write_behind_bytes_max, settings_.journal_bytes_max / 2);
+  // A power loss may tear a commit that was never acknowledged. The end of a process hardly does.
+  if (!directory_->lost_page_cache())
+    commit.on_dropped_commit = [this](const std::string& records) {
+      seams_.log->warn("storage",
+                       "the journal's last commit is incomplete or damaged, and is dropped: " + records
+                           + ". If they were acknowledged and no other replica has them, write them again");
+    };
   PESSOA_TRY(commits_, persistence::commit_service::open(*seams_.disk, directory_->journal_path(),
                                                          *commit_pool_, *seams_.time, commit));
 

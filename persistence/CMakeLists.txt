@@ -11,6 +11,7 @@ pessoa_library(pessoa_persistence PLANTED
     commit/group_commit_journal.cpp
     commit/journal.cpp
     commit/journal_format.cpp
+    commit/journal_marker.cpp
     commit/journal_recovery.cpp
     env/storage_env.cpp
     env/storage_env_leveldb.cpp

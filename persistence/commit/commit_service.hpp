@@ -51,6 +51,8 @@ struct commit_settings {
   // Frames stay in memory for so long at most, and up to so many bytes for all logs.
   duration write_behind_delay = std::chrono::seconds{1};
   uint64_t write_behind_bytes_max = 32U << 20;
+  // Optional. At the start, if the journal ends with a record that does not verify: which one. It is torn, or damaged.
+  std::function<void(const std::string&)> on_dropped_commit = nullptr;
 };
 
 struct commit_counters { // cumulative; for /metrics and the benches

@@ -59,6 +59,8 @@ result<void> group_commit::open() {
   PESSOA_CHECK(env_.sync_directory(directory_));
   if (auto space = env_.space(directory_)) space_ = *space;
   PESSOA_TRY(recovery_, journal_recovery::read(env_, directory_));
+  if (recovery_.empty()) PESSOA_CHECK(journal_marker(env_, directory_).check_absent());
+  if (recovery_.dropped() && settings_.on_dropped_commit) settings_.on_dropped_commit(*recovery_.dropped());
   constexpr size_t few_logs = 8; // only a write over existing blocks can be asynchronous
   // Eight files: a trim frees an eighth, and waits for an eighth's logs.
   journal_ =

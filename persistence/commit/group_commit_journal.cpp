@@ -141,6 +141,7 @@ void group_commit::recovered_in_vain(const partition_key& key) {
 
 result<void> group_commit::recovery_complete() {
   std::lock_guard lock{recovery_mutex_};
+  if (!recovery_.empty()) PESSOA_CHECK(journal_->remove_marker_if_unused());
   PESSOA_CHECK(recovery_.remove());
   journal_->old_files_are_gone();
   return {};

@@ -212,6 +212,7 @@ result<void> journal::begin_file() {
   PESSOA_TRY(auto opened, make_file(data, header.number, old));
   made->open = std::make_unique<direct_appender>(std::move(opened), data);
   PESSOA_CHECK(env_.sync_directory(directory_));
+  marker_.create();
   std::lock_guard lock{mutex_};
   ++next_number_;
   bytes_ += made->room;
@@ -313,13 +314,16 @@ void journal::write_back_next_logs(file& oldest) {
 
 // Durably and in order: a file that came back after a crash could bring back a deleted log.
 result<void> journal::remove(const file& oldest, bool keep_spare) {
+  bool is_last = false; // only in flush()
   {
     std::lock_guard lock{mutex_};
+    is_last = files_.size() == 1;
     auto all = bytes_;
     for (auto& s : spares_)
       all += s.room;
     keep_spare = keep_spare && !broken_ && all <= sizes_.bytes_max;
   }
+  if (is_last) PESSOA_CHECK(marker_.remove());
   if (!keep_spare) {
     PESSOA_CHECK(env_.remove_file(path(oldest.number)));
     return env_.sync_directory(directory_);
@@ -359,6 +363,12 @@ result<void> journal::flush() {
       return error{ec::storage_failed,
                    directory_ + " keeps a file as long as those of an earlier life are there"};
   }
+}
+
+result<void> journal::remove_marker_if_unused() {
+  const std::lock_guard write{append_};
+  if (const std::lock_guard lock{mutex_}; !files_.empty()) return {};
+  return marker_.remove();
 }
 
 void journal::old_files_are_gone() {

@@ -13,6 +13,7 @@
 
 #include "persistence/commit/direct_appender.hpp"
 #include "persistence/commit/journal_format.hpp"
+#include "persistence/commit/journal_marker.hpp"
 #include "persistence/log/partition_log.hpp"
 #include "schema/seams/clock.hpp"
 
@@ -65,6 +66,8 @@ public:
   // The log is synced, and no frame of it will come back from here, or from the files of before (`held_before`), when this
   // returns ok.
   result<void> forget(const partition_key& key, segment_sync& log, bool held_before);
+  // Before the files of lives before are removed.
+  result<void> remove_marker_if_unused();
   // The files of lives before are gone: what was to be forgotten of them need not be known any more.
   void old_files_are_gone();
 
@@ -123,6 +126,7 @@ private:
   const std::string directory_;
   const clock& time_;
   const limits sizes_;
+  const journal_marker marker_{env_, directory_}; // changed under append_
 
   std::mutex append_;            // one writer: a round or a forget
   std::vector<uint8_t> headers_; // under append_: of the records of a round,

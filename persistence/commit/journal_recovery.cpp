@@ -3,6 +3,7 @@
 #include "persistence/log/frame.hpp"
 #include "persistence/log/read_window.hpp"
 #include "schema/base/crc32c.hpp"
+#include "schema/base/joined.hpp"
 
 #include <algorithm>
 
@@ -157,7 +158,12 @@ result<void> journal_recovery::read_file(uint64_t number, std::optional<uint64_t
       auto length = record.length - record.header_size();
       PESSOA_TRY(auto data, in.at(at + record.header_size(), length, claims_chunk));
       auto frames = frames_in(data, record.key, record);
-      if (data.size() != length || !frames) return false;
+      if (data.size() != length || !frames) {
+        if (number == numbers_.back())
+          dropped_ = joined("the records of ", to_string(record.key), " from offset ", record.base,
+                            " on, in ", path(number), " at byte ", at);
+        return false;
+      }
       accept(record, number, at); // not into newest_bytes_: that it can be read does not make it durable
     }
     open_round.clear();

@@ -32,6 +32,8 @@ public:
   // Of the newest file, as far as something says that they are durable.
   [[nodiscard]] uint64_t newest_bytes() const { return newest_bytes_; }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  // Describes the record at which the newest file ends, if its header is whole and its frames are not.
+  [[nodiscard]] const std::optional<std::string>& dropped() const { return dropped_; }
   // The files are no longer needed: removes them.
   result<void> remove();
 
@@ -65,7 +67,7 @@ private:
   std::map<partition_key, std::vector<place>> places_;
   std::map<partition_key, std::vector<journal_frames::lost_frames>> lost_;
   std::set<partition_key> taken_;
-  std::optional<std::string> damage_;
+  std::optional<std::string> damage_, dropped_;
 };
 
 } // namespace pessoa::persistence

@@ -267,7 +267,8 @@ result<void> log_recovery::check_for_loss(const scan_result& scan, const journal
   if (durable_end > rest.end && durable_end > found_.state.local_start())
     report_loss(path + " ends at byte " + std::to_string(scan.end.position) + " (offset "
                 + std::to_string(found_.log_end.value()) + ": " + scan.stop_reason + "), but offset "
-                + std::to_string(durable_end.value()) + " was durable");
+                + std::to_string(durable_end.value()) + " was durable"
+                + (journal.lost.empty() ? "" : ", and the journal's copy is damaged"));
   if (scan.contradiction)
     report_loss(path + " at byte " + std::to_string(scan.end.position) + ": " + scan.contradiction);
   if (knows_later_truncation(journal, found_.state))

@@ -96,6 +96,18 @@ TEST_CASE_METHOD(journal_fixture,
   CHECK(disk.counters().syncs - before == 1); // the segment's
 }
 
+TEST_CASE_METHOD(journal_fixture, "commit: a start notices that the journal's files were removed",
+                 "[persistence][commit][journal]") {
+  start(4);
+  round();
+  const bool is_needed = GENERATE(false, true);
+  if (!is_needed) service->flush().value();
+  crash(sim::crash_kind::kill);
+  disk.env().remove_tree("data/journal").value();
+  const auto opened = commit_service::open(disk.env(), "data/journal", pool, time, settings);
+  CHECK(opened.ok() == !is_needed);
+}
+
 TEST_CASE_METHOD(journal_fixture, "commit: a crash before recovery is complete loses nothing",
                  "[persistence][commit][journal]") {
   start(6);

@@ -5,6 +5,7 @@ import subprocess
 import threading
 import unittest
 import urllib.request
+from pathlib import Path
 
 from world import BINARY, PATIENCE, World
 
@@ -92,6 +93,29 @@ class Kill(World):
         node.end(signal.SIGKILL)
         self.start(self.path("data"), new=False)
         self.assertEqual(self.ok("consume", "t", "-o", "start", "-e").out, b"".join(lines))
+
+    def killed_after(self, record):
+        node = self.start(self.path("data"))
+        self.ok("topic", "create", "t", "-p", "1")
+        self.ok("produce", "t", stdin=record + b"\n")
+        node.end(signal.SIGKILL)
+        return Path(self.path("data"))
+
+    def test_a_node_does_not_start_without_its_journal(self):
+        data = self.killed_after(b"kept")
+        (data / "journal").rename(self.path("aside"))
+        self.fails(1, "journal-in-use", "start", "--data", str(data), "--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0",
+                   "--kafka-listen", "off", "--http-listen", "off")
+        Path(self.path("aside")).rename(data / "journal")
+        self.start(str(data), new=False)
+        self.assertEqual(self.ok("consume", "t", "-o", "start", "-e").out, b"kept\n")
+
+    def test_damage_in_the_last_commit_of_the_journal_is_told(self):
+        data = self.killed_after(b"the last record")
+        journal = max((data / "journal").glob("*.journal"))
+        journal.write_bytes(journal.read_bytes().replace(b"the last record", b"the lost record"))
+        errors = self.start(str(data), new=False).errors()
+        self.assertIn("incomplete or damaged", errors)
 
 
 if __name__ == "__main__":
