@@ -134,7 +134,8 @@ result<void> data_directory::initialise(const directory_identity& identity, bool
 result<void> data_directory::begin_writing() {
   PESSOA_ASSERT(!is_fresh() && !writing_, path_);
   // An earlier release removes the journal's files when it stops, but not their marker.
-  if (was_clean_ && has_mark_) PESSOA_CHECK(journal_marker(env_, journal_path()).remove());
+  if (const journal_marker marker{env_, journal_path()}; was_clean_ && marker.exists())
+    PESSOA_CHECK(marker.remove());
   if (has_mark_) {
     PESSOA_CHECK(env_.remove_file(mark_path()));
     PESSOA_CHECK(env_.sync_directory(path_));

@@ -13,7 +13,7 @@ result<void> journal_marker::remove() const {
 }
 
 result<void> journal_marker::check_absent() const {
-  if (!env_.exists(path_)) return {};
+  if (!exists()) return {};
   return error{ec::corrupt_data,
                "the files of " + directory_
                    + " are missing, and the newest records and metadata were only there: put them back. "

@@ -14,6 +14,7 @@ class journal_marker {
 public:
   journal_marker(storage_env& env, const std::string& directory);
 
+  [[nodiscard]] bool exists() const { return env_.exists(path_); }
   // Requires: a journal file is durable. A marker that cannot be made only leaves a removal unnoticed.
   void create() const;
   // Durably, before the last journal file goes.
