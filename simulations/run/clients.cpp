@@ -275,9 +275,10 @@ std::optional<std::string> clients::stalled() const {
     const auto end = ends_at_calm_.find(next.first);
     return end == ends_at_calm_.end() || next.second > end->second;
   };
-  // After a jump of a clock, every record may be refused for its timestamp.
+  // After a jump of a clock, every record may be refused for its timestamp. Readers ignore partitions that were added.
   const bool has_news = std::ranges::any_of(history_.places(), [&](const place& at) {
-    return !history_.is_loose(at.topic) && is_newer(std::pair{at, history_.acknowledged_end(at)});
+    return !history_.is_loose(at.topic) && at.partition < what_.partitions
+           && is_newer(std::pair{at, history_.acknowledged_end(at)});
   });
   // The reader of the topics that come and go is behind these in the list.
   for (size_t i = 0; has_news && std::cmp_less(i, what_.readers); ++i)
