@@ -100,6 +100,20 @@ kj::Promise<void> translate_offsets(api::front& to, partition_read& read, offset
       });
 }
 
+// A leader that does not know that it is deposed lacks records which the client may have read from its successor. The client would
+// reset its position, and repeat or skip records. The answer to a query for the end is confirmed by the followers.
+kj::Promise<void> confirm_out_of_range(api::front& to, partition_read& read) {
+  const auto known = to.readable_offsets({read.topic, read.partition});
+  if (known && read.from <= known->high_watermark) return kj::READY_NOW;
+  return to.find_offset(read.topic, read.partition, std::make_shared<actors::offset_query>())
+      .then([&read, known](result<actors::offset_answer> end) {
+        if (!end)
+          read.failed = end.error();
+        else if (known && end->epoch != known->epoch)
+          read.failed = error{ec::not_leader, "the leader has changed during the request"};
+      });
+}
+
 // Returns the work that is left, if there is any.
 std::optional<kj::Promise<void>> adapt_batches(open_request& r) {
   constexpr int reads_max = 64;
@@ -107,6 +121,11 @@ std::optional<kj::Promise<void>> adapt_batches(open_request& r) {
   const auto* offsets = routes->find(offsets_topic);
   std::optional<kj::Promise<void>> all;
   for (auto& read : r.reads.all()) {
+    if (read.failed && read.failed->code == ec::offset_out_of_range) {
+      auto confirmed = confirm_out_of_range(r.x.to(), read).eagerlyEvaluate(nullptr);
+      if (!all) all.emplace(kj::READY_NOW);
+      all = all->then([confirmed = kj::mv(confirmed)]() mutable { return kj::mv(confirmed); });
+    }
     if (read.got.batches.empty()) continue;
     if (offsets != nullptr && read.topic == offsets->id) {
       if (!all) all.emplace(kj::READY_NOW);

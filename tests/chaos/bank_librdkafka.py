@@ -30,6 +30,8 @@ def committed(consumer: Any) -> Any:
 
 def rewind(consumer: Any) -> None:
     for position in committed(consumer):
+        if position.error is not None:
+            raise KafkaException(position.error)
         consumer.seek(TopicPartition(position.topic, position.partition, position.offset if position.offset >= 0 else OFFSET_BEGINNING))
 
 

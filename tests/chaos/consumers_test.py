@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Kafka's consumers meet changes while they wait for the offset of an open transaction. One scenario per run."""
+"""Kafka's consumers meet changes of coordinators, assignments and leaders. One scenario per run."""
 from __future__ import annotations
 
 import sys
@@ -13,7 +13,7 @@ from kafka_clients import settings, transactional_producer
 from producers_test import ask
 
 GROUP, INPUT = "billing", "input"
-NOT_COORDINATOR, UNSTABLE_OFFSET_COMMIT = 16, 88
+OFFSET_OUT_OF_RANGE, NOT_LEADER, NOT_COORDINATOR, UNSTABLE_OFFSET_COMMIT = 1, 6, 16, 88
 
 
 def open_transaction(run: Run) -> tuple[Any, Any]:
@@ -63,5 +63,24 @@ def move_during_offset_fetch(run: Run) -> None:
         expect(error_codes(version, True) == [NOT_COORDINATOR, UNSTABLE_OFFSET_COMMIT], f"version {version} does not ask for a retry")
 
 
+def offset_beyond_an_unconfirmed_leader(run: Run) -> None:
+    """A client without epochs may have read that far from a successor of which the leader knows nothing."""
+    run.cluster.create_topic(INPUT, 1)
+    run.cluster.await_health(INPUT)
+    leader = run.cluster.leader(INPUT)
+
+    def error_code() -> int:
+        return max(ask(leader, "fetch", 4, replica_id=-1, topic=INPUT, fetch_offset=5, partition_max_bytes=1000)["error_code"])
+
+    run.wait(lambda: error_code() == OFFSET_OUT_OF_RANGE, "the confirmed leader refuses the offset")
+    for node in run.cluster.others(leader):
+        node.pause()
+    code = error_code()
+    for node in run.cluster.others(leader):
+        node.resume()
+    expect(code == NOT_LEADER, f"a leader whose followers are silent has answered with error {code}")
+
+
 if __name__ == "__main__":
-    sys.exit(main([Scenario(move_during_offset_fetch), Scenario(assignment_during_offset_fetch, nodes=1)]))
+    sys.exit(main([Scenario(move_during_offset_fetch), Scenario(assignment_during_offset_fetch, nodes=1),
+                   Scenario(offset_beyond_an_unconfirmed_leader)]))
