@@ -1,6 +1,7 @@
 """librdkafka in the roles of mixed_test.py. See mixed_load.py."""
 from __future__ import annotations
 
+import json
 import sys
 from typing import Any
 
@@ -25,7 +26,17 @@ def idempotent(common: Settings, session: str) -> None:
         if error.fatal():
             raise KafkaException(error)
 
-    producer = Producer({**common, "error_cb": report_fatal, "enable.idempotence": True, "message.timeout.ms": 0})
+    epochs: set[int] = set()
+
+    def report_epoch(statistics: str) -> None:
+        """librdkafka can double a record when it begins a new epoch. The log of a failed run tells whether it did."""
+        if (epoch := json.loads(statistics)["eos"]["producer_epoch"]) not in epochs:
+            epochs.add(epoch)
+            print(f"{session} has producer epoch {epoch} at record {number}", file=sys.stderr, flush=True)
+
+    number = 0
+    producer = Producer({**common, "error_cb": report_fatal, "enable.idempotence": True, "message.timeout.ms": 0,
+                         "stats_cb": report_epoch, "statistics.interval.ms": 1000})
     for number in paced(load.RECORD_PAUSE):
         value, [(topic, partition)] = load.begin_record(session, number)
         producer.produce(topic, value, partition=partition, on_delivery=report)

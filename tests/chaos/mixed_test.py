@@ -120,6 +120,7 @@ def run(world: World, faults: Sequence[Any], has_sites: bool, seconds: float, ch
     history = history_of(world.all_clients)
     sessions = {client.name: client.sessions for client in world.all_clients if client.is_transactional}
     print(f"chaos: errors: {dict(history.errors)}")
+    print((world.root / "librdkafka-idempotent.log").read_text(errors="replace"), end="")
     print(f"chaos: mixed: passed: {len(history.committed)} writes acknowledged, {len(history.aborted)} aborted, of {len(history.begun)}; "
           f"sessions: {sessions}; failed starts of the mirror: {world.mirror_restarts}")
 
