@@ -77,6 +77,8 @@ struct fetch_command {
   bool with_aborted = false;   // lists the aborted ranges, as a committed fetch does
   read_locality locality = {};
   uint64_t reader = 0; // whose share of the block cache evicted records take; 0: the node's own
+  // The caller passes on only so many bytes of a larger batch, and then fetches it again for the next part.
+  size_t part_end = SIZE_MAX;
 
   [[nodiscard]] bool lists_aborted() const { return committed || with_aborted; }
 };

@@ -62,7 +62,7 @@ newest_offsets(const std::vector<archived_groups>& objects) {
   return out;
 }
 
-// Offsets and records are uploaded independently, and the archive does not say which topics a group writes.
+// The archive says neither which topics a group writes, nor whether its offsets have waited for the uploads.
 std::string warning_of_skipped_input(std::vector<std::string> groups) {
   constexpr size_t names_max = 50;
   const auto count = groups.size();
@@ -70,10 +70,12 @@ std::string warning_of_skipped_input(std::vector<std::string> groups) {
     groups.resize(names_max);
     groups.push_back(joined("and ", count - names_max, " more in 'pessoa group list'"));
   }
-  return joined(counted(count, "group"),
-                " may be past input whose results were not uploaded: ", join(groups, ", "),
-                ". Before you start one that writes to topics, find the input of its last restored results, "
-                "and move it back there with 'pessoa group seek GROUP --topic TOPIC --to @TIME'");
+  return joined(
+      counted(count, "group"), " will continue at saved offsets: ", join(groups, ", "),
+      ". Such a group skips input only if it wrote its results to a topic that is not restored in full, "
+      "such as a compacted one, or if the cluster still had a node of release 17c1c2f or before. "
+      "In that case find the input of its last restored results, "
+      "and move it back there with 'pessoa group seek GROUP --topic TOPIC --to @TIME'");
 }
 
 void plan_archived_groups(const std::vector<archived_groups>& objects, archive_plan& plan) {

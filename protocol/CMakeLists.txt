@@ -123,5 +123,6 @@ pessoa_library(pessoa_protocol PLANTED
     transaction/transaction_coordinator_pauses.cpp
     transaction/transaction_coordinator_requests.cpp
     transaction/transaction_state.cpp
+    archive/offset_gate.cpp
   LINK pessoa_schema
   PRIVATE_LINK pessoa_re2 nlohmann_json::nlohmann_json)

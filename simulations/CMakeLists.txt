@@ -144,6 +144,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/table_application.cpp
     workload/table_input.cpp
     workload/table_worker.cpp
+    check/bucket_checks_of_offsets.cpp
   LINK pessoa_sim_core pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_streams pessoa_connect_runtime pessoa_client)
 target_compile_definitions(pessoa_sim_world PRIVATE PESSOA_PROBES) # it has probes of its own
 

@@ -2,6 +2,8 @@
 
 #include "actors/route_handles.hpp"
 #include "schema/base/crc32c.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 
 namespace pessoa::actors {
@@ -15,9 +17,10 @@ uint32_t checksum_of_offsets(byte_view encoded) {
 
 } // namespace
 
-group_saver::group_saver(const bucket_context& context, const catalog_keeper& catalogs,
+group_saver::group_saver(const bucket_context& context, const catalog_keeper& catalogs, upload_survey& survey,
                          partition_id partition, const partition_route& route)
-    : context_(&context), catalogs_(&catalogs), callbacks_(context), partition_(partition),
+    : context_(&context), catalogs_(&catalogs), survey_(&survey),
+      gate_(context.env->bucket->settings().interval), callbacks_(context), partition_(partition),
       key_(protocol::groups_key(catalogs.archive(), partition)), epoch_(route.epoch),
       coordinator_(route.coordinator) {}
 
@@ -43,7 +46,20 @@ bool group_saver::has_stored_offsets() const {
 }
 
 std::optional<error> group_saver::problem() const {
-  return catalogs_->watch().has_permit() ? attempts_.problem() : std::nullopt;
+  constexpr duration failover_time = std::chrono::minutes{1};
+  if (!catalogs_->watch().has_permit()) return std::nullopt;
+  if (auto failure = attempts_.problem()) return failure;
+  const auto blocker = gate_.blocked_by();
+  if (!blocker
+      || context_->now() - blocker->since < 2 * context_->env->bucket->settings().interval + failover_time)
+    return std::nullopt;
+  const auto* topic = context_->routes->find(blocker->partition.topic);
+  if (topic == nullptr) return std::nullopt; // the next round no longer waits for it
+  return error{ec::timed_out,
+               joined("the offsets of groups are not saved, because they wait for the uploads of ",
+                      topic->name, "/", blocker->partition.index.value(),
+                      ", which may have their results: 'pessoa bucket --topic ", topic->name,
+                      "' shows whether it lacks a leader, fails, or has an open transaction")};
 }
 
 void group_saver::read_page(std::string from) {
@@ -75,6 +91,10 @@ void group_saver::on_read(protocol::saved_groups content) {
   const auto encoded = protocol::encode_saved_groups(content);
   const auto checksum = checksum_of_offsets(encoded);
   if (only_compares_) return stored_checksum_ ? compare(checksum) : read_stored(checksum, encoded.size());
+  const bool is_new = checksum != saved_checksum_ && checksum != stored_checksum_ && !content.offsets.empty();
+  if (is_new && context_->routes->feature_level >= feature_level_4)
+    return await_uploads(std::move(content), checksum);
+  gate_.clear();
   if (checksum != saved_checksum_) return write(std::move(content), checksum);
   note_stored(checksum);
   if (context_->now() < check_due_) return end({});
@@ -89,6 +109,28 @@ void group_saver::on_read(protocol::saved_groups content) {
     end({});
   };
   context_->store().read(key_, 0, protocol::catalog_header_bytes, callbacks_.of<bytes>(std::move(on_header)));
+}
+
+void group_saver::await_uploads(protocol::saved_groups content, uint32_t checksum) {
+  survey_->request(callbacks_.of<upload_survey::outcome>(
+      [this, offsets = std::move(content.offsets), checksum](const result<upload_survey::outcome>& uploads) {
+        gate_.advance({offsets, read_at_, read_changes_}, **uploads);
+        save_passed(checksum);
+      }));
+}
+
+void group_saver::save_passed(uint32_t newest_checksum) {
+  const auto& passed = gate_.passed();
+  if (!passed) return end({});
+  protocol::saved_groups content{no_timestamp, passed->offsets};
+  const auto checksum = checksum_of_offsets(protocol::encode_saved_groups(content));
+  if (checksum != newest_checksum) { // the status goes on saying that newer ones wait
+    read_at_ = passed->at;
+    read_changes_ = passed->changes;
+  }
+  if (checksum != saved_checksum_) return write(std::move(content), checksum);
+  note_stored(checksum);
+  end({});
 }
 
 // A longer object has other offsets, so the rest of it is not needed.
@@ -140,7 +182,12 @@ void group_saver::write(protocol::saved_groups content, uint32_t checksum) {
 
 void group_saver::end(const result<void>& outcome) {
   attempts_.end(*context_, outcome);
-  if (outcome) due_ = context_->now() + context_->env->bucket->settings().interval;
+  if (!outcome) return;
+  constexpr duration waiting_pause_max = std::chrono::seconds{15};
+  const auto interval = context_->env->bucket->settings().interval;
+  const auto waiting_pause =
+      std::min(interval / protocol::offset_gate::readings_per_interval, waiting_pause_max);
+  due_ = context_->now() + (gate_.blocked_by() ? waiting_pause : interval);
 }
 
 void group_savers::advance() {
@@ -153,8 +200,10 @@ void group_savers::advance() {
         known != savers_.end() && (route.coordinator == nullptr || known->second.epoch() != route.epoch))
       savers_.erase(known);
     if (route.coordinator != nullptr)
-      savers_.try_emplace(partition, *context_, *catalogs_, partition, route).first->second.advance();
+      savers_.try_emplace(partition, *context_, *catalogs_, survey_, partition, route)
+          .first->second.advance();
   }
+  survey_.advance();
 }
 
 std::set<partition_id> group_savers::with_stored_offsets() const {

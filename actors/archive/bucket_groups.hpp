@@ -1,8 +1,10 @@
 // Saves the committed offsets of the groups that this node coordinates, one object for each partition of the offsets topic.
-// Between two writes, and without the permit, it finds out whether the bucket still has them.
+// Between two writes, and without the permit, it finds out whether the bucket still has them. New offsets wait for the
+// records that were written before them (protocol/archive/offset_gate.hpp).
 #pragma once
 
 #include "actors/archive/bucket_catalogs.hpp"
+#include "actors/archive/upload_survey.hpp"
 
 #include <map>
 #include <set>
@@ -12,8 +14,8 @@ namespace pessoa::actors {
 // For one epoch of one coordinator.
 class group_saver {
 public:
-  group_saver(const bucket_context& context, const catalog_keeper& catalogs, partition_id partition,
-              const partition_route& route);
+  group_saver(const bucket_context& context, const catalog_keeper& catalogs, upload_survey& survey,
+              partition_id partition, const partition_route& route);
 
   void advance();
   [[nodiscard]] leader_epoch epoch() const { return epoch_; }
@@ -25,6 +27,8 @@ private:
   void read_page(std::string from);
   void on_page(result<protocol::group_answer> answer);
   void on_read(protocol::saved_groups content);
+  void await_uploads(protocol::saved_groups content, uint32_t checksum);
+  void save_passed(uint32_t newest_checksum);
   void read_stored(uint32_t checksum, size_t size);
   void compare(uint32_t checksum);
   void note_stored(uint32_t checksum);
@@ -33,6 +37,8 @@ private:
 
   const bucket_context* context_;
   const catalog_keeper* catalogs_;
+  upload_survey* survey_;
+  protocol::offset_gate gate_;
   bucket_callbacks callbacks_;
   partition_id partition_;
   std::string key_;
@@ -54,7 +60,7 @@ private:
 class group_savers {
 public:
   group_savers(const bucket_context& context, const catalog_keeper& catalogs)
-      : context_(&context), catalogs_(&catalogs) {}
+      : context_(&context), catalogs_(&catalogs), survey_(context) {}
 
   void advance();
   [[nodiscard]] std::set<partition_id> with_stored_offsets() const;
@@ -63,6 +69,7 @@ public:
 private:
   const bucket_context* context_;
   const catalog_keeper* catalogs_;
+  upload_survey survey_;
   std::map<partition_id, group_saver> savers_;
 };
 

@@ -1,7 +1,6 @@
 #include "actors/archive/evicted_fetches.hpp"
 
 #include "protocol/archive/block_reads.hpp"
-#include "protocol/archive/partial_fetch.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/probes.hpp"
 
@@ -41,7 +40,7 @@ std::optional<result<fetched>> try_to_read(const evicted_fetch& fetch, const arc
     PESSOA_PROBE("fetch_served_from_bucket");
     auto out = read_from_block(fetch, *block);
     // Before the last part, another download or reading ahead would take the block's memory.
-    if (out && out->next == block->end && !protocol::needs_more_parts(fetch.command, out->batches.size()))
+    if (out && out->next == block->end && out->batches.size() <= fetch.command->part_end)
       loader.read_on(*block, fetch.command->reader);
     return out;
   }

@@ -6,6 +6,7 @@
 #include "actors/archive/guarded_store.hpp"
 #include "actors/archive/queued_store.hpp"
 #include "actors/archive/unsaved_groups.hpp"
+#include "actors/archive/upload_answers.hpp"
 #include "actors/archive/upload_slots.hpp"
 
 #include <map>
@@ -97,6 +98,7 @@ public:
   [[nodiscard]] bool may_evict() const { return access().may_upload && !store_.announced_expiry(); }
   [[nodiscard]] unsaved_groups& groups() { return groups_; }
   [[nodiscard]] const unsaved_groups& groups() const { return groups_; }
+  [[nodiscard]] upload_answers& survey_answers() { return survey_answers_; }
 
   // Of the bucket actor; null until that has started.
   [[nodiscard]] std::shared_ptr<const bucket_status> status() const {
@@ -126,6 +128,7 @@ private:
   queued_store store_;
   guarded_store guard_;
   unsaved_groups groups_;
+  upload_answers survey_answers_;
   mutable std::mutex mutex_;
   bucket_access access_;
   std::shared_ptr<const bucket_status> status_;

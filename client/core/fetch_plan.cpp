@@ -346,11 +346,13 @@ void fetch_plan::note_end(part& p, const fetched& answer, instant now) {
   compare_with_leader_end(p);
 }
 
-bool fetch_plan::part_arrived(uint64_t id, instant now) {
+bool fetch_plan::part_arrived(uint64_t id, instant now, bool downloading) {
   const auto found = asked_.find(id);
   if (found == asked_.end()) return false;
   auto& p = parts_.at(found->second);
   if (p.asked_target.follower) p.silent_at = now + settings_.wait + replica_choice::silence_max;
+  if (downloading && !p.downloading_since) p.downloading_since = now; // the earlier parts have come in time
+  note_download(p, fetched{.downloading = downloading}, now);
   line_up(p);
   return true;
 }

@@ -142,7 +142,8 @@ public:
   // The log has lost its records from `offset` on, which the reader had passed.
   void truncated(const topic_partition& at, int64_t offset);
   // A part of a large batch has come, so the node is not silent. Returns whether the rest is still wanted.
-  bool part_arrived(uint64_t id, instant now);
+  // `downloading`: instead of the part, the node has said that it is still to come from the bucket.
+  bool part_arrived(uint64_t id, instant now, bool downloading = false);
   // It could not be asked at all.
   effect not_asked(uint64_t id, const error& why, instant now, random_source& random);
   // Asks again at once where a pause was on: connections or leaders have changed.

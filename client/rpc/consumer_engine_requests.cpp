@@ -154,7 +154,7 @@ void consumer_engine::take_outcome(const call_ptr& call, const result<fetched>& 
                                    fetch_plan::effect& effect) {
   std::unique_lock lock{mutex_};
   if (outcome.ok() && !call->parts.empty()) {
-    if (closed_ || !plan_.part_arrived(call->question, cluster_->now())) return;
+    if (closed_ || !plan_.part_arrived(call->question, cluster_->now(), outcome->downloading)) return;
     lock.unlock();
     if (!outcome->downloading) return fetch_one(call);
     auto pause = cluster_->loop().timer().afterDelay(part_download_pause.count() * kj::NANOSECONDS);

@@ -1,5 +1,6 @@
 #include "node/peer/dispatch.hpp"
 
+#include "actors/archive/upload_questions.hpp"
 #include "actors/events.hpp"
 #include "actors/peer/peer_spawner.hpp"
 #include "actors/queue/queue_calls.hpp"
@@ -33,6 +34,10 @@ public:
       return actors::deliver_transaction_message(*env_, std::move(*message));
     if (auto* message = std::get_if<peer::queue_message>(&word->what))
       return actors::deliver_queue_message(*env_, word->from.node, std::move(*message));
+    if (const auto* question = std::get_if<peer::ask_uploads>(&word->what))
+      return actors::answer_upload_question(*env_, word->from.node, *question);
+    if (auto* answer = std::get_if<peer::uploads_told>(&word->what))
+      return actors::deliver_upload_answer(*env_, word->from.node, std::move(*answer));
     auto* replication = std::get_if<peer::replica_message>(&word->what);
     if (replication == nullptr) return caf::anon_send(controller_, word);
     auto routes = env_->routes->load();

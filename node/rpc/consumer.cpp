@@ -6,7 +6,6 @@
 #include "node/rpc/queue_work.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
-#include "protocol/archive/partial_fetch.hpp"
 #include "schema/wire/cancellation.hpp"
 
 namespace pessoa::node {
@@ -317,9 +316,8 @@ private:
 
   [[nodiscard]] std::shared_ptr<actors::fetch_command>
   command_for(const fetch_request& request, size_t readers = 1, std::optional<size_t> part_at = {}) const {
-    auto command = part_at
-                       ? protocol::make_partial_fetch<actors::fetch_command>(*part_at + rpc_part_bytes_max)
-                       : std::make_shared<actors::fetch_command>();
+    auto command = std::make_shared<actors::fetch_command>();
+    if (part_at) command->part_end = *part_at + rpc_part_bytes_max;
     command->from = request.from;
     command->epoch_before = request.epoch_before;
     command->bytes_max = caller_->to.read_allowance(request.bytes_max, readers);

@@ -14,6 +14,7 @@
 #include "schema/records/controller_requests.hpp"
 #include "schema/records/queue_messages.hpp"
 #include "schema/records/transaction_messages.hpp"
+#include "schema/records/upload_messages.hpp"
 
 #include <optional>
 #include <variant>
@@ -222,14 +223,14 @@ using replica_message = std::variant<replica_fetch, replica_data, replica_diverg
                                      replica_progress, replica_confirm>;
 
 using message = std::variant<raft_message, ask_controller, controller_answered, replica_message,
-                             leader_history, transaction_message, queue_message>;
+                             leader_history, transaction_message, queue_message, ask_uploads, uploads_told>;
 
 // The two connections in each direction, so that bulk data never delays a sign of life.
 enum class lane : uint8_t { control, data };
 [[nodiscard]] inline lane lane_of(const message& what) {
-  const bool bulk = std::holds_alternative<replica_message>(what)
-                    || std::holds_alternative<transaction_message>(what)
-                    || std::holds_alternative<queue_message>(what);
+  const bool bulk =
+      std::holds_alternative<replica_message>(what) || std::holds_alternative<transaction_message>(what)
+      || std::holds_alternative<queue_message>(what) || std::holds_alternative<uploads_told>(what);
   return bulk ? lane::data : lane::control;
 }
 

@@ -77,6 +77,8 @@ struct PeerMessage {
     leaderHistory @15 :LeaderHistory;
     transaction @16 :TransactionMessage;
     queue @17 :QueueMessage;
+    askUploads @18 :AskUploads;
+    uploadsTold @19 :UploadsTold;
   }
 }
 
@@ -343,3 +345,9 @@ struct PartitionClaimed { claim @0 :Int64; settings @1 :List(Client.Setting); pr
 struct ClaimsChecked { ended @0 :List(Int64); settings @1 :List(Client.Setting); }
 struct QueueConfigured { settings @0 :List(Client.Setting); topics @1 :List(Text); isConsumerGroup @2 :Bool; }
 struct PartitionBounds { logStart @0 :Int64; highWatermark @1 :Int64; }
+
+# -- surveys of uploads, at feature level 4 ---
+
+struct AskUploads { process @0 :UInt64; round @1 :UInt64; }
+struct UploadProgress { partition @0 :PartitionKey; end @1 :Int64; uploaded @2 :Int64; }
+struct UploadsTold { asked @0 :AskUploads; led @1 :List(UploadProgress); }

@@ -10,6 +10,7 @@
 #include "schema/wire/peer_flat.hpp"
 #include "schema/wire/peer_queue_codec.hpp"
 #include "schema/wire/peer_transaction_codec.hpp"
+#include "schema/wire/peer_upload_codec.hpp"
 
 #include <kj/io.h>
 
@@ -238,6 +239,8 @@ struct message_writer {
   void operator()(const peer::replica_message& m) { std::visit(*this, m); }
   void operator()(const peer::transaction_message& m) { write_transaction_message(m, out.initTransaction()); }
   void operator()(const peer::queue_message& m) { batches = write_queue_message(m, out.initQueue()); }
+  void operator()(const peer::ask_uploads& m) { write_ask_uploads(m, out.initAskUploads()); }
+  void operator()(const peer::uploads_told& m) { write_uploads_told(m, out.initUploadsTold()); }
 
   void operator()(const peer::vote_request& m) {
     auto& [term, last_term, log_end, pre, transfer] = m;
@@ -777,6 +780,12 @@ result<peer::message> read_message(PeerMessage::Reader in, bytes batches) {
   }
   case PeerMessage::QUEUE: {
     PESSOA_TRY(auto message, read_queue_message(in.getQueue(), std::move(batches)));
+    return peer::message{std::move(message)};
+  }
+  case PeerMessage::ASK_UPLOADS:
+    return peer::message{read_ask_uploads(in.getAskUploads())};
+  case PeerMessage::UPLOADS_TOLD: {
+    PESSOA_TRY(auto message, read_uploads_told(in.getUploadsTold()));
     return peer::message{std::move(message)};
   }
   case PeerMessage::SNAPSHOT_PART:

@@ -44,6 +44,7 @@ void bucket_checks::look_at(const protocol::partition_leader& leader, const node
   epoch = {&on, leader.begin(), leader.log_start(), std::max(epoch.last_stable, leader.last_stable()),
            leader.high_watermark()};
   known.passed = std::max(known.passed, leader.log_start());
+  note_growth(leader.key(), leader.high_watermark(), on);
 }
 
 bucket_checks::leadership bucket_checks::newest_leader(const partition_key& key) const {
@@ -100,7 +101,8 @@ void bucket_checks::look_at_replica(const node_place& node, const partition_key&
 // -- objects on their way ---
 
 void bucket_checks::sent(const bucket_change& change) {
-  if (change.is == bucket_change::kind::remove || !is_key_of_partition(change.key)) return;
+  if (change.is == bucket_change::kind::remove) return;
+  if (!is_key_of_partition(change.key)) return look_at_offsets(change);
   const auto object = parse_object(change.key, change.content);
   if (!object) return world_.fail(committed, change.key + " is malformed: " + object.error().message);
   const auto& header = object->header;

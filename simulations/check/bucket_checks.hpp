@@ -7,6 +7,7 @@
 #include "simulations/world/world.hpp"
 
 #include <array>
+#include <tuple>
 
 namespace pessoa::actors {
 struct routing_snapshot;
@@ -32,7 +33,8 @@ public:
   static constexpr const char* uploads = "uploads_catch_up";
   static constexpr const char* leaks = "the_bucket_leaks_nothing";
   static constexpr const char* memory = "bucket_memory_is_bounded";
-  static constexpr std::array<std::pair<const char*, const char*>, 12> all{{
+  static constexpr const char* offsets = "saved_offsets_follow_uploads";
+  static constexpr std::array<std::pair<const char*, const char*>, 13> all{{
       {evicted, "the bucket has each replica's records from the log start to the local start"},
       {last_copies, "no replica gives up records unless its node has just had them intact in a sound store"},
       {deletions,
@@ -48,6 +50,7 @@ public:
       {leaks,
        "then it has only paths, abandoned objects, one catalog, the groups' offsets and signs of life"},
       {memory, "a node holds no more for the bucket than its setting allows"},
+      {offsets, "a group's offset is saved only when the bucket has all that was committed before it"},
   }};
 
   // The leader of the highest epoch, at its last step.
@@ -73,12 +76,18 @@ public:
 private:
   // Epochs in the order of their history: by how often the disks have gone back, then by number.
   using epoch_id = std::pair<int, leader_epoch>;
+  struct growth_step {
+    uint64_t step = 0; // in the order of all partitions
+    offset high_watermark{0};
+  };
   struct partition {
     std::map<epoch_id, leadership> epochs;
     offset passed{0};                                    // the highest log start of any leader
     archived_partition objects;                          // in the bucket now
     std::map<protocol::object_number, epoch_id> writers; // of those
     std::set<protocol::object_number> abandoned;         // ever
+    std::vector<growth_step> growth;
+    bool was_local = false; // its topic has uploaded nothing at some time
   };
   // At the previous look.
   struct replica {
@@ -101,6 +110,9 @@ private:
   [[nodiscard]] std::optional<std::string> find_harm(const node_place& node, const partition_key& key,
                                                      offset from, offset end, const replica& before) const;
   void sent(const bucket_change& change);
+  void note_growth(const partition_key& key, offset high_watermark, const node_place& on);
+  void look_at_offsets(const bucket_change& change);
+  void require_uploads(const actors::routing_snapshot& routes, uint64_t step, const bucket_change& change);
   void look_at_successor(const partition& of, const protocol::object_header& next);
   void applied(const bucket_change& change, bool existed);
   void created(const bucket_change& change);
@@ -128,7 +140,9 @@ private:
   std::map<std::pair<std::string, uint32_t>, epoch_id> senders_;      // by the key and checksum of an object
   std::map<std::pair<std::string, std::string>, world_time> read_at_; // of an intact object, by node and key
   std::set<std::string> late_keys_;                                   // that a late request has changed
-  int returns_ = 0;                                                   // of the disks to older copies
+  std::set<std::tuple<std::string, partition_key, offset>> sent_offsets_; // with their group
+  uint64_t growth_steps_ = 0;
+  int returns_ = 0; // of the disks to older copies
   bool is_copy_ = false, saw_eviction_ = false;
 };
 

@@ -59,7 +59,7 @@ class BucketRestore(RestoreWorld):
         for pattern in ("topic prices is left out: it is compacted", "topic idle has no object", "group 'ahead' was beyond",
                         "queues, .* are left out", "retention goes on in 1 topic.*--no-retention", "repeat recent deletions",
                         "only the headers and lengths",
-                        "2 groups may be past input .*'ahead', 'billing'.*pessoa group seek"):
+                        "2 groups will continue .*'ahead', 'billing'.*compacted.*pessoa group seek"):
             self.assert_note(report, pattern)
         after = self.describe("orders")
         self.assertEqual([after[key] for key in ("id", "config")], [before[key] for key in ("id", "config")])
@@ -79,6 +79,59 @@ class BucketRestore(RestoreWorld):
         self.assertEqual(self.describe("orders")["config"]["retention.ms"], "86400000")
         self.restore("--no-retention")
         self.assertEqual(self.describe("orders")["config"]["retention.ms"], "-1")
+
+    def test_offsets_wait_for_the_results_of_all_nodes_and_then_follow_them(self):
+        def offsets_wait():
+            return any(lack["kind"] == "group_offsets" for lack in self.status()["waiting"])
+
+        self.new_cluster(3)
+        self.ok("topic", "create", "orders", "-p", "1")
+        self.ok("topic", "create", "bills", "-p", "3")
+        self.produce("orders", ["a", "b", "c"])
+        self.commit("billing", "orders", 1)
+        self.await_uploads("orders", "bills")
+        self.await_object("groups", b"billing")
+        self.until(lambda: not offsets_wait(), "the offsets are saved")
+
+        # Uploads stop at an open transaction.
+        producer = self.producer(**{"transactional.id": "slow"})
+        producer.init_transactions(PATIENCE)
+        producer.begin_transaction()
+        producer.produce("bills", "open", partition=1)
+        producer.flush(PATIENCE)
+        self.write("bills", [(None, "result of b")], partition=1)
+        self.commit("billing", "orders", 2)
+        for _ in range(6):  # each takes an interval
+            self.produce("orders", ["later"])
+            self.await_ends("orders")
+        self.assertTrue(offsets_wait())
+
+        producer.commit_transaction(PATIENCE)
+        self.until(lambda: not offsets_wait(), "the offsets follow the results")
+        self.new_cluster()
+        self.restore()
+        self.assertEqual(self.committed("billing"), [2])
+        self.assertIn("result of b", self.lines("bills"))
+
+    def test_a_restored_group_is_not_past_input_whose_results_are_lost(self):
+        self.small_archive()
+        self.ok("topic", "create", "bills", "-p", "1")
+        self.commit("billing", "orders", 1)
+        self.await_uploads("bills")
+        self.await_object("groups", b"billing")
+        producer = self.producer(**{"transactional.id": "slow"})
+        producer.init_transactions(PATIENCE)
+        producer.begin_transaction()
+        producer.produce("bills", "open", partition=0)
+        producer.flush(PATIENCE)
+        self.produce("bills", ["result of b"])
+        self.commit("billing", "orders", 2)
+        for _ in range(6):  # each takes an interval
+            self.produce("orders", ["later"])
+            self.await_ends("orders")
+        self.new_cluster()
+        self.restore()
+        self.assertEqual((self.committed("billing"), self.lines("bills")), ([1], []))
 
     def test_a_restored_cluster_goes_on_and_is_restored_again(self):
         self.small_archive()

@@ -378,6 +378,22 @@ TEST_CASE("fetch plan: a download is not the end, and a slow one is among the tr
   CHECK(plan.troubles().empty());
 }
 
+TEST_CASE("fetch plan: a slow download between the parts of a batch is among the troubles",
+          "[client][consumer]") {
+  fetch_plan plan{{}};
+  const instant now{1s};
+  plan.assign(partitions(1));
+  plan.seek(t0, 7);
+  const auto id = plan.questions(now).at(0).id;
+  REQUIRE(plan.part_arrived(id, now + 60s, true));
+  CHECK(plan.troubles().empty());
+  REQUIRE(plan.part_arrived(id, now + 120s, true));
+  REQUIRE(plan.troubles().size() == 1);
+  CHECK_THAT(plan.troubles().front(), Catch::Contains("offset 7 have not come from the bucket"));
+  REQUIRE(plan.part_arrived(id, now + 121s, false));
+  CHECK(plan.troubles().empty());
+}
+
 TEST_CASE("fetch plan: a partition is at its end as of the fetch that reached the stable end",
           "[client][consumer]") {
   fetch_plan plan{{}};

@@ -61,6 +61,7 @@ pessoa_test(protocol
     topic_pattern_test.cpp
     voter_choice_test.cpp
     unacknowledged_batches_test.cpp
+    saved_offset_gate_test.cpp
   LINK pessoa_protocol)
 pessoa_compile_alone(compaction_test.cpp partition_fetch_test.cpp partition_refusal_test.cpp stale_replicas_test.cpp)
 target_compile_definitions(test_protocol PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

@@ -120,6 +120,8 @@ std::vector<peer::message> one_of_each_message() {
       peer::queue_message{1, 5, peer::queue_answer{peer::queue_configured{{{"a", "1"}}, {"jobs"}, true}}},
       peer::queue_message{1, 7, peer::queue_answer{peer::partition_bounds{offset{3}, offset{9}}}},
       peer::queue_message{1, 8, error{ec::not_leader, "elsewhere"}},
+      peer::ask_uploads{77, 3},
+      peer::uploads_told{{77, 3}, {{key, peer::upload_progress{offset{9}, offset{4}}}}},
       peer::snapshot_part{leader_epoch{5}, offset{90}, leader_epoch{4}, 5000, 1000, some_batches(1000), 13},
       peer::snapshot_answer{leader_epoch{5}, offset{90}, 2000, 13},
       peer::controller_answered{8, {ec::topic_exists, "'orders' exists"}, {}},
@@ -202,7 +204,7 @@ TEST_CASE("peer codec: every kind of message survives its bytes", "[schema][peer
       messages.size()
       == std::variant_size_v<
              peer::
-                 raft_message> + std::variant_size_v<peer::replica_message> + std::variant_size_v<controller_request> + std::variant_size_v<peer::transaction_message::content> + std::variant_size_v<peer::queue_request> + std::variant_size_v<peer::queue_answer> + 5);
+                 raft_message> + std::variant_size_v<peer::replica_message> + std::variant_size_v<controller_request> + std::variant_size_v<peer::transaction_message::content> + std::variant_size_v<peer::queue_request> + std::variant_size_v<peer::queue_answer> + 7);
   for (auto& message : messages) {
     CAPTURE(message.index());
     auto parts = wire::encode_peer(message);

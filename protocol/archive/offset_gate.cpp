@@ -1,0 +1,70 @@
+#include "protocol/archive/offset_gate.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <string_view>
+#include <utility>
+
+namespace pessoa::protocol {
+
+namespace {
+
+constexpr offset unknown_log_end{INT64_MAX};
+
+// A later end stands in for an unknown one, and a lower one means that the log has lost the rest.
+void drop_uploaded_ends(std::map<partition_key, offset>& ends, const surveyed_uploads& uploads) {
+  for (auto next = ends.begin(); next != ends.end();) {
+    const auto found = uploads.find(next->first);
+    bool is_over = found == uploads.end();
+    if (!is_over && found->second) {
+      next->second = std::min(next->second, found->second->end);
+      is_over = found->second->uploaded >= next->second;
+    }
+    next = is_over ? ends.erase(next) : std::next(next);
+  }
+}
+
+void limit_saved_offsets(std::vector<saved_offset>& older, const std::vector<saved_offset>& newest) {
+  std::map<std::pair<std::string_view, partition_key>, const saved_offset*> limits;
+  for (const auto& one : newest)
+    limits[{one.group, one.partition}] = &one;
+  std::vector<saved_offset> kept;
+  for (const auto& one : older)
+    if (const auto limit = limits.find({one.group, one.partition}); limit != limits.end())
+      kept.push_back(limit->second->next < one.next ? *limit->second : one);
+  older = std::move(kept);
+}
+
+} // namespace
+
+void offset_gate::advance(offsets_reading newest, const surveyed_uploads& uploads) {
+  auto& added = waiting_.emplace_back(waiting_reading{std::move(newest), {}});
+  for (const auto& entry : uploads)
+    added.ends.emplace(entry.first, unknown_log_end);
+  for (auto& one : waiting_)
+    drop_uploaded_ends(one.ends, uploads);
+
+  const auto current = added.reading.offsets;
+  while (!waiting_.empty() && waiting_.front().ends.empty()) {
+    passed_ = std::move(waiting_.front().reading);
+    waiting_.pop_front();
+  }
+  if (passed_) limit_saved_offsets(passed_->offsets, current);
+
+  const auto count = waiting_.size();
+  if (count > size_t{readings_per_interval} + 1
+      || (count > 1 && waiting_.back().reading.at - waiting_[count - 2].reading.at < spacing_))
+    waiting_.pop_back();
+}
+
+void offset_gate::clear() {
+  waiting_.clear();
+  passed_.reset();
+}
+
+std::optional<offset_gate::blocker> offset_gate::blocked_by() const {
+  if (waiting_.empty()) return std::nullopt;
+  return blocker{waiting_.front().ends.begin()->first, waiting_.front().reading.at};
+}
+
+} // namespace pessoa::protocol

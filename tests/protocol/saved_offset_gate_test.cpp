@@ -1,0 +1,88 @@
+#include "protocol/archive/offset_gate.hpp"
+
+#include "tests/protocol/metadata_fixture.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+namespace pessoa::protocol {
+
+namespace {
+
+struct saved_offset_gate_fixture {
+  const partition_key input{topic_id{raw_id(1)}, partition_id{0}};
+  const partition_key output{topic_id{raw_id(2)}, partition_id{0}};
+  offset_gate gate{std::chrono::seconds{40}};
+
+  static instant at(int64_t seconds) { return instant{} + std::chrono::seconds{seconds}; }
+  [[nodiscard]] offsets_reading reading(int64_t seconds, int64_t next) const {
+    return {{{"billing", input, offset{next}}}, at(seconds)};
+  }
+  [[nodiscard]] surveyed_uploads results(int64_t end, int64_t uploaded) const {
+    return {{output, peer::upload_progress{offset{end}, offset{uploaded}}}};
+  }
+  [[nodiscard]] int64_t passed() const {
+    return gate.passed() ? gate.passed()->offsets.at(0).next.value() : -1;
+  }
+};
+
+} // namespace
+
+#define SAVED_OFFSETS_TEST(name)                                                                             \
+  TEST_CASE_METHOD(saved_offset_gate_fixture, "saved offsets: " name, "[bucket]")
+
+SAVED_OFFSETS_TEST("they pass when the bucket has all earlier records") {
+  gate.advance(reading(0, 10), results(5, 5));
+  CHECK(passed() == 10);
+  CHECK(!gate.blocked_by());
+  gate.advance(reading(40, 20), results(9, 8));
+  CHECK(passed() == 10);
+  REQUIRE(gate.blocked_by());
+  CHECK(gate.blocked_by()->partition == output);
+  gate.advance(reading(41, 21), results(10, 9));
+  CHECK(passed() == 20);
+  gate.advance(reading(42, 22), results(10, 10));
+  CHECK(passed() == 22);
+  CHECK(!gate.blocked_by());
+}
+
+SAVED_OFFSETS_TEST("behind uploads that always lag, they are at most a quarter of an interval older") {
+  for (int64_t now = 1; now < 300; ++now) {
+    const auto uploaded = now > 40 ? now - 40 : 0;
+    gate.advance(reading(now, now), results(now, uploaded));
+    REQUIRE(passed() <= uploaded);
+    REQUIRE(passed() >= uploaded - 10);
+  }
+}
+
+SAVED_OFFSETS_TEST("a partition without a leader holds them back, and is named") {
+  for (int64_t now = 0; now < 200; now += 10)
+    gate.advance(reading(now, 10), {{output, std::nullopt}});
+  CHECK(passed() == -1);
+  REQUIRE(gate.blocked_by());
+  CHECK(gate.blocked_by()->since == at(0));
+  gate.advance(reading(200, 30), results(7, 6));
+  CHECK(passed() == -1);
+  gate.advance(reading(201, 40), results(9, 7));
+  CHECK(passed() == 10);
+}
+
+SAVED_OFFSETS_TEST("lost records and deleted topics are not waited for") {
+  gate.advance(reading(0, 10), results(9, 4));
+  SECTION("lost") { gate.advance(reading(1, 10), results(4, 4)); }
+  SECTION("deleted") { gate.advance(reading(1, 10), {}); }
+  CHECK(passed() == 10);
+  CHECK(!gate.blocked_by());
+}
+
+SAVED_OFFSETS_TEST("an older reading undoes no seek and no deletion") {
+  gate.advance(reading(0, 10), results(5, 0));
+  gate.advance(reading(1, 3), results(9, 5));
+  CHECK(passed() == 3);
+  gate.advance({{}, at(2)}, results(9, 5));
+  REQUIRE(gate.passed());
+  CHECK(gate.passed()->offsets.empty());
+}
+
+} // namespace pessoa::protocol
