@@ -4,6 +4,7 @@
 #include "schema/base/assert.hpp"
 #include "schema/seams/io_loop_events_posix.hpp"
 
+#include <atomic>
 #include <cerrno>
 #include <linux/magic.h>
 #include <mutex>
@@ -16,11 +17,20 @@ namespace pessoa::node {
 
 namespace {
 
+// The kernel or a filter does not allow the operation.
+bool is_refusal(int number) {
+  return number == EINVAL || number == EPERM || number == EACCES || number == ENOSYS || number == EOPNOTSUPP;
+}
+
+void tell_of_threads(log_sink& log, const std::string& why) {
+  log.info("storage", "threads write the journal, which makes small commits slower: " + why);
+}
+
 class ring_writer final : public persistence::async_writer, private kj::TaskSet::ErrorHandler {
 public:
   // `ring` may be null.
-  ring_writer(io_loop& loop, std::string directory, std::unique_ptr<write_ring> ring)
-      : directory_(std::move(directory)), loop_(&loop), ring_(std::move(ring)) {
+  ring_writer(io_loop& loop, std::string directory, std::unique_ptr<write_ring> ring, log_sink& log)
+      : directory_(std::move(directory)), log_(log), loop_(&loop), ring_(std::move(ring)) {
     run_on(loop, [this, &loop] {
       timer_ = &loop.timer();
       tasks_.emplace(static_cast<kj::TaskSet::ErrorHandler&>(*this));
@@ -43,13 +53,17 @@ public:
     });
   }
 
-  [[nodiscard]] bool can_write() const override { return ring_ != nullptr; }
+  [[nodiscard]] bool can_write() const override { return ring_ != nullptr && !refused_; }
 
   bool start(persistence::random_file& file, uint64_t position, byte_view blocks,
              std::function<void()> ended) override {
     const int descriptor = file.descriptor_to_write();
     const std::lock_guard lock{ring_mutex_};
-    if (!ring_ || descriptor < 0 || !ring_->submit(descriptor, position, blocks)) return false;
+    if (!can_write() || descriptor < 0) return false;
+    if (const int number = ring_->submit(descriptor, position, blocks); number != 0) {
+      if (!is_temporary_ring_error(number)) leave_to_threads(number);
+      return false;
+    }
     running_bytes_ = blocks.size();
     ended_ = std::move(ended);
     return true;
@@ -101,12 +115,23 @@ private:
     const auto bytes = std::exchange(running_bytes_, std::nullopt);
     if (!bytes) return false;
     const auto written = ring_->take_result();
-    outcome_ = {};
-    if (std::cmp_not_equal(written, *bytes))
-      outcome_ =
-          error{ec::storage_failed, "write and sync in " + directory_ + ": "
-                                        + std::generic_category().message(written < 0 ? -written : EIO)};
+    outcome_ = std::cmp_equal(written, *bytes) ? result<void>{} : result<void>{failure_of(written)};
+    if (is_refusal(-written)) leave_to_threads(-written);
     return true;
+  }
+
+  // If a fault of the disk has cut a write short, its repetition meets that fault.
+  [[nodiscard]] error failure_of(int32_t written) const {
+    const auto what = "write and sync in " + directory_ + ": ";
+    if (written >= 0) return {ec::unknown_result, what + "only a part was written"};
+    const bool may_repeat = is_temporary_ring_error(-written) || is_refusal(-written);
+    return {may_repeat ? ec::unknown_result : ec::storage_failed,
+            what + std::generic_category().message(-written)};
+  }
+
+  void leave_to_threads(int number) {
+    refused_ = true;
+    tell_of_threads(log_, "io_uring has refused a write (" + std::generic_category().message(number) + ")");
   }
 
   // Commits would stop unnoticed.
@@ -115,6 +140,8 @@ private:
   }
 
   const std::string directory_;
+  log_sink& log_;
+  std::atomic<bool> refused_{false};
 
   std::mutex loop_mutex_;
   io_loop* loop_; // under it; null once it is closed
@@ -135,19 +162,16 @@ private:
 
 std::unique_ptr<persistence::async_writer> make_async_writer(io_loop& loop, const std::string& directory,
                                                              log_sink& log) {
-  const auto tell = [&log](const std::string& why) {
-    log.info("storage", "threads write the journal, which makes small commits slower: " + why);
-  };
   // Others may copy blocks on write, so that no space can be reserved, or need the network even to start a write.
   struct statfs about {};
   if (::statfs(directory.c_str(), &about) != 0
       || (about.f_type != EXT4_SUPER_MAGIC && about.f_type != XFS_SUPER_MAGIC)) {
-    tell(directory + " is neither on ext4 nor on XFS");
+    tell_of_threads(log, directory + " is neither on ext4 nor on XFS");
     return nullptr;
   }
   auto ring = write_ring::open();
-  if (!ring) tell("io_uring is not available (" + ring.error().message + ")");
-  return std::make_unique<ring_writer>(loop, directory, ring ? std::move(*ring) : nullptr);
+  if (!ring) tell_of_threads(log, "io_uring is not available (" + ring.error().message + ")");
+  return std::make_unique<ring_writer>(loop, directory, ring ? std::move(*ring) : nullptr, log);
 }
 
 } // namespace pessoa::node

@@ -1,5 +1,6 @@
 #include "node/set_aside_reader.hpp"
 
+#include "persistence/commit/journal_recovery.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/log/set_aside.hpp"
 #include "protocol/archive/object_format.hpp"
@@ -96,17 +97,40 @@ result<void> visit_block(const bytes& data, const protocol::block_entry& entry,
   return {};
 }
 
-result<set_aside_summary> read_entry(const set_aside_store& store, const set_aside_store::entry& entry,
-                                     const set_aside_visitor& visit) {
-  set_aside_summary out{entry.name, store.topic_of(entry), entry.key.index};
+// Returns how many bytes are damaged.
+using batch_source = std::function<result<uint64_t>(const persistence::batch_visitor&)>;
+
+result<set_aside_summary> read_records(const batch_source& read, set_aside_summary out,
+                                       const set_aside_visitor& visit) {
   transaction_outcomes outcomes;
-  PESSOA_CHECK(
-      store.read(entry, [&](const batch_header& header, byte_view batch) { outcomes.add(header, batch); }));
-  PESSOA_TRY(auto damaged, store.read(entry, [&](const batch_header& header, byte_view batch) {
-    visit_batch(header, batch, outcomes.of(header), visit, out);
-  }));
+  PESSOA_CHECK(read([&](const batch_header& header, byte_view batch) { outcomes.add(header, batch); }));
+  PESSOA_TRY(auto damaged, read([&](const batch_header& header, byte_view batch) {
+               visit_batch(header, batch, outcomes.of(header), visit, out);
+             }));
   out.damaged_bytes += damaged;
   return out;
+}
+
+result<set_aside_summary> read_entry(const set_aside_store& store, const set_aside_store::entry& entry,
+                                     const set_aside_visitor& visit) {
+  return read_records([&](const persistence::batch_visitor& each) { return store.read(entry, each); },
+                      {entry.name, store.topic_of(entry), entry.key.index}, visit);
+}
+
+result<set_aside_summary> read_partition(persistence::storage_env& disk, const std::string& data,
+                                         const partition_key& key, const set_aside_visitor& visit) {
+  // For its lock: a running node changes the files.
+  PESSOA_TRY(const auto directory, persistence::data_directory::open(disk, data));
+  PESSOA_TRY(auto journal, persistence::journal_recovery::read(disk, directory->journal_path()));
+  const auto frames = journal.take(key);
+  set_aside_summary out{to_string(key), to_string(key.topic), key.index};
+  out.journal_is_damaged = frames.damage || !frames.lost.empty() || journal.dropped();
+  const auto folder = directory->partition_path(key);
+  return read_records(
+      [&](const persistence::batch_visitor& each) {
+        return persistence::read_intact_batches(disk, folder, key, frames, each);
+      },
+      std::move(out), visit);
 }
 
 } // namespace
@@ -135,6 +159,8 @@ result<set_aside_summary> read_set_aside(const std::string& data, std::string fi
   auto name = file.substr(file.rfind('/') + 1);
   for (auto& entry : store.entries())
     if (entry.name == name) return read_entry(store, entry, visit);
+  if (const auto key = persistence::parse_partition_name(name))
+    return read_partition(*disk, data, *key, visit);
   return error{ec::not_found, "nothing is set aside as " + pessoa::quoted(name)
                                   + ": 'pessoa set-aside --data " + data + "' lists the names"};
 }

@@ -17,6 +17,7 @@ struct set_aside_summary {
   uint64_t aborted_records = 0; // left out, also of `records`
   // Of transactions whose marker is not in the file. They get the header pessoa.transaction=undecided.
   uint64_t undecided_records = 0;
+  bool journal_is_damaged = false; // only of a partition's folder
 };
 
 using set_aside_visitor =
@@ -24,7 +25,8 @@ using set_aside_visitor =
 
 // Errors: invalid_argument (no data directory), those of reading.
 result<std::vector<set_aside_summary>> list_set_aside(const std::string& data);
-// `file` is a name from the list, or its path. Errors: as above, and not_found.
+// `file` is a name from the list, or its path. Or it is the folder of a partition, which is read together with the journal;
+// then the node must not run, and the topic is named by its id. Errors: as above, not_found and directory_in_use.
 result<set_aside_summary> read_set_aside(const std::string& data, std::string file,
                                          const set_aside_visitor& visit);
 // Of an object that was downloaded from the bucket. It names its topic by the id. Errors: corrupt_data, unsupported_version.

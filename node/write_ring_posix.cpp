@@ -28,6 +28,10 @@ std::span<uint8_t> map_ring(int ring, size_t bytes, off_t part) {
 
 } // namespace
 
+bool is_temporary_ring_error(int number) {
+  return number == EINTR || number == EAGAIN || number == ENOMEM || number == EBUSY || number == ECANCELED;
+}
+
 result<std::unique_ptr<write_ring>> write_ring::open() {
   io_uring_params layout{};
   const auto ring = static_cast<int>(::syscall(SYS_io_uring_setup, 1U, &layout));
@@ -57,7 +61,7 @@ write_ring::~write_ring() {
 uint32_t& write_ring::counter(uint32_t place) const { return *reinterpret_cast<uint32_t*>(&queues_[place]); }
 
 // The queue has one place, which names the only entry from the start.
-bool write_ring::submit(int file, uint64_t position, byte_view data) {
+int write_ring::submit(int file, uint64_t position, byte_view data) {
   io_uring_sqe request{};
   request.opcode = IORING_OP_WRITE;
   request.rw_flags = RWF_DSYNC;
@@ -68,9 +72,10 @@ bool write_ring::submit(int file, uint64_t position, byte_view data) {
   std::memcpy(entries_.data(), &request, sizeof request);
   const std::atomic_ref tail{counter(layout_.sq_off.tail)};
   ++tail;
-  if (::syscall(SYS_io_uring_enter, ring_.get(), 1U, 0U, 0U, nullptr, size_t{0}) == 1) return true;
+  const auto taken = ::syscall(SYS_io_uring_enter, ring_.get(), 1U, 0U, 0U, nullptr, size_t{0});
+  if (taken == 1) return 0;
   --tail;
-  return false;
+  return taken < 0 ? errno : EAGAIN;
 }
 
 bool write_ring::has_result() const {
@@ -81,7 +86,7 @@ int32_t write_ring::take_result() {
   while (!has_result()) {
     const auto waited =
         ::syscall(SYS_io_uring_enter, ring_.get(), 0U, 1U, IORING_ENTER_GETEVENTS, nullptr, size_t{0});
-    PESSOA_ASSERT(waited >= 0 || errno == EINTR, errno);
+    PESSOA_ASSERT(waited >= 0 || is_temporary_ring_error(errno), errno);
   }
   const std::atomic_ref head{counter(layout_.cq_off.head)};
   const auto* completions = reinterpret_cast<const io_uring_cqe*>(&queues_[layout_.cq_off.cqes]);

@@ -13,6 +13,9 @@
 
 namespace pessoa::node {
 
+// Whether a call of the ring that has failed with this error number may succeed at the next try.
+bool is_temporary_ring_error(int number);
+
 class write_ring {
 public:
   // Errors: unsupported_version, with the system's words.
@@ -23,8 +26,8 @@ public:
 
   // Becomes readable when a write has ended.
   [[nodiscard]] int descriptor() const { return ring_.get(); }
-  // False: nothing was begun. Requires: the result of the write before was taken.
-  bool submit(int file, uint64_t position, byte_view data);
+  // Returns 0, or an error number if nothing was begun. Requires: the result of the write before was taken.
+  int submit(int file, uint64_t position, byte_view data);
   [[nodiscard]] bool has_result() const;
   // Waits for the write. Returns the bytes written, or a negative error number.
   int32_t take_result();

@@ -133,9 +133,6 @@ result<void> data_directory::initialise(const directory_identity& identity, bool
 
 result<void> data_directory::begin_writing() {
   PESSOA_ASSERT(!is_fresh() && !writing_, path_);
-  // An earlier release removes the journal's files when it stops, but not their marker.
-  if (const journal_marker marker{env_, journal_path()}; was_clean_ && marker.exists())
-    PESSOA_CHECK(marker.remove());
   if (has_mark_) {
     PESSOA_CHECK(env_.remove_file(mark_path()));
     PESSOA_CHECK(env_.sync_directory(path_));
@@ -157,8 +154,10 @@ result<void> data_directory::begin_writing() {
 
 result<void> data_directory::remove_leftovers(const std::string& directory) {
   PESSOA_TRY(auto names, env_.list_directory(directory));
+  const journal_marker marker{env_, journal_path()};
   for (auto& name : names)
-    if (is_temporary(name)) PESSOA_CHECK(env_.remove_tree(directory + "/" + name));
+    if (const auto path = directory + "/" + name; is_temporary(name) && path != marker.path())
+      PESSOA_CHECK(env_.remove_tree(path));
   return {}; // no sync: a start that sees one again removes it again
 }
 

@@ -70,7 +70,7 @@ void broker_state::poll_disk() {
   check_disk();
 }
 
-// Each commit measures the space, and so does each upkeep. Only evictions change it unseen.
+// Commits measure the space, and so does each upkeep. Only evictions change it unseen.
 void broker_state::look_for_room() {
   if (stopping_) return;
   self->delayed_send(self, room_poll_interval, make_room_atom::value);

@@ -24,7 +24,8 @@ public:
   // that thread. False: nothing was begun. Requires: wait() has returned for the write before, and its `ended` has begun. The file
   // and the blocks stay until wait() returns.
   virtual bool start(random_file& file, uint64_t position, byte_view blocks, std::function<void()> ended) = 0;
-  // From any thread, once for each write. Its outcome, as that of write_at() and sync(). Blocks, unless `ended` has begun.
+  // From any thread. The outcome of the last write, as that of write_at() and sync(). Blocks, unless `ended` has begun.
+  // ec::unknown_result: the write was interrupted or refused, which says nothing about the disk. Any part of it may be done.
   virtual result<void> wait() = 0;
 
   // From another thread. Waits for a running write. Nothing runs afterwards; tasks and `ended` are destroyed unrun.

@@ -108,8 +108,8 @@ public:
   [[nodiscard]] virtual commit_counters counters() const = 0;
   // The refusal that is in force while the disk is below the reserve; nullopt when writes are taken.
   [[nodiscard]] virtual std::optional<error> refusing() const = 0;
-  // Free space as it was last measured, at each round and by look_at_space(); nullopt while it is unknown.
-  // Never blocks.
+  // Free space as it was last measured, at each round on the pool and by look_at_space(); nullopt while it is unknown.
+  // While commits go on, it is at most a second old. Never blocks.
   [[nodiscard]] virtual std::optional<space_info> space() const = 0;
   // Measures free space soon, on the pool; for times without commits. Never blocks.
   virtual void look_at_space() const = 0;

@@ -57,8 +57,15 @@ bool direct_appender::start_append(std::span<const byte_view> parts, uint64_t ro
     filled = std::copy(part.begin(), part.end(), filled);
   std::fill(filled, blocks.end(), uint8_t{0});
   if (!writer.start(*file_, position, blocks, std::move(ended))) return false;
+  started_position_ = position;
+  started_blocks_ = blocks;
   advance(blocks.subspan(last_block_.size(), bytes - last_block_.size()));
   return true;
+}
+
+result<void> direct_appender::repeat_started_append() {
+  PESSOA_CHECK(file_->write_at(started_position_, started_blocks_));
+  return sync();
 }
 
 result<uint64_t> direct_appender::write_blocks(std::span<const byte_view> parts, uint64_t bytes) {

@@ -21,6 +21,8 @@ public:
   // Begins to append and sync with `writer`, if the blocks end within `room`. Never blocks. False: nothing was done.
   bool start_append(std::span<const byte_view> parts, uint64_t room, async_writer& writer,
                     std::function<void()> ended);
+  // Writes and syncs the blocks of that append once more. Requires: its write has ended, and nothing was appended since.
+  result<void> repeat_started_append();
 
 private:
   result<uint64_t> write_blocks(std::span<const byte_view> parts, uint64_t bytes);
@@ -32,6 +34,8 @@ private:
   uint64_t end_ = 0;
   std::vector<uint8_t> last_block_; // its bytes below end_
   std::vector<uint8_t> buffer_;
+  uint64_t started_position_ = 0;
+  byte_view started_blocks_; // in buffer_
 };
 
 } // namespace pessoa::persistence

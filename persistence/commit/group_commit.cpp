@@ -302,6 +302,10 @@ void group_commit::answer_share(round& current, share& part) {
 std::optional<error> group_commit::short_of_space(uint64_t bytes) const {
   auto space = env_.space(directory_);
   std::lock_guard lock{mutex_};
+  space_measured_ = time_.now();
+  // An eighth of the room above the reserve: a small batch takes several times its size, with its headers and its copy.
+  const auto room = space.ok() ? space->free_bytes : UINT64_MAX;
+  async_bytes_left_ = (room - std::min(room, settings_.reserve_bytes + bytes)) / 8;
   // Unknown free space refuses nothing: on a full disk the write itself fails with ENOSPC.
   if (!space.ok()) {
     space_.reset();

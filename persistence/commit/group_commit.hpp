@@ -160,6 +160,8 @@ private:
   mutable size_t jobs_ = 0;
   mutable std::optional<error> refusing_;
   mutable std::optional<space_info> space_;
+  mutable instant space_measured_{};
+  mutable uint64_t async_bytes_left_ = 0; // for rounds on the writer's thread, until the next measurement
   mutable instant probed_{};
   mutable bool probing_ = false;
   commit_counters counters_;

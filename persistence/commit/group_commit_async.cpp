@@ -4,6 +4,7 @@
 #include "schema/probes.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace pessoa::persistence {
@@ -12,14 +13,19 @@ namespace {
 
 // The writer's thread has other work, such as the heartbeats between nodes.
 constexpr uint64_t async_bytes_max = 256U << 10;
+// The question for free space can hang with the disk, so only the pool asks it. Its answer is trusted for so long.
+constexpr duration space_age_max = std::chrono::seconds{1};
 
 } // namespace
 
 // Of the round that is about to begin. Requires: mutex_ held.
 bool group_commit::may_run_async() const {
-  return buffers_ && settings_.writer->can_write() && rounds_ == 1 && !refusing_ && !has_waiting_unsynced_
+  if (!buffers_ || !settings_.writer->can_write()) return false;
+  const auto now = time_.now();
+  return rounds_ == 1 && !refusing_ && !has_waiting_unsynced_ && waiting_bytes_ < async_bytes_left_
+         && now - space_measured_ < space_age_max
          && waiting_bytes_ < std::min(async_bytes_max, settings_.overlap_bytes_min)
-         && journal_pays(newest_waiting_.size(), waiting_bytes_) && time_.now() >= async_paused_until_;
+         && journal_pays(newest_waiting_.size(), waiting_bytes_) && now >= async_paused_until_;
 }
 
 void group_commit::run_async_round() noexcept {
@@ -30,18 +36,17 @@ void group_commit::run_async_round() noexcept {
     current = std::make_shared<round>(*this);
     is_small = may_run_async(); // more may have come
     take_waiting(*current);
+    if (is_small) async_bytes_left_ -= current->bytes;
   }
   const auto on_pool = [this, &current](std::function<void()> job) {
     pool_.post(std::move(job), [this, current] { share_written(current, current->shares.front()); });
   };
-  const auto began = time_.now();
-  if (is_small && !short_of_space(2 * current->bytes)) divide(*current);
+  if (is_small) divide(*current);
   if (current->shares.size() != 1 || !current->shares.front().uses_journal) {
     current->shares.clear();
     return on_pool([this, current] { write_round(current); });
   }
   auto& part = current->shares.front();
-  current->began = began; // the question for free space can stall too
   current->unwritten = current->unanswered = 1;
   if (!write_for_journal(part, false)) {
     if (part.written > 0) PESSOA_PROBE("async_round_handed_over");
@@ -70,6 +75,13 @@ void group_commit::start_journal_write(const round_ptr& current) noexcept {
 
 void group_commit::journal_write_ended(const round_ptr& current) {
   auto& part = current->shares.front();
+  if (!journal_->can_finish_at_once())
+    return pool_.post(
+        [this, current, &part] {
+          note_journalled(part, journal_->finish_append(), current->journal_began);
+          return_loans(part);
+        },
+        [this, current, &part] { answer_share(*current, part); });
   const auto written = journal_->finish_append();
   {
     const std::lock_guard lock{mutex_};

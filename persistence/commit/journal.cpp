@@ -23,6 +23,8 @@ byte_view zeros_behind(uint64_t round_bytes, uint64_t file_bytes, uint64_t file_
   return byte_view{zeros}.first(size >= rounds_ahead_min * round_bytes ? size : 0);
 }
 
+bool is_interrupted(const result<void>& write) { return !write && write.error().code == ec::unknown_result; }
+
 } // namespace
 
 journal::journal(storage_env& env, std::string directory, const clock& time, uint64_t next_number,
@@ -76,6 +78,11 @@ bool journal::start_append(std::vector<entry>& round, async_writer& writer, std:
   return true;
 }
 
+bool journal::can_finish_at_once() {
+  const std::unique_lock finishing{started_mutex_, std::try_to_lock};
+  return finishing && (!started_ || !is_interrupted(started_->writer->wait()));
+}
+
 result<uint64_t> journal::finish_append() {
   await_started_append();
   const std::lock_guard finishing{started_mutex_};
@@ -87,7 +94,8 @@ void journal::await_started_append() {
   const std::lock_guard finishing{started_mutex_};
   auto started = std::exchange(started_, std::nullopt);
   if (!started) return;
-  const auto synced = started->writer->wait();
+  auto synced = started->writer->wait();
+  if (is_interrupted(synced)) synced = started->encoded.to->open->repeat_started_append();
   if (synced) {
     note_synced(started->encoded, started->entries, started->encoded.to->room);
     outcome_ = started->encoded.bytes;

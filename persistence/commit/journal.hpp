@@ -45,9 +45,11 @@ public:
   };
   // Writes and syncs all of them. After an error the journal is over: usable() is false.
   result<uint64_t> append(std::vector<entry>& round);
-  // The same in two steps that never block, for records that fit into the blocks which the newest file has. False: nothing was
-  // done. Otherwise it has taken the entries, and `ended` is to call finish_append().
+  // The same in two steps, for records that fit into the blocks which the newest file has. Never blocks. False: nothing was
+  // done. Otherwise it has taken the entries, and finish_append() must follow `ended`.
   bool start_append(std::vector<entry>& round, async_writer& writer, std::function<void()> ended);
+  // After `ended`. False: finish_append() may block, because an interrupted write has to be repeated.
+  [[nodiscard]] bool can_finish_at_once();
   result<uint64_t> finish_append();
   [[nodiscard]] bool usable() const;
   [[nodiscard]] bool full() const;

@@ -3,7 +3,7 @@
 namespace pessoa::persistence {
 
 journal_marker::journal_marker(storage_env& env, const std::string& directory)
-    : env_(env), directory_(directory), path_(directory + "-in-use") {}
+    : env_(env), directory_(directory), path_(directory + "-in-use.tmp") {}
 
 void journal_marker::create() const { static_cast<void>(env_.open_file(path_, open_mode::create)); }
 
@@ -13,7 +13,7 @@ result<void> journal_marker::remove() const {
 }
 
 result<void> journal_marker::check_absent() const {
-  if (!exists()) return {};
+  if (!env_.exists(path_)) return {};
   return error{ec::corrupt_data,
                "the files of " + directory_
                    + " are missing, and the newest records and metadata were only there: put them back. "

@@ -1,5 +1,6 @@
 #include "persistence/log/active_scan.hpp"
 
+#include "persistence/log/frame_walk.hpp"
 #include "persistence/log/journal_replay.hpp"
 
 #include <algorithm>
@@ -19,12 +20,11 @@ bool take_if_synced(scan_result& found, const frame_view& view, uint64_t positio
 } // namespace
 
 bool active_scan::read_indexed_head(const random_file& file, const index_entry& entry, frame_view& view) {
-  uint8_t head[frame_head_size];
-  auto got = file.read_at(entry.position, head, sizeof head);
-  if (!got.ok() || entry.kind != index_kind::frame) return false;
-  report_.bytes_read += *got;
-  if (parse_frame_head({head, *got}, key_, view) != frame_defect::none || view.header.base != entry.at)
-    return false;
+  const auto head = read_frame_head(file, key_, entry.position, entry.at);
+  if (!head.ok() || entry.kind != index_kind::frame) return false;
+  report_.bytes_read += head->bytes_read;
+  if (!head->view) return false;
+  view = *head->view;
   // The scan never begins at a frame that was truncated: its synced end is void. Old blocks may show such a
   // frame in the place of a lost one, and only the chain from the frame before reveals that.
   return view.header.generation >= state_.generation || entry.at < state_.truncated_to;

@@ -3,6 +3,7 @@
 #include "schema/base/endian.hpp"
 
 #include <algorithm>
+#include <array>
 
 namespace pessoa::persistence {
 
@@ -82,6 +83,16 @@ result<std::optional<offset>> durable_end_recorded_in(read_window& bytes, const 
     position += at;
   }
   return found;
+}
+
+result<frame_head_read> read_frame_head(const random_file& file, const partition_key& key, uint64_t position,
+                                        offset base) {
+  std::array<uint8_t, frame_head_size> head{};
+  PESSOA_TRY(const auto got, file.read_at(position, head.data(), head.size()));
+  frame_view view;
+  if (parse_frame_head({head.data(), got}, key, view) != frame_defect::none || view.header.base != base)
+    return frame_head_read{std::nullopt, got};
+  return frame_head_read{view, got};
 }
 
 } // namespace pessoa::persistence

@@ -44,6 +44,14 @@ result<walk_end> walk_frames(const random_file& file, const partition_key& key, 
 result<walk_end> walk_frames(read_window& bytes, const partition_key& key, walk_start start, walk_depth depth,
                              const frame_visitor& visit);
 
+struct frame_head_read {
+  std::optional<frame_view> view; // nullopt: no frame of that log and base offset begins there
+  size_t bytes_read = 0;
+};
+// Reads one head, outside a walk.
+result<frame_head_read> read_frame_head(const random_file& file, const partition_key& key, uint64_t position,
+                                        offset base);
+
 // About what a walk over heads costs for a frame of that length, in bytes. A head that is read alone counts for more than
 // its size: it takes a disk access of its own once its page is evicted.
 uint64_t head_reading(uint32_t frame_length);

@@ -1,6 +1,7 @@
 #include "persistence/log/log_reader.hpp"
 
 #include "persistence/log/batch_collector.hpp"
+#include "persistence/log/frame_walk.hpp"
 #include "persistence/log/segment_tail.hpp"
 
 #include <algorithm>
@@ -13,14 +14,6 @@ error damage_in(const segment& file, uint64_t position, frame_defect defect) {
   return {ec::corrupt_data, describe_damage(file, position, defect)};
 }
 
-// Whether the frame that an index entry names is really there.
-result<bool> entry_is_valid(const random_file& file, const partition_key& key, const index_entry& entry) {
-  uint8_t head[frame_head_size];
-  PESSOA_TRY(auto got, file.read_at(entry.position, head, sizeof head));
-  frame_view view;
-  return parse_frame_head({head, got}, key, view) == frame_defect::none && view.header.base == entry.at;
-}
-
 // The first record of a segment in [start, limit) whose time is at least `at`.
 result<std::optional<partition_log::time_position>> find_time_in(const segment_entry& entry,
                                                                  const random_file& file,
@@ -28,8 +21,8 @@ result<std::optional<partition_log::time_position>> find_time_in(const segment_e
                                                                  offset start, offset limit) {
   walk_start from{0, entry.base(), std::nullopt};
   if (auto indexed = entry.file->index().find_time(at); indexed && indexed->kind == index_kind::frame) {
-    PESSOA_TRY(auto valid, entry_is_valid(file, key, *indexed));
-    if (valid) from = {indexed->position, indexed->at, std::nullopt};
+    PESSOA_TRY(const auto head, read_frame_head(file, key, indexed->position, indexed->at));
+    if (head.view) from = {indexed->position, indexed->at, std::nullopt};
   }
   std::optional<partition_log::time_position> found;
   std::optional<uint64_t> candidate;
@@ -131,8 +124,8 @@ result<log_reader::location> log_reader::locate(offset from) {
   }
   PESSOA_TRY(auto file, at.file->file());
   if (auto entry = at.file->index().find(from); entry && entry->position < at.facts.size) {
-    PESSOA_TRY(auto valid, entry_is_valid(*file, log_.directory.key(), *entry));
-    if (valid) at.position = entry->position;
+    PESSOA_TRY(const auto head, read_frame_head(*file, log_.directory.key(), entry->position, entry->at));
+    if (head.view) at.position = entry->position;
   }
   return at;
 }

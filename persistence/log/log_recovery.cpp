@@ -1,11 +1,11 @@
 #include "persistence/log/log_recovery.hpp"
 
+#include "persistence/log/frame_walk.hpp"
 #include "persistence/log/journal_replay.hpp"
 #include "persistence/log/producer_snapshots.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
-#include <array>
 
 namespace pessoa::persistence {
 
@@ -310,12 +310,9 @@ result<void> log_recovery::load_epochs(const scan_result& scan) {
 result<bool> log_recovery::begins_with_epoch(leader_epoch epoch) {
   const auto& first = found_.segments[0];
   PESSOA_TRY(const auto file, first.file->file());
-  std::array<uint8_t, frame_head_size> head{};
-  PESSOA_TRY(const auto got, file->read_at(0, head.data(), head.size()));
-  report_.bytes_read += got;
-  frame_view view;
-  if (parse_frame_head({head.data(), got}, directory_.key(), view) != frame_defect::none) return false;
-  return view.header.base == first.base() && view.header.epoch == epoch;
+  PESSOA_TRY(const auto head, read_frame_head(*file, directory_.key(), 0, first.base()));
+  report_.bytes_read += head.bytes_read;
+  return head.view && head.view->header.epoch == epoch;
 }
 
 // Only the file knows the epochs of evicted records.

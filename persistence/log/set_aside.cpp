@@ -2,6 +2,8 @@
 
 #include "persistence/data_directory.hpp"
 #include "persistence/log/frame.hpp"
+#include "persistence/log/journal_replay.hpp"
+#include "persistence/log/log_directory.hpp"
 #include "persistence/log/log_files.hpp"
 #include "schema/topic_config.hpp"
 
@@ -210,6 +212,43 @@ result<uint64_t> set_aside_store::read(const entry& which, const batch_visitor& 
                visit_file(env_, path_of(which.name) + "/" + name, framed, which.key, visit));
     damaged += skipped;
   }
+  return damaged;
+}
+
+result<uint64_t> read_intact_batches(storage_env& env, const std::string& folder, const partition_key& key,
+                                     const journal_frames& journal, const batch_visitor& visit) {
+  // Without a readable state, the newest frame tells which ones a truncation has removed.
+  log_state state;
+  if (!journal.entries.empty()) state.generation = journal.entries.back().generation;
+  if (const auto saved = log_directory{env, folder, key}.read_state()) state = *saved;
+  auto next = state.log_start;
+  const auto visit_once = [&](const batch_header& header, byte_view batch) {
+    if (header.next_offset() <= next || (state.truncating && header.next_offset() > state.truncated_to))
+      return;
+    next = header.next_offset();
+    visit(header, batch);
+  };
+  auto entry = journal.entries.begin();
+  const auto visit_journal_up_to = [&](offset base) {
+    for (; entry != journal.entries.end(); ++entry) {
+      const auto header = parse_batch_header(entry->frame.batch);
+      if (!header || !is_current(*entry, state)) continue;
+      if (header->base_offset > base) return;
+      visit_once(*header, entry->frame.batch.view());
+    }
+  };
+  const auto merge = [&](const batch_header& header, byte_view batch) {
+    visit_journal_up_to(header.base_offset);
+    visit_once(header, batch);
+  };
+  PESSOA_TRY(const auto names, env.list_directory(folder));
+  uint64_t damaged = 0;
+  for (const auto& name : names) {
+    if (!parse_file_name(name, segment_suffix)) continue;
+    PESSOA_TRY(const auto skipped, visit_file(env, folder + "/" + name, true, key, merge));
+    damaged += skipped;
+  }
+  visit_journal_up_to(offset_max);
   return damaged;
 }
 

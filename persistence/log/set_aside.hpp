@@ -61,4 +61,9 @@ private:
   std::map<std::string, entry> entries_;
 };
 
+// Visits the intact batches that a closed log has in its folder or in the journal, in order and each once, whatever is damaged or
+// missing between them. Changes nothing. Returns how many bytes of its segments are damaged.
+result<uint64_t> read_intact_batches(storage_env& env, const std::string& folder, const partition_key& key,
+                                     const journal_frames& journal, const batch_visitor& visit);
+
 } // namespace pessoa::persistence

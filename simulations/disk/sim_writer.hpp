@@ -27,7 +27,8 @@ public:
   bool start(persistence::random_file& file, uint64_t position, byte_view blocks,
              std::function<void()> ended) override {
     if (!can_write_) return false;
-    write_ = [&file, position, blocks]() -> result<void> {
+    write_ = [&file, position, blocks, interrupted = std::exchange(interrupts_, false)]() -> result<void> {
+      if (interrupted) return error{ec::unknown_result, "the write was interrupted"};
       PESSOA_CHECK(file.write_at(position, blocks));
       return file.sync();
     };
@@ -40,6 +41,8 @@ public:
     if (const auto write = std::exchange(write_, nullptr)) outcome_ = write();
     return outcome_;
   }
+
+  void interrupt_next_write() { interrupts_ = true; }
 
   // The process has died, or its last write has ended.
   void close() override {
@@ -58,6 +61,7 @@ private:
   thread_pool& io_;
   const scheduler schedule_;
   const bool can_write_;
+  bool interrupts_ = false;
   std::shared_ptr<bool> open_ = std::make_shared<bool>();
   std::function<result<void>()> write_;
   std::function<void()> ended_;

@@ -35,7 +35,7 @@ TEST_CASE("async writer: a write ends once, also if another thread has waited fo
     return;
   }
   const auto path = directory.path() + "/journal";
-  const auto file = env->open_file(path, persistence::open_mode::create_new).value();
+  auto file = env->open_file(path, persistence::open_mode::create_new).value();
   constexpr size_t block_bytes = 4096;
   alignas(block_bytes) std::array<uint8_t, block_bytes> block{};
   REQUIRE(file->write_at(0, byte_view{block}).ok());
@@ -57,8 +57,18 @@ TEST_CASE("async writer: a write ends once, also if another thread has waited fo
   }
   CHECK(std::ranges::equal(persistence::read_whole_file(*env, path, block_bytes).value(), block));
 
-  const auto misaligned = write(1, false);
-  REQUIRE_FALSE(misaligned.ok());
-  CHECK(misaligned.error().code == ec::storage_failed);
-  CHECK(write(0, false).ok());
+  SECTION("an error of the file is a failure") {
+    file = env->open_file(path, persistence::open_mode::read).value();
+    const auto outcome = write(0, false);
+    REQUIRE_FALSE(outcome.ok());
+    CHECK(outcome.error().code == ec::storage_failed);
+    CHECK(writer->can_write());
+  }
+  SECTION("a write that the kernel refuses leaves the journal to the threads") {
+    const auto misaligned = write(1, false);
+    REQUIRE_FALSE(misaligned.ok());
+    CHECK(misaligned.error().code == ec::unknown_result);
+    CHECK_FALSE(writer->can_write());
+    CHECK_THAT(log.text, Catch::Contains("threads write the journal"));
+  }
 }

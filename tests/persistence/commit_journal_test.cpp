@@ -108,6 +108,22 @@ TEST_CASE_METHOD(journal_fixture, "commit: a start notices that the journal's fi
   CHECK(opened.ok() == !is_needed);
 }
 
+TEST_CASE_METHOD(journal_fixture,
+                 "commit: a start does not miss a journal that an earlier release has removed",
+                 "[persistence][commit][journal]") {
+  start(4);
+  round();
+  for (auto& log : logs)
+    log->sync().value();
+  crash(sim::crash_kind::kill);
+  // As the start of each earlier release does.
+  const auto names = disk.env().list_directory("data").value();
+  for (const auto& name : names)
+    if (name.ends_with(".tmp")) disk.env().remove_tree("data/" + name).value();
+  disk.env().remove_tree("data/journal").value();
+  CHECK(commit_service::open(disk.env(), "data/journal", pool, time, settings).ok());
+}
+
 TEST_CASE_METHOD(journal_fixture, "commit: a crash before recovery is complete loses nothing",
                  "[persistence][commit][journal]") {
   start(6);

@@ -1,9 +1,11 @@
 // The commit service with an async_writer: frames in memory, and rounds without the pool.
+#include "persistence/commit/journal_format.hpp"
 #include "simulations/disk/sim_writer.hpp"
 #include "tests/persistence/commit_fixture.hpp"
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <string>
@@ -166,6 +168,99 @@ TEST_CASE_METHOD(writer_fixture, "write behind: after a slow round the pool runs
   acknowledged(0);
   CHECK(service->counters().async_rounds == before);
   time.pass(2s);
+  acknowledged(0); // measures the free space
   acknowledged(0);
   CHECK(service->counters().async_rounds == before + 1);
+}
+
+TEST_CASE_METHOD(writer_fixture,
+                 "write behind: the pool repeats an interrupted write, and the journal goes on",
+                 "[persistence][commit]") {
+  const auto before = service->counters();
+  writer.interrupt_next_write();
+  const auto answer = commit(0);
+  run_without_pool();
+  CHECK_FALSE(answer->came);
+  SECTION("for its round") {}
+  SECTION("for a log that is detached meanwhile") { REQUIRE(service->detach(*logs[1]).ok()); }
+  run_all();
+  REQUIRE(answer->came);
+  CHECK(answer->outcome.durable_end.ok());
+  acknowledged(0);
+  CHECK(service->counters().async_rounds == before.async_rounds + 1);
+  CHECK(service->counters().segment_syncs == before.segment_syncs);
+  CHECK(service->counters().failures == 0);
+  check_survives_power_cut();
+}
+
+TEST_CASE_METHOD(writer_fixture,
+                 "write behind: after a failed write of the journal, the segment is synced first",
+                 "[persistence][commit]") {
+  if (GENERATE(false, true)) writer.interrupt_next_write();
+  disk.faults().inject({.operation = GENERATE(sim::disk_operation::write, sim::disk_operation::sync),
+                        .fault = sim::disk_fault::error,
+                        .path_contains = ".journal"});
+  const auto before = service->counters().segment_syncs;
+  acknowledged(0);
+  CHECK(service->counters().segment_syncs == before + 1);
+  check_survives_power_cut();
+}
+
+TEST_CASE_METHOD(writer_fixture, "write behind: only the pool measures the free space",
+                 "[persistence][commit]") {
+  const auto measured = service->space().value().free_bytes;
+  disk.set_capacity(disk.bytes_used() + (1U << 30));
+  const auto first = commit(0);
+  run_without_pool();
+  REQUIRE(first->came);
+  CHECK(service->space().value().free_bytes == measured);
+  time.pass(1s);
+  const auto second = commit(0);
+  run_without_pool();
+  CHECK_FALSE(second->came);
+  run_all();
+  CHECK(second->came);
+  CHECK(service->space().value().free_bytes <= 1U << 30);
+}
+
+TEST_CASE_METHOD(writer_fixture, "write behind: near the reserve every round measures the free space",
+                 "[persistence][commit]") {
+  disk.set_capacity(disk.bytes_used() + settings.reserve_bytes + 400);
+  service->look_at_space();
+  pool.run();
+  const auto before = service->counters().async_rounds;
+  acknowledged(0);
+  CHECK(service->counters().async_rounds == before);
+}
+
+TEST_CASE_METHOD(writer_fixture, "write behind: a file of few logs is written over early, and loses nothing",
+                 "[persistence][commit][journal]") {
+  const auto has_spare = [this] {
+    const auto names = disk.env().list_directory("data/journal").value();
+    return std::count(names.begin(), names.end(), spare_journal_file_name(1)) > 0;
+  };
+  const auto write_until = [this](const std::function<bool()>& done) {
+    for (int i = 0; i < 400 && !done(); ++i) {
+      bool is_acknowledged = false;
+      service->commit(logs[0],
+                      {{make_batch(logs[0]->log_end(), leader_epoch{0}, 1, 60'000), timestamp{1000}}},
+                      [&](const commit_outcome& outcome) { is_acknowledged = outcome.durable_end.ok(); });
+      run_all();
+      REQUIRE(is_acknowledged);
+    }
+    REQUIRE(done());
+  };
+  acknowledged(1); // only the first file of the journal has it
+  write_until(has_spare);
+  CHECK(service->counters().journal_bytes < 9U << 20);
+  write_until([&] { return !has_spare(); });
+  acknowledged(0); // old records lie behind it
+  CHECK(service->counters().segment_syncs == 0);
+  const std::vector<offset> ends{logs[0]->log_end(), logs[1]->log_end()};
+  stop_threads();
+  crash(GENERATE(sim::crash_kind::kill, sim::crash_kind::power));
+  settings.writer = nullptr;
+  start(2);
+  CHECK(logs[0]->log_end() == ends[0]);
+  CHECK(logs[1]->log_end() == ends[1]);
 }

@@ -1,5 +1,7 @@
 """kill -9, again and again: what `produce --report` printed is there, once, at its offset."""
+import json
 import os
+import re
 import signal
 import subprocess
 import threading
@@ -116,6 +118,32 @@ class Kill(World):
         journal.write_bytes(journal.read_bytes().replace(b"the last record", b"the lost record"))
         errors = self.start(str(data), new=False).errors()
         self.assertIn("incomplete or damaged", errors)
+
+    def test_the_intact_records_of_an_offline_partition_can_be_printed(self):
+        data = Path(self.path("data"))
+        node = self.start(str(data))
+        self.ok("topic", "create", "t", "-p", "1")
+        for number in range(5):
+            self.ok("produce", "t", stdin=b"record %d\n" % number)
+        node.end(signal.SIGKILL)
+        journal = max((data / "journal").glob("*.journal"))
+        journal.write_bytes(journal.read_bytes().replace(b"record 2", b"damage 2"))
+        segment = next(each for each in data.glob("topics/*/*.log") if b"record 0" in each.read_bytes())
+        segment.write_bytes(segment.read_bytes().split(b"record 1")[0])
+
+        node = self.start(str(data), new=False)
+        offline = self.fails(1, "pessoa set-aside --data DIR FOLDER", "consume", "t", "-o", "start", "-e")
+        folder = re.search(r"offline: log (\S+):", offline.err.decode()).group(1)
+        self.fails(1, "pessoa.lock|in use", "set-aside", "--data", str(data), folder)
+        node.end()
+        printed = self.ok("set-aside", "--data", str(data), folder)
+        self.assertEqual([json.loads(line)["offset"] for line in printed.out.splitlines()], [0, 1, 3, 4])
+        self.assertIn(b"the journal is damaged", printed.err)
+
+        self.start(self.path("new"))
+        self.ok("topic", "create", "t", "-p", "1")
+        self.ok("produce", "t", "-f", "json", stdin=printed.out)
+        self.assertEqual(self.ok("consume", "t", "-o", "start", "-e").out, b"record 0\nrecord 1\nrecord 3\nrecord 4\n")
 
 
 if __name__ == "__main__":

@@ -70,6 +70,9 @@ int print_records(console& term, const set_aside_options& o) {
   if (!read) return term.fail(read.error());
   if (read->damaged_bytes > 0)
     term.say(joined(read->damaged_bytes, " bytes are damaged, and their records are left out"));
+  if (read->journal_is_damaged)
+    term.say(
+        "the journal is damaged, so records may be missing: look for gaps in the offsets, and at the end");
   if (read->aborted_records > 0)
     term.say(joined("records of aborted transactions are left out: ", read->aborted_records));
   if (read->undecided_records > 0)
@@ -92,7 +95,10 @@ void add_set_aside(command root, invocation& inv) {
   auto o = std::make_shared<set_aside_options>();
   app.add_text("--data", o->data,
                "The data directory of a node, running or not; leave it out for an object from the bucket");
-  app.add_text("file", o->file, "Print its records as JSON lines, as 'pessoa produce -f json' reads them");
+  app.add_text(
+      "file", o->file,
+      "A file of the list, or a folder of topics/ of a stopped node. Print its intact records as JSON lines, "
+      "as 'pessoa produce -f json' reads them");
   add_output(app, o->as_json);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_set_aside(term, *o); }; });
 }
