@@ -88,7 +88,7 @@ std::optional<candidates::choice> candidates::best(const partition_key& key, con
   auto longest = tally::best_of(counted.reported);
   if (counted.witnesses.empty() || counted.refuted) {
     choice out{longest.node, longest.log->tip.last_epoch, std::nullopt};
-    // Empty logs everywhere are what a crash just after the creation of a topic leaves.
+    // Empty logs everywhere are what a crash just after the creation of a topic leaves. A stale replica may have had records.
     if (counted.refuted || !partition.stale.empty() || longest.log->tip.end > offset{0})
       out.loss = records_lost{key, longest.log->tip.end};
     return out;

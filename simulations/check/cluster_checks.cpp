@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <memory>
 #include <utility>
 
 namespace pessoa::sim {
@@ -77,6 +78,7 @@ void cluster_checks::learn(const protocol::metadata_image& image) {
       partition_key key{id, partition_id{static_cast<int32_t>(i)}};
       auto& known = partitions_[key];
       look_at_move(key, known, topic.partitions[i]);
+      look_at_empty_log(key, known, image);
       known.eligible = topic.partitions[i].eligible;
       std::erase_if(known.eligible,
                     [&](node_id node) { return protocol::contains(topic.partitions[i].suspect, node); });
@@ -108,6 +110,25 @@ void cluster_checks::look_at_move(const partition_key& key, partition& known,
   known.partition_epoch = now.partition_epoch;
   known.replicas = std::move(replicas);
   known.replicas_since = now.epoch;
+}
+
+// An eligible replica is stale, and the others have ended before they made the folder of a new partition. The controller hears
+// the same when those folders were removed with their records, so it must report a possible loss.
+void cluster_checks::look_at_empty_log(const partition_key& key, partition& known,
+                                       const protocol::metadata_image& image) {
+  if (known.shown > offset{0} || known.looks_lost) return;
+  if (const auto& now = *image.find(key); now.leader == node_id{-1}) {
+    known.had_stale = !now.stale.empty();
+    known.not_stale = now.eligible;
+    std::erase_if(known.not_stale, [&](node_id node) { return protocol::contains(now.stale, node); });
+  }
+  if (!known.had_stale || std::ranges::count(image.losses(), records_lost{key, offset{0}}) == 0) return;
+  known.looks_lost = std::ranges::all_of(known.not_stale, [&](node_id id) {
+    const auto& node = *places_.at(id);
+    return std::ranges::count(node.disk().names_in(node.settings().data + "/topics/" + to_string(key)),
+                              "recreated")
+           > 0;
+  });
 }
 
 // -- partitions ---
@@ -275,7 +296,18 @@ std::optional<std::string> cluster_checks::trouble(const node_place& node) const
   const auto& first = *std::ranges::find(world_.nodes(), false, &node_place::retired);
   if (env.metadata_leader.load() != first.environment()->metadata_leader.load())
     return "it takes another node for the controller than others do";
-  auto health = api::judge_health(node::view_of(env));
+  auto view = node::view_of(env);
+  const auto is_excused = [this](const records_lost& loss) {
+    const auto known = partitions_.find(loss.key);
+    return known != partitions_.end() && known->second.looks_lost
+           && loss == records_lost{loss.key, offset{0}};
+  };
+  if (std::ranges::any_of(view.routes->losses, is_excused)) {
+    auto others = std::make_shared<actors::routing_snapshot>(*view.routes);
+    std::erase_if(others->losses, is_excused);
+    view.routes = std::move(others);
+  }
+  auto health = api::judge_health(view);
   if (!health.reasons.empty()) return health.reasons.front();
   for (auto& [id, topic] : routes->topics)
     for (auto& partition : topic->partitions) {

@@ -80,6 +80,10 @@ private:
     std::vector<node_id> replicas;
     leader_epoch replicas_since = no_epoch; // the epoch in which they were seen
     int32_t partition_epoch = -1;
+    // When it last had no leader: whether an eligible replica was stale, and the other eligible ones.
+    bool had_stale = false;
+    std::vector<node_id> not_stale;
+    bool looks_lost = false; // see look_at_empty_log()
   };
 
   bool compare(const partition_key& key, const partition& all, leader_epoch number, const epoch& one);
@@ -88,6 +92,7 @@ private:
   void look_at_compaction(const partition_key& key, const partition& all, const node_place& on);
   void learn(const protocol::metadata_image& image);
   void look_at_move(const partition_key& key, partition& known, const protocol::partition_state& now);
+  void look_at_empty_log(const partition_key& key, partition& known, const protocol::metadata_image& image);
   void tell(moment what, const node_place& where) const {
     if (happened) happened(what, where);
   }

@@ -205,6 +205,18 @@ STALE_TEST("folders that were never made are no loss") {
   CHECK(image.losses().empty());
 }
 
+STALE_TEST("beside a stale replica, only a witness proves that a log was empty") {
+  ask(proposal({1, 2}));
+  restart_all({5, 6, 6});
+  const bool folder_lost = GENERATE(false, true); // never made, or removed with its records
+  report(1, -1, 0, true);
+  report(2, -1, 0, folder_lost);
+  report(3, -1, 0); // it is not eligible, so it may have missed every record
+  REQUIRE(look());
+  CHECK(image.losses()
+        == (folder_lost ? std::vector{records_lost{key, offset{0}}} : std::vector<records_lost>{}));
+}
+
 STALE_TEST("a loss is recorded once, and goes with its topic") {
   records_lost loss{key, offset{300}, offset{600}, node_id{3}};
   CHECK(ask(record_loss_request{loss}).records.size() == 1);
