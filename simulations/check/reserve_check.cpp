@@ -15,7 +15,7 @@ reserve_check::reserve_check(world& of, cluster_checks& cluster) : world_(of), c
   };
 }
 
-void reserve_check::run(world_time limit) {
+void reserve_check::run(const std::function<world_time()>& limit) {
   auto& nodes = world_.nodes();
   const bool has_reserves = std::ranges::all_of(
       nodes, [](auto& node) { return node.settings().disk_reserve_bytes >= (32U << 20); });
@@ -30,8 +30,8 @@ void reserve_check::run(world_time limit) {
   }
   world_.run_until(world_.now() + 2 * second);
   const auto before = newest_;
-  const auto deadline = world_.now() + limit;
-  while (!world_.failed() && stalled(before) && world_.now() < deadline)
+  const auto began = world_.now();
+  while (!world_.failed() && stalled(before) && world_.now() < began + limit())
     world_.run_until(world_.now() + second / 4);
   if (const auto why = stalled(before); why && !world_.failed()) world_.fail(name, *why);
   for (auto& node : nodes)

@@ -4,6 +4,8 @@
 
 #include "simulations/check/cluster_checks.hpp"
 
+#include <functional>
+
 namespace pessoa::sim {
 
 class reserve_check {
@@ -15,9 +17,9 @@ public:
   // Takes over `cluster.saw_leader`, and lives as long as the world runs.
   reserve_check(world& of, cluster_checks& cluster);
 
-  // Fills all disks, or all but one, and runs the world until the logs are stable or `limit` has passed. The disks have
+  // Fills all disks, or all but one, and runs the world until the logs are stable or `limit()` has passed. The disks have
   // space again afterwards. Does nothing if the cluster does not become whole first.
-  void run(world_time limit);
+  void run(const std::function<world_time()>& limit);
 
 private:
   struct log_ends {

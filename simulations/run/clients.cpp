@@ -275,14 +275,16 @@ std::optional<std::string> clients::stalled() const {
     const auto end = ends_at_calm_.find(next.first);
     return end == ends_at_calm_.end() || next.second > end->second;
   };
-  // After a jump of a clock, every record may be refused for its timestamp. Readers ignore partitions that were added.
-  const bool has_news = std::ranges::any_of(history_.places(), [&](const place& at) {
-    return !history_.is_loose(at.topic) && at.partition < what_.partitions
-           && is_newer(std::pair{at, history_.acknowledged_end(at)});
-  });
+  // After a jump of a clock, every record may be refused for its timestamp. A reader ignores partitions that were added after it began.
+  const auto has_news = [&](const reader& of) {
+    return std::ranges::any_of(history_.places(), [&](const place& at) {
+      return !history_.is_loose(at.topic) && (at.partition < what_.partitions || of.is_assigned(at))
+             && is_newer(std::pair{at, history_.acknowledged_end(at)});
+    });
+  };
   // The reader of the topics that come and go is behind these in the list.
-  for (size_t i = 0; has_news && std::cmp_less(i, what_.readers); ++i)
-    if (std::ranges::none_of(readers_[i]->next(), is_newer))
+  for (size_t i = 0; std::cmp_less(i, what_.readers); ++i)
+    if (std::ranges::none_of(readers_[i]->next(), is_newer) && has_news(*readers_[i]))
       return "reader" + std::to_string(i + 1) + " has read no new record";
   return std::nullopt;
 }

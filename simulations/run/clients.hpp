@@ -47,6 +47,8 @@ public:
   void calm();
   // A writer that has stored nothing since calm(), or a reader that has read nothing newer; nullopt: none.
   [[nodiscard]] std::optional<std::string> stalled() const;
+  // Whether the query over tables has got another statement.
+  [[nodiscard]] bool has_changed_statement() const { return tables_ && tables_->has_changed_statement(); }
   // Kafka's readers go on to the end of their partitions, until behind() is nullopt.
   void catch_up() { foreign_->catch_up(); }
   [[nodiscard]] std::optional<std::string> behind() const { return foreign_->behind(); }

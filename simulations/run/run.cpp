@@ -239,9 +239,12 @@ void run::come_to_rest() {
   if (what_.wants_faults()) world_.say_fault("calm: all faults are over");
   faults_->calm();
   // A worker with a changed statement cannot record it on a full disk, so its predecessor's transaction ends only by its timeout.
-  const auto timeout = what_.table_workers > 0 ? worker_hosts::transaction_timeout : 0;
-  if (reserve_ && faults_->counts().contains("below_reserve"))
-    reserve_->run(*what_.expect.recovery_within + timeout);
+  // The statement may also change while the check runs.
+  const auto limit = [this] {
+    return *what_.expect.recovery_within
+           + (clients_.has_changed_statement() ? worker_hosts::transaction_timeout : 0);
+  };
+  if (reserve_ && faults_->counts().contains("below_reserve")) reserve_->run(limit);
   load_seconds_ = static_cast<double>(what_.seconds);
   history_.calm([this] {
     return std::all_of(checks_.begin(), checks_.end(), [](auto& c) { return c->all_online(); });

@@ -57,6 +57,12 @@ void reader::assign_from(size_t index,
       }));
 }
 
+bool reader::is_assigned(const place& at) const {
+  return std::ranges::any_of(assigned_, [&at](const auto& one) {
+    return one.first.topic == at.topic && one.first.partition == at.partition;
+  });
+}
+
 // -- reading ---
 
 void reader::start() {

@@ -24,6 +24,8 @@ public:
   void stop_rewinding() { options_.rewind_per_mille = 0; }
   // Where it stands, per partition; only partitions that it has read from or looked up.
   [[nodiscard]] const std::map<place, int64_t>& next() const { return next_; }
+  // Whether the partition was there when it looked its topic up.
+  [[nodiscard]] bool is_assigned(const place& at) const;
 
   // Calls `done` when it has read every partition of its topics from start to the end that was there when it began, and
   // has told the history so. Instead of start().

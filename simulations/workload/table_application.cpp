@@ -88,6 +88,8 @@ public:
     return std::nullopt;
   }
 
+  [[nodiscard]] bool has_changed_statement() const { return deployment_.query.statement > 0; }
+
 private:
   void assign() {
     auto found = [this](const client::result<client::known_topic>& topic) {
@@ -213,5 +215,9 @@ void table_application::stop() { session_->stop(); }
 std::optional<std::string> table_application::open() const { return session_->open(); }
 
 void table_application::end() { session_.reset(); }
+
+bool table_application::has_changed_statement() const {
+  return session_ && session_->has_changed_statement();
+}
 
 } // namespace pessoa::sim

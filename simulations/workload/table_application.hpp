@@ -42,6 +42,7 @@ public:
   // The part that has not finished since stop().
   [[nodiscard]] std::optional<std::string> open() const;
   void end();
+  [[nodiscard]] bool has_changed_statement() const;
   // Acknowledged changes of the orders, and results that were read.
   [[nodiscard]] uint64_t committed_records() const { return changes_stored_ + results_read_; }
 
