@@ -13,6 +13,7 @@
 #include <caf/send.hpp>
 
 #include <algorithm>
+#include <functional>
 
 namespace pessoa::sim {
 
@@ -48,6 +49,12 @@ private:
     if (takes_requests(node) && &node != deposed_) send_to_controller(node, request);
   }
 
+  // In these seeds the newest object of the first partition lies below the log start, so that only its higher epoch shows that it
+  // is of the lost history. Independent draws would lead there in about one seed of a hundred.
+  [[nodiscard]] bool meets_higher_epoch() const {
+    return what_.loss == loss_kind::older_disks && world_.seed() % 4 == 0;
+  }
+
   // -- the loss ---
 
   void lose_records() {
@@ -68,7 +75,9 @@ private:
       copies.push_back(node.disk().back_up(node.settings().data));
     await_uploads_allowed();
     run_a_while(2);
-    if (chance(random(), 40)) { // epochs that the copies will not reach at once
+    if (meets_higher_epoch()) {
+      upload_in_a_higher_epoch();
+    } else if (chance(random(), 40)) { // epochs that the copies will not reach at once
       strike(fault_action::kill, target_of(any_node()));
       run_a_while();
     }
@@ -79,6 +88,29 @@ private:
     for (auto& node : world_.nodes())
       node.disk().restore(node.settings().data, *copy++);
     bucket_.disks_went_back();
+  }
+
+  void upload_in_a_higher_epoch() {
+    const auto leader = resolve(world_, {target::kind::leader, 0, topic});
+    if (!leader || !leader->front()->ready()) return;
+    auto routes = leader->front()->environment()->routes->load();
+    const auto* route = routes->find_partition(key_of(0));
+    if (route == nullptr) return;
+    const auto epoch = route->epoch;
+    routes.reset(); // they must not outlive their process
+    strike(fault_action::kill, target_of(*leader->front()));
+    wait_for_newest_object([epoch](const auto& newest) { return newest.writer_epoch > epoch; });
+  }
+
+  // Of the first partition. The run also goes on if it waits in vain.
+  void wait_for_newest_object(const std::function<bool(const protocol::object_header&)>& is_wanted) {
+    for (const auto deadline = world_.now() + 15 * second; !world_.failed() && world_.now() < deadline;) {
+      const auto all = archived_partitions(world_.bucket());
+      if (const auto found = all.find(key_of(0));
+          found != all.end() && is_wanted(found->second.rbegin()->second.header))
+        return;
+      world_.run_until(world_.now() + 250 * millisecond);
+    }
   }
 
   // The second replica of the first partition is away for a while, and then the only one that can be elected.
@@ -141,9 +173,14 @@ private:
     });
     begin_clients();
     run_a_while(3);
+    if (meets_higher_epoch()) // only records that the log has can be deleted
+      wait_for_newest_object([this](const auto& newest) {
+        return newest.end <= bucket_.newest_leader(key_of(0)).high_watermark;
+      });
     // The next leaders cannot tell by its epoch which history an object has.
-    if (what_.loss == loss_kind::older_disks && chance(random(), 50)) strike(fault_action::kill, {});
-    if (chance(random(), 30)) remove_up_to_the_newest_objects();
+    if (what_.loss == loss_kind::older_disks && chance(random(), 50) && !meets_higher_epoch())
+      strike(fault_action::kill, {});
+    if (chance(random(), 30) || meets_higher_epoch()) remove_up_to_the_newest_objects();
     world_.net().unblock_all();
     deposed_ = nullptr;
     if (what_.loss == loss_kind::older_disks) claim();
