@@ -31,10 +31,22 @@ list(APPEND environment "PESSOA_SIM=$<TARGET_FILE:pessoa-sim>")
 add_test(NAME simulations.few_seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py)
 set_tests_properties(simulations.few_seeds PROPERTIES
   ENVIRONMENT "${short_environment};PESSOA_FRESH_SEEDS=8" TIMEOUT 1800 PROCESSORS ${busy_slots} COST ${starts_early})
-add_test(NAME simulations.seeds COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py)
-set_tests_properties(simulations.seeds PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 1800 RUN_SERIAL ON)
-if(PESSOA_SANITIZE) # the kept seeds alone take a quarter of an hour
-  set_tests_properties(simulations.seeds PROPERTIES TIMEOUT 3600)
+
+# The long tier runs that file in parts, so that a failed one can be repeated alone. Further arguments are its classes.
+function(pessoa_seeds_test name)
+  add_test(NAME ${name} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/seeds_test.py ${ARGN})
+  set_tests_properties(${name} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 3600 RUN_SERIAL ON)
+  pessoa_long_tests(${name})
+endfunction()
+pessoa_seeds_test(simulations.seeds Seeds Words)
+pessoa_seeds_test(simulations.kept_seeds KeptSeeds)
+pessoa_seeds_test(simulations.plants Plants)
+if(NOT PESSOA_SANITIZE)
+  set(plant_groups 6)
+  foreach(group RANGE 1 ${plant_groups})
+    pessoa_seeds_test(simulations.cluster_plants_${group} ClusterPlants)
+    set_property(TEST simulations.cluster_plants_${group} APPEND PROPERTY ENVIRONMENT PESSOA_PLANT_GROUP=${group}/${plant_groups})
+  endforeach()
 endif()
 
 add_test(NAME simulations.story COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/story_test.py)
@@ -45,7 +57,7 @@ add_test(NAME simulations.sites COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_
 set_tests_properties(simulations.sites PROPERTIES ENVIRONMENT "${short_environment}" TIMEOUT 120)
 add_test(NAME simulations.planted_sites COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sites_test.py)
 set_tests_properties(simulations.planted_sites PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 120)
-pessoa_long_tests(simulations.seeds simulations.story simulations.planted_sites)
+pessoa_long_tests(simulations.story simulations.planted_sites)
 
 pessoa_starts(pessoa-sim simulations.few_seeds)
 pessoa_limit_programs()

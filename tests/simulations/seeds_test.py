@@ -2,6 +2,8 @@
 import concurrent.futures
 import json
 import os
+import re
+import signal
 import subprocess
 import sys
 import time
@@ -12,7 +14,9 @@ from tier import is_short_tier, long_test
 SIM = os.environ["PESSOA_SIM"]
 PRODUCT = os.environ["PESSOA_BIN"]
 FRESH = int(os.environ.get("PESSOA_FRESH_SEEDS", "100"))
-PATIENCE = int(os.environ.get("PESSOA_PATIENCE", "280"))  # seconds for a whole batch
+PATIENCE = int(os.environ.get("PESSOA_PATIENCE", "280"))  # seconds for a few seeds
+BATCH_PATIENCE = 3 * PATIENCE  # for a hundred, of which each may take three CPU seconds
+GROUP, GROUPS = map(int, os.environ.get("PESSOA_PLANT_GROUP", "1/1").split("/"))  # "2/6": the second sixth of CLUSTER_PLANTS
 searches_plants = unittest.skipIf(os.environ.get("PESSOA_SANITIZE"), "it tests the checkers, which needs no sanitizer")
 
 # Planted bugs that one of the first seeds finds, some in a scenario of theirs; --find-plants tells what finds the others.
@@ -53,8 +57,15 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "reread_ends_early", "missed_deletions_not_reread", "empty_group_keeps_result", "addition_before_retraction"]
 
 
-def sim(*arguments):
-    return subprocess.run([SIM, *arguments], stdin=subprocess.DEVNULL, capture_output=True, timeout=PATIENCE, text=True)
+def sim(*arguments, patience=PATIENCE):
+    with subprocess.Popen([SIM, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                          text=True, start_new_session=True) as process:
+        try:
+            stdout, stderr = process.communicate(timeout=patience)
+        except BaseException:
+            os.killpg(process.pid, signal.SIGKILL)  # its children run the seeds, and would slow all later tests
+            raise
+    return subprocess.CompletedProcess(process.args, process.returncode, stdout, stderr)
 
 
 def first_fresh_seed():
@@ -72,7 +83,7 @@ class Seeds(unittest.TestCase):
     def test_fresh_seeds_hold(self):
         first = first_fresh_seed()
         print(f"fresh seeds {first}..{first + FRESH - 1}", file=sys.stderr)
-        run = sim("--seeds", f"{first}..{first + FRESH - 1}", "--jobs", str(os.cpu_count()), "--probes")
+        run = sim("--seeds", f"{first}..{first + FRESH - 1}", "--jobs", str(os.cpu_count()), "--probes", patience=BATCH_PATIENCE)
         self.assertEqual(run.returncode, 0, run.stderr[:6000])
         told = lines(run)
         self.assertEqual(len(told), FRESH)
@@ -101,6 +112,8 @@ class Seeds(unittest.TestCase):
                 return
         self.fail("no task has missed a deletion")
 
+
+class KeptSeeds(unittest.TestCase):
     @long_test
     def test_kept_seeds_hold(self):
         with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "kept_seeds.txt")) as file:
@@ -112,6 +125,8 @@ class Seeds(unittest.TestCase):
             with self.subTest(scenario=scenario, seed=seed):
                 self.assertEqual(run.returncode, 0, run.stderr[-3000:])
 
+
+class Plants(unittest.TestCase):
     @long_test
     @searches_plants
     def test_planted_bugs_are_found_and_replayed(self):
@@ -144,15 +159,6 @@ class Seeds(unittest.TestCase):
         self.assertIn("| scan_behind_truncation | not in 1 | | | two_owners |", run.stdout)
 
     @long_test
-    @searches_plants
-    def test_a_rule_of_the_cluster_is_missed_in_its_scenario(self):
-        for plant in CLUSTER_PLANTS:
-            with self.subTest(plant=plant):
-                run = sim("--find-plants", "1..100", "--plant", plant)
-                self.assertEqual(run.returncode, 0, run.stderr + run.stdout)
-                self.assertRegex(run.stdout, rf"\| {plant} \| \d+ \| \w+ \| ok \| \w+ \|")
-
-    @long_test
     def test_the_product_has_no_sites(self):
         with open(PRODUCT, "rb") as file:
             product = file.read()
@@ -163,6 +169,26 @@ class Seeds(unittest.TestCase):
         for bug in bugs:
             self.assertIn(bug["name"].encode(), simulator)
             self.assertNotIn(bug["name"].encode(), product, "the product could be told to fail")
+
+
+class ClusterPlants(unittest.TestCase):
+    @long_test
+    @searches_plants
+    def test_a_rule_of_the_cluster_is_missed_in_its_scenario(self):
+        def search(plant):
+            try:
+                run = sim("--find-plants", "1..100", "--plant", plant, patience=BATCH_PATIENCE)
+            except subprocess.TimeoutExpired:
+                print(f"{plant}: not found in {BATCH_PATIENCE} s", file=sys.stderr)
+                return False
+            print(run.stderr, end="", file=sys.stderr)
+            return run.returncode == 0 and bool(re.search(rf"\| {plant} \| \d+ \| \w+ \| ok \| \w+ \|", run.stdout))
+
+        plants = CLUSTER_PLANTS[GROUP - 1::GROUPS]
+        self.assertTrue(plants)
+        with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+            missed = [plant for plant, found in zip(plants, pool.map(search, plants)) if not found]
+        self.assertFalse(missed, "these planted bugs were not found")
 
 
 class Words(unittest.TestCase):
