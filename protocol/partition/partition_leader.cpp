@@ -151,21 +151,19 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
     const auto& why = checked.error();
     return why.code == ec::out_of_order_sequence ? refuse_sequence(why) : refuse(why);
   }
-  if (auto checked = admit(producers_, header); !checked.ok()) {
-    return refuse_sequence(checked.error());
-  }
   if (input.follows_unacknowledged) {
     if (auto checked = check_predecessor(producers_, header); !checked.ok()) {
       PESSOA_PROBE("first_batch_missing");
       return refuse(checked.error());
     }
-  }
-  if (header.idempotent() && header.base_sequence > 0 && input.level != acks::none
-      && producers_.find(header.producer) == nullptr) {
+  } else if (input.level != acks::none && may_have_overtaken(producers_, header, begin_)) {
     if (auto checked = refused_.defer_once(header, now, settings_.producers_max); !checked.ok()) {
-      PESSOA_PROBE("unknown_producer_deferred");
+      PESSOA_PROBE("overtaking_batch_deferred");
       return refuse(checked.error());
     }
+  }
+  if (auto checked = admit(producers_, header); !checked.ok()) {
+    return refuse_sequence(checked.error());
   }
   auto admitted = check_not_cut_off();
   if (admitted.ok()) admitted = check_disks();

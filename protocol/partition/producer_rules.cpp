@@ -81,6 +81,16 @@ result<void> admit(const producer_table& table, const batch_header& header) {
   return refusal(ec::out_of_order_sequence, header, "but the next sequence is " + std::to_string(expected));
 }
 
+bool may_have_overtaken(const producer_table& table, const batch_header& header, offset begin) {
+  if (!header.idempotent()) return false;
+  const auto* known = table.find(header.producer);
+  if (known == nullptr) return header.base_sequence > 0;
+  if (known->count == 0 || known->newest().last_offset >= begin) return false;
+  if (header.pepoch != known->epoch) return header.pepoch > known->epoch && header.base_sequence > 0;
+  const auto ahead = sequence_distance(sequence_after(known->newest().last_sequence), header.base_sequence);
+  return ahead > 0 && ahead < ahead_max;
+}
+
 result<void> check_predecessor(const producer_table& table, const batch_header& header) {
   if (const auto* known = table.find(header.producer); known != nullptr && known->count > 0) return {};
   return refusal(ec::out_of_order_sequence, header, "but the batch before it is not stored");
@@ -127,8 +137,7 @@ result<void> refused_sequences::defer_once(const batch_header& header, instant n
   if (is_noted()) return {};
   note(header, ec::overloaded, now, producers_max);
   if (!is_noted()) return {}; // it would never be recognised
-  return refusal(ec::overloaded, header,
-                 "but this partition does not know the producer: earlier batches must come first");
+  return refusal(ec::overloaded, header, "but its earlier batches must come first");
 }
 
 void refused_sequences::admitted(const batch_header& header) {

@@ -33,6 +33,10 @@ result<void> check_sequences_unused(const producer_table& table, const batch_fac
 // state may have expired. But see refused_sequences::defer_once().
 result<void> admit(const producer_table& table, const batch_header& header);
 
+// Whether `header` may have overtaken a batch that its client sent to a former leader: it is not its producer's next batch or
+// an earlier one, and the leader, whose epoch begins at `begin`, has appended nothing of that producer.
+bool may_have_overtaken(const producer_table& table, const batch_header& header, offset begin);
+
 // For an admitted batch that is known to have a predecessor: out_of_order_sequence if `table` has no batch of its producer.
 result<void> check_predecessor(const producer_table& table, const batch_header& header);
 
@@ -58,9 +62,8 @@ public:
   // Refuses batches behind a refused sequence, with the same code, until that sequence has come again.
   // After `followers_max` of them the code is out_of_order_sequence, which tells that a batch is not stored.
   [[nodiscard]] result<void> check(const batch_header& header, instant now);
-  // For a batch above sequence 0 whose producer is unknown. Either the producer's state has expired, or an earlier batch is
-  // still on its way to a former leader. Clients resend a batch only when all earlier ones are done, so it is refused
-  // (overloaded) the first time, and passes when it comes again.
+  // For a batch that may have overtaken an earlier one. Clients resend a batch only when all earlier ones are done, so it is
+  // refused (overloaded) the first time, and passes when it comes again.
   [[nodiscard]] result<void> defer_once(const batch_header& header, instant now, size_t producers_max);
   // `header` was admitted: its producer is where it was, or has begun a new epoch. From here on admit() knows
   // enough.

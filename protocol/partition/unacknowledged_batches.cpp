@@ -31,7 +31,9 @@ error unacknowledged_batches::refused(const ticket& batch, error why) {
   if (const auto entry = last_.find(batch.stream);
       entry != last_.end() && entry->second.number == batch.number) {
     // The client is going to resend this batch, or perhaps one before it.
-    if (why.retriable() || why.category() == error_category::unknown || batch.follows_unacknowledged)
+    const bool is_final =
+        why.category() == error_category::request || why.category() == error_category::fatal;
+    if (!is_final || batch.follows_unacknowledged)
       entry->second.refused = true;
     else
       last_.erase(entry);

@@ -155,7 +155,7 @@ const named_list& checkers() {
         {"reads_in_order", "a reader is given records in the order of their offsets"},
         {"reserve_is_kept", "no record is taken while less than the reserve is free"},
         {"refusals_make_no_gap",
-         "a batch behind one with a retriable error is not told that it is out of order"},
+         "a batch is not told that it is out of order while an earlier one is to be resent"},
         {"refused_is_absent", "a record that was definitely refused is not there"},
         {resources::bounded, resources::bounded_about},
         {resources::rest, resources::rest_about},

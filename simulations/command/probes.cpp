@@ -44,7 +44,7 @@ const named_list& probes() {
       {"dedup_hit_removed",
        "a retry was recognised although an earlier leader had stored the batch and it was deleted"},
       {"producers_handed_over", "a replica that began anew got the leader's producers"},
-      {"unknown_producer_deferred", "an unknown producer's batch above sequence 0 had to come again"},
+      {"overtaking_batch_deferred", "a batch that may have overtaken an earlier one had to come again"},
       {"full_disk_refused", "a write was refused because the disk was nearly full"},
       {"index_rebuilt", "a sealed segment's index was rebuilt"},
       {"async_round_handed_over", "the pool took over a round of which a part was in memory"},

@@ -76,6 +76,7 @@ kafka_queue::batch_ptr kafka_queue::next(const batch_identity& as, size_t sessio
   out.session = session;
   out.sent_to = {history_.newest_leader(at_).epoch, host};
   out.behind_refusal = false;
+  out.first_at_host = hosts_.insert(host).second;
   ++in_flight_;
   return *found;
 }
@@ -177,6 +178,10 @@ void kafka_queue::out_of_order(const batch_ptr& which, world_time when) {
   if (which->behind_refusal && !is_java())
     return world_.fail("refusals_make_no_gap",
                        name_of(which) + " is out of order only because the node refused a batch before it");
+  if (which->first_at_host && !is_first(which))
+    return world_.fail("refusals_make_no_gap",
+                       name_of(which)
+                           + " is out of order only because it has overtaken a batch to a former leader");
   again(when);
 }
 

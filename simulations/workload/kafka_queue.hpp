@@ -20,6 +20,7 @@
 
 #include <deque>
 #include <memory>
+#include <set>
 
 namespace pessoa::sim {
 
@@ -33,6 +34,7 @@ struct kafka_batch {
   size_t session = 0;          // on which it was last sent
   leadership sent_to;          // the node that got it, and the partition's newest epoch at that time
   bool behind_refusal = false; // an earlier batch of that session has to be sent again
+  bool first_at_host = false;  // the queue has sent nothing else to that node
   bool overtaken = false;      // a later batch was acknowledged, so this one must be stored
   size_t ordinal = 0;          // how many batches of the queue got a sequence before it
 };
@@ -93,6 +95,7 @@ private:
   const place at_;
   const kafka_queue_options options_;
   std::deque<batch_ptr> batches_;
+  std::set<std::string> hosts_; // that got a batch
   size_t in_flight_ = 0;
   int32_t next_sequence_ = 0;
   size_t next_ordinal_ = 0;

@@ -101,7 +101,7 @@ endif()
 
 # These have librdkafka, a package of Debian's own Python, in their process, and send Kafka requests of their own.
 set(producers abort_after_lost_answer abort_before_late_request retry_at_new_replica overtaken_first_batch coordinator_behind
-  topic_created_again end_at_marker replaced_at_same_address)
+  overtaken_at_new_leader topic_created_again end_at_marker replaced_at_same_address)
 set(consumers move_during_offset_fetch assignment_during_offset_fetch offset_beyond_an_unconfirmed_leader)
 set(full_disks filled_by_transaction last_byte group_reads evicted)
 set(path ${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/kafka:${CMAKE_SOURCE_DIR}/third_party/python)

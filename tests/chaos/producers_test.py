@@ -21,7 +21,7 @@ from lossy_proxy import LossyProxy
 from scaling_test import add_nodes
 
 SINGLE = "single"  # a topic with one partition and one replica
-DUPLICATE_SEQUENCE_NUMBER = 46
+NOT_ENOUGH_REPLICAS, DUPLICATE_SEQUENCE_NUMBER = 19, 46
 # Java also retries OUT_OF_ORDER_SEQUENCE_NUMBER, 45, while an earlier batch has no answer.
 RETRIABLE = {3, 5, 6, 7, 19, 20, 45, 56}
 
@@ -123,6 +123,21 @@ def overtaken_first_batch(run: Run) -> None:
     expect([record.value for record in run.served(TOPIC)] == ["0", "1", "2"], "the records are not stored in order")
 
 
+def overtaken_at_new_leader(run: Run) -> None:
+    """A batch reaches a new leader before the one that the former leader has refused."""
+    old, new = run.nodes
+    run.create(SINGLE, 1, 1)
+    move_single(run, old)
+    producer_id = new_producer_id(run)
+    first, *others = (batch(b"%d" % sequence, producer_id, 0, sequence) for sequence in range(3))
+    expect(send(old, SINGLE, first) == (0, 0), "the first batch is refused")
+    move_single(run, new)
+    error, _ = send(new, SINGLE, others[1])
+    expect(error == NOT_ENOUGH_REPLICAS, f"the batch that overtook another got error {error}")
+    answers = [send(new, SINGLE, records) for records in others]
+    expect(answers == [(0, 1), (0, 2)], f"the retries got these errors and offsets: {answers}")
+
+
 def coordinator_behind(run: Run) -> None:
     """The coordinator returns from older snapshots than the partition. A restarted producer commits after at most one abort."""
     coordinators = list(run.nodes)
@@ -213,6 +228,7 @@ def replaced_at_same_address(run: Run) -> None:
 UNBALANCED = ("PESSOA_BALANCE=off",)
 SCENARIOS = [Scenario(abort_after_lost_answer, nodes=1), Scenario(abort_before_late_request, nodes=1),
              Scenario(retry_at_new_replica, nodes=2, variables=UNBALANCED), Scenario(overtaken_first_batch, nodes=1),
+             Scenario(overtaken_at_new_leader, nodes=2, variables=UNBALANCED),
              Scenario(coordinator_behind, variables=UNBALANCED), Scenario(topic_created_again, variables=UNBALANCED),
              Scenario(end_at_marker, nodes=1), Scenario(replaced_at_same_address)]
 

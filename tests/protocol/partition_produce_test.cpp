@@ -102,7 +102,19 @@ PARTITION_TEST(
   auto again = produce(batch_of(7, 0, 0, 3));
   CHECK(answer_of(again).base == answer_of(a).base);
   CHECK(answer_of(again).duplicate);
-  CHECK(error_of(produce(batch_of(7, 0, 4))) == ec::out_of_order_sequence);
+  CHECK(error_of(produce(batch_of(7, 0, 1))) == ec::out_of_order_sequence);
+  const auto epoch = GENERATE(as<int16_t>{}, 0, 1);
+  const int32_t next = epoch == 0 ? 3 : 0;
+  CHECK(error_of(produce(batch_of(7, epoch, next + 1))) == ec::overloaded);
+  SECTION("a gap is reported when the batch comes again") {
+    CHECK(error_of(produce(batch_of(7, epoch, next + 1))) == ec::out_of_order_sequence);
+  }
+  SECTION("the batch that it has overtaken is stored first") {
+    const auto first = produce(batch_of(7, epoch, next)), second = produce(batch_of(7, epoch, next + 1));
+    CHECK(appends.at(first).base == offset{3});
+    CHECK(appends.at(second).base == offset{4});
+    CHECK(error_of(produce(batch_of(7, epoch, next + 3))) == ec::out_of_order_sequence);
+  }
 }
 
 PARTITION_TEST("a repetition is recognised though the topic would refuse the batch by now") {

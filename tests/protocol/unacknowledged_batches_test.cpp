@@ -33,7 +33,8 @@ TEST_CASE_METHOD(connection_fixture, "unacknowledged batches: a gap behind a ref
                  "[protocol][producer]") {
   const auto first = send(0);
   const bool answered_first = GENERATE(false, true);
-  if (answered_first) CHECK(refuse(first, ec::not_leader) == ec::not_leader);
+  const auto why = GENERATE(ec::not_leader, ec::storage_failed);
+  if (answered_first) CHECK(refuse(first, why) == why);
   const auto second = send(2);
   CHECK(second.follows_unacknowledged);
   CHECK(refuse(second, ec::out_of_order_sequence) == ec::overloaded);

@@ -110,12 +110,22 @@ TEST_CASE_METHOD(queue_fixture,
                  "[sim]") {
   for (auto* name : {"a", "b", "c"})
     add(name);
-  answer(next(), 0, 0);
+  answer(next(1), 0, 0);
   auto second = next(), third = next(1);
   answer(second, not_enough_replicas);
   answer(third, out_of_order);
   CHECK(failed().empty());
   CHECK(next() == second);
+}
+
+TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order for a new leader's first batch fails the world",
+                 "[sim]") {
+  for (const auto* name : {"a", "b", "c"})
+    add(name);
+  answer(next(), 0, 0);
+  REQUIRE(next() != nullptr);
+  answer(next(1), out_of_order);
+  CHECK(failed() == "refusals_make_no_gap");
 }
 
 TEST_CASE_METHOD(queue_fixture, "kafka queue: out of order behind the same node's refusal fails the world",
