@@ -81,8 +81,6 @@ public:
       see(f.deadline);
     return out;
   }
-  int64_t epoch_begin = 0;
-
   // The remembered part of a producer: its batches of the newest epoch, at most five.
   [[nodiscard]] std::vector<batch> remembered(producer_id id) const {
     std::vector<batch> out;
@@ -276,7 +274,7 @@ private:
         auto& newest = known.back().header;
         if (h.pepoch < newest.pepoch) return ec::invalid_producer_epoch;
         auto expected = h.pepoch > newest.pepoch ? 0 : newest.base_sequence + newest.record_count;
-        if (h.base_sequence > expected && known.back().end() <= epoch_begin && in.level != acks::none
+        if (h.base_sequence > expected && known.back().end() <= begun && in.level != acks::none
             && !is_noted(h)) {
           note(h, ec::overloaded);
           if (is_noted(h)) return ec::overloaded;

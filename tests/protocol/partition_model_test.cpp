@@ -243,7 +243,6 @@ private:
   }
   void begin() {
     ++epochs;
-    model_.epoch_begin = model_.durable;
     leader_.emplace(leader_start{{topic_id{}, partition_id{0}},
                                  leader_epoch{model_.epoch},
                                  offset{model_.start},
