@@ -6,7 +6,7 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from stream_world import StreamWorld
-from world import BINARY, PATIENCE, Ended
+from world import BINARY, PATIENCE, Ended, suspend
 
 BUSY_COMPACTION = ("-c", "cleanup.policy=compact", "-c", "segment.bytes=65536", "-c", "min.cleanable.dirty.ratio=0", "-c", "segment.ms=200")
 KEYS = [f"key-{number}" for number in range(2000)]
@@ -66,7 +66,7 @@ class BackupWorld(StreamWorld):
     def hold_backup(self, topic):
         """As slow_backup(), but it is stopped."""
         process = self.slow_backup(topic)
-        process.send_signal(signal.SIGSTOP)
+        suspend(process)
         self.lift_quota()
         self.assertIsNone(process.poll())
         return process

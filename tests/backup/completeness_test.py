@@ -2,7 +2,6 @@
 import json
 import select
 import shutil
-import signal
 import time
 import unittest
 from pathlib import Path
@@ -11,7 +10,7 @@ from backup_world import BUSY_COMPACTION, KEYS, BackupWorld, versions
 from kafka_batch import crc32c
 from kafka_wire import Connection
 from tier import long_test
-from world import BINARY, PATIENCE
+from world import BINARY, PATIENCE, suspend
 
 
 class Completeness(BackupWorld):
@@ -77,7 +76,7 @@ class Completeness(BackupWorld):
         self.ok("quota", "set", "--client-id", "*", "--consume", "30k")
         reader = self.begin("consume", "prices", "--latest", "-f", "%k\n")
         self.until(lambda: self.node.metric("pessoa_bytes_out_total") > 0, "the command has begun to read")
-        reader.send_signal(signal.SIGSTOP)
+        suspend(reader)
         self.ok("quota", "remove", "--client-id", "*")
         self.write("prices", versions("new"))
         self.until(lambda: not any(value.startswith("old") for value in self.lines("prices")), "compaction has removed the old values")

@@ -8,7 +8,7 @@ from pathlib import Path
 from restore_world import RestoreWorld
 from s3_stand_in import S3StandIn
 from tier import long_test
-from world import PATIENCE, find_files
+from world import PATIENCE, find_files, suspend
 
 FOR_EVER = ("-c", "retention.ms=-1")
 EVICTED = ("-c", "local.retention.ms=1", *FOR_EVER)
@@ -219,7 +219,7 @@ class SafeRestore(RestoreWorld):
         self.fails(1, "(?s)still runs: node 1 .*--rehearse", "restore", self.bucket)
         self.assertEqual(self.ok("topic", "list", "--output", "json").json(), [])
 
-        original.process.send_signal(signal.SIGSTOP)
+        suspend(original.process)
         self.addCleanup(original.process.send_signal, signal.SIGCONT)
         before = self.content(archive)
         report = self.restore("--rehearse")

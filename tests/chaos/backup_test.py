@@ -15,7 +15,7 @@ import sys
 import time
 from pathlib import Path
 
-from cluster import DIES_WITH_US, PATIENCE, Cluster, environment, loopback_places, until
+from cluster import DIES_WITH_US, PATIENCE, Cluster, environment, loopback_places, suspend, until
 from disks import COMPACTED, GROUP, TOPIC, Scenario, contents, expect, expect_unchanged, main
 from steady_clients import ask_kafka, kafka_string
 from witness import Witness
@@ -81,12 +81,12 @@ def kill_when(process, holds, what):
     """Lets the process run in short turns, so that it cannot finish between two looks."""
     began = time.monotonic()
     deadline = began + PATIENCE
-    process.send_signal(signal.SIGSTOP)
+    suspend(process)
     while not holds():
         expect(process.poll() is None and time.monotonic() < deadline, f"the command ended with {process.returncode} before {what}")
         process.send_signal(signal.SIGCONT)
         time.sleep(max(0.003, (time.monotonic() - began) / 1000))  # a slow build needs longer turns
-        process.send_signal(signal.SIGSTOP)
+        suspend(process)
     process.kill()
     process.communicate()
 
@@ -178,7 +178,7 @@ def interrupted(run):
         expect(any("being restored" in note for note in as_json(target, "cluster", "health")["notes"]), "health has no note")
         before = restored()
         last = spawn(target, "restore", str(directory))
-        last.send_signal(signal.SIGSTOP)
+        suspend(last)
         leader = target.leader("bulk", 1)
         last.send_signal(signal.SIGCONT)
         until(lambda: restored() > before, "the restore goes on")

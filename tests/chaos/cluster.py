@@ -77,6 +77,13 @@ def until(holds: Callable[[], bool], what: str, patience: float = PATIENCE) -> N
         time.sleep(0.05)
 
 
+def suspend(process: subprocess.Popen[Any]) -> None:
+    """Returns when all its threads stand still, which is later than the signal."""
+    process.send_signal(signal.SIGSTOP)
+    if process.returncode is None:
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 @dataclass
 class Node:
     place: Place
@@ -151,9 +158,7 @@ class Node:
 
     def pause(self) -> None:
         assert self.process is not None
-        self.process.send_signal(signal.SIGSTOP)
-        if self.process.returncode is None:  # its other threads run on until one has taken the signal
-            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        suspend(self.process)
         self.paused = True
 
     def resume(self) -> None:

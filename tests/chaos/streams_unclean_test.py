@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cluster import DIES_WITH_US, PATIENCE, environment
+from cluster import DIES_WITH_US, PATIENCE, environment, suspend
 from disks import Run, Scenario, expect, main
 from scaling_test import by_id
 
@@ -47,7 +47,7 @@ def lose_input(run: Run, count: int, pauses: bool, *flags: str) -> None:
         run.wait(lambda: "ends at offset 10" in "".join(run.cluster.ask(*elect)[1:]), "the command prints the known ends")
         expect(worker.poll() is None, f"the worker has ended before the election: {log.read_text()}")
         if pauses:  # so that it never sees the shorter log
-            worker.send_signal(signal.SIGSTOP)
+            suspend(worker)
         run.must(*elect, "--yes")
         produce("new", count)
         worker.send_signal(signal.SIGCONT)

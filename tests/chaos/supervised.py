@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Collection
 from pathlib import Path
 
-from cluster import DIES_WITH_US, environment
+from cluster import DIES_WITH_US, environment, suspend
 from disks import expect
 
 GAVE_UP = -signal.SIGALRM  # the status of a librdkafka worker whose call has hung
@@ -28,7 +28,7 @@ class Worker:
             return subprocess.Popen([*DIES_WITH_US, *self.command], stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment())
 
     def pause(self, seconds: float) -> None:
-        self.process.send_signal(signal.SIGSTOP)
+        suspend(self.process)
         self.resume_at = time.monotonic() + seconds
 
     def supervise(self) -> None:

@@ -1,13 +1,13 @@
 """The PostgreSQL source does the database no harm, and notices a server or a log that is not as it expects."""
 import json
 import shutil
-import signal
 import subprocess
 import unittest
 
 from capture_world import CaptureWorld
 from connect_servers import Postgres
 from tier import long_test
+from world import suspend
 
 GENERATED = "CREATE TABLE g (id int PRIMARY KEY, note text, twice int GENERATED ALWAYS AS (id * 2) {}); INSERT INTO g VALUES (1, 'a')"
 
@@ -58,7 +58,7 @@ class Safety(CaptureWorld):
         self.sql("INSERT INTO t SELECT generate_series(1, 1000000), 0")
         self.worker(self.config(self.source()))
         self.until(lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT \"id\"%'"), "it reads")
-        self.node.process.send_signal(signal.SIGSTOP)
+        suspend(self.node.process)
         self.assertEqual(self.sql("SET lock_timeout = '10s'; ALTER TABLE t ADD w int; SELECT count(w) FROM t"), ["0"])
 
     def test_a_column_that_the_publication_hides_does_not_leave(self):

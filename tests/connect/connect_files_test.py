@@ -12,6 +12,7 @@ from connect_servers import DIRECT
 from connect_world import ConnectWorld, toml_text
 from record_history import Transaction, write_transaction
 from tier import long_test
+from world import suspend
 
 
 class Files(ConnectWorld):
@@ -69,7 +70,7 @@ class Files(ConnectWorld):
         self.read("logs", 100)
         second = self.worker(config)
         self.until(lambda: "stands by" in second.log(), "the second worker joins")
-        first.process.send_signal(signal.SIGSTOP)
+        suspend(first.process)
         self.append(range(100, 200))
         self.read("logs", 200)
         first.process.send_signal(signal.SIGCONT)

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from capture_world import CaptureWorld
 from tier import long_test
+from world import suspend
 
 TYPES = """id bigint PRIMARY KEY, f float8, b boolean, n numeric, t text, j jsonb, at timestamptz, raw bytea, list int[], d positive,
            twice bigint GENERATED ALWAYS AS (id % 7) STORED"""
@@ -258,7 +259,7 @@ class OnPostgres(CaptureWorld):
         first = self.worker(config)
         self.until(lambda: self.sql("TABLE events"), "the first row")
         self.produce("shop.t", [{"n": n} for n in range(1, 30_000)])
-        first.process.send_signal(signal.SIGSTOP)
+        suspend(first.process)
         self.ok("connect", "run", config, "-e")
         first.process.send_signal(signal.SIGCONT)
         self.produce("shop.t", [{"n": 30_000}])

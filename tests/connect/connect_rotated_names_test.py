@@ -13,6 +13,7 @@ from pathlib import Path
 import connect_file_identity_test as identity
 from connect_world import ConnectWorld
 from tier import long_test
+from world import suspend
 
 CLOCK_TICK = 0.02
 
@@ -37,7 +38,7 @@ class RotatedNames(ConnectWorld):
 
     @contextmanager
     def paused(self, worker):
-        worker.process.send_signal(signal.SIGSTOP)
+        suspend(worker.process)
         try:
             yield
         finally:

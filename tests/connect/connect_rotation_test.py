@@ -16,7 +16,7 @@ from pathlib import Path
 
 from connect_world import ConnectWorld
 from tier import long_test
-from world import PATIENCE
+from world import PATIENCE, suspend
 
 LOGROTATE = shutil.which("logrotate", path=os.environ["PATH"] + ":/usr/sbin")
 DATES = ["dateext", "dateformat -%Y%m%d-%s"]
@@ -190,7 +190,7 @@ class Rotation(ConnectWorld):
         self.prepare(modes)
         worker = self.start_worker()
         for _ in range(2):
-            worker.process.send_signal(signal.SIGSTOP)
+            suspend(worker.process)
             for _ in range(rotations):
                 self.write()
                 self.rotate()

@@ -12,7 +12,7 @@ import unittest
 from capture_world import CaptureWorld
 from s3_stand_in import S3StandIn
 from sink_history import SinkHistory
-from world import PATIENCE
+from world import PATIENCE, suspend
 
 OLD, OLDER = os.environ["PESSOA_OLD_CONNECT"], os.environ["PESSOA_OLDER_CONNECT"]
 
@@ -139,7 +139,7 @@ class Postgres(Upgrade, SinkHistory, CaptureWorld):
 
     def test_ed998e20_in_a_batch_that_the_log_has_lost_is_blocked(self):
         self.write_with(OLDER)
-        self.node.process.send_signal(signal.SIGSTOP)
+        suspend(self.node.process)
         shutil.copytree(self.path("data"), self.path("older"))
         self.node.process.send_signal(signal.SIGCONT)
         self.produce("shop.t", [{"id": -number, "v": 0} for number in (1, 2, 3)])

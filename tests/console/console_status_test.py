@@ -18,7 +18,7 @@ from record_history import write_transaction
 from s3_stand_in import S3StandIn
 from secured_world import SecuredWorld
 from tier import long_test
-from world import BINARY, PATIENCE, Ended
+from world import BINARY, PATIENCE, Ended, suspend
 
 PATIENT = "--timeout", f"{PATIENCE // 2}s"
 ODD_NAMES = ["$(touch executed) `touch executed`; touch executed", "it's \\' ~ *", "--help", "++", "[a,b]", "list", MARKUP,
@@ -182,7 +182,7 @@ class Troubles(StatusWorld):
         browser.visit("overview")
         silent = self.nodes[0]
         self.addCleanup(silent.process.send_signal, signal.SIGCONT)
-        silent.process.send_signal(signal.SIGSTOP)
+        suspend(silent.process)
         # It is the first address. The next assertions hold before and after the controller has fenced it.
         report = self.report("--timeout", "4s")
         self.assertEqual((report["ok"], report["parts"]["cluster"]), (False, "failed"), report)

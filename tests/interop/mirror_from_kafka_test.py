@@ -16,7 +16,7 @@ from pathlib import Path
 
 from jvm import ApacheKafka, java_command, reserve_address, write_properties
 from secured_world import SecuredWorld
-from world import BINARY, PATIENCE
+from world import BINARY, PATIENCE, suspend
 
 sys.path.insert(0, os.path.join(os.environ["PESSOA_INTEROP_CLIENTS"], "python"))
 
@@ -379,7 +379,7 @@ class ChangedSource(FromKafka):
 
     def test_truncated(self):
         mirror, copied = self.mirror_of("shorter", "rewritten")
-        mirror.send_signal(signal.SIGSTOP)
+        suspend(mirror)
         self.kafka.kill()
         for topic, _ in copied:
             segment, = glob.glob(f"{self.kafka.data}/{topic}-0/*.log")
@@ -393,7 +393,7 @@ class ChangedSource(FromKafka):
 
     def test_deleted_and_recreated(self):
         mirror, copied = self.mirror_of("deleted", "recreated")
-        mirror.send_signal(signal.SIGSTOP)
+        suspend(mirror)
         for deleted in self.admin.delete_topics(["deleted", "recreated"], operation_timeout=PATIENCE).values():
             deleted.result(PATIENCE)
         again = [NewTopic("recreated", 1, 1)]

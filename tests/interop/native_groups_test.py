@@ -11,7 +11,7 @@ import urllib.request
 
 from broker import FOREIGN, PATIENCE
 from groups_test import NATIVE_MEMBER, Sharing, SharingOnACluster
-from world import BINARY
+from world import BINARY, suspend
 
 PLAIN_MEMBER = os.environ.get("PESSOA_PLAIN_MEMBER", "")
 EXAMPLE = os.environ.get("PESSOA_GROUP_EXAMPLE", "")
@@ -134,7 +134,7 @@ class Natives(Members):
         topic = self.topic("paused", 4)
         members = [self.member("pessoa", topic) for _ in range(2)]
         self.until_shared(2, 2)
-        members[0].process.send_signal(signal.SIGSTOP)
+        suspend(members[0].process)
         self.send(topic, 200)
         self.until_all_is_seen()
         self.until_shared(4)

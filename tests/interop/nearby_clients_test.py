@@ -10,7 +10,7 @@ from groups_test import MEMBER, Member
 from jvm import java_command
 from kafka_wire import Connection
 from rack_world import RackWorld
-from world import BINARY
+from world import BINARY, suspend
 
 CLIENTS = os.environ["PESSOA_INTEROP_CLIENTS"]
 PARTITIONS, RECORDS = 3, 10_000  # of 1 kB
@@ -54,7 +54,7 @@ class Nearby(RackWorld):
         self.until(lambda: self.write(1) or self.west.metric("pessoa_follower_bytes_out_total") > served, "the follower to serve")
 
     def delete_unread_records(self):
-        self.member.process.send_signal(signal.SIGSTOP)
+        suspend(self.member.process)
         for _ in range(3):  # the first may still go into the answer to a fetch that waits
             self.write(1)
         for partition in range(PARTITIONS):

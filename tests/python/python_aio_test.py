@@ -6,7 +6,7 @@ import time
 import pytest
 
 import pessoa
-from world import PATIENCE
+from world import PATIENCE, suspend
 
 
 def run(bootstrap, body, **settings):
@@ -119,7 +119,7 @@ def test_the_event_loop_runs_while_the_cluster_is_silent(world):
     node = world.start()
 
     async def body(cluster):
-        node.process.send_signal(signal.SIGSTOP)
+        suspend(node.process)
         calls = asyncio.gather(cluster.admin().create_topic("orders"), cluster.producer().ready())
         done, _ = await asyncio.wait([calls], timeout=0.2)
         assert not done

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import pessoa
-from world import PATIENCE
+from world import PATIENCE, suspend
 
 # Longer than the tests wait, so a call that ignores Ctrl-C fails them.
 SLOW = {key: 600_000 for key in ("default.api.timeout.ms", "request.timeout.ms", "max.block.ms", "delivery.timeout.ms",
@@ -51,7 +51,7 @@ def test_ctrl_c_ends_each_wait_for_a_silent_node(world, program, until):
         """, env=world.env) for call in calls]
     for process in programs:
         assert process.stdout.readline() == "ready\n", process.stderr.read()
-    node.process.send_signal(signal.SIGSTOP)
+    suspend(node.process)
     for process in programs:
         print(file=process.stdin, flush=True)
     for process in programs:
@@ -149,7 +149,7 @@ def test_a_record_without_an_answer_is_in_doubt(world):
         cluster.admin().create_topic("orders")
         producer = cluster.producer()
         producer.send("orders").result()
-        node.process.send_signal(signal.SIGSTOP)
+        suspend(node.process)
         with pytest.raises(pessoa.Error) as raised:
             producer.send("orders").result()
         assert raised.value.in_doubt and not raised.value.retriable

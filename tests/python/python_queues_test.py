@@ -8,7 +8,7 @@ import pytest
 
 import pessoa
 from pessoa.types import JobCounts
-from world import PATIENCE
+from world import PATIENCE, suspend
 
 QUICK = {"share.retry.backoff.ms": 0, "share.delivery.count.limit": 2}
 VALUES = [b"%d" % number for number in range(10)]
@@ -260,7 +260,7 @@ def test_a_killed_workers_job_goes_to_another(bootstrap, cluster, queue, program
 def test_a_worker_that_has_lost_its_job_says_so(bootstrap, cluster, queue, program):
     process = program(HOLD_A_JOB, bootstrap, queue)
     assert process.stdout.readline() == "holding\n", process.stderr.read()
-    process.send_signal(signal.SIGSTOP)
+    suspend(process)
     with cluster.queue(queue, credit=10) as worker:
         held = []
         while len(held) < 10:
@@ -294,7 +294,7 @@ def test_an_acceptance_without_an_answer_is_reported(world, program):
         worker = cluster.queue("mail", "jobs")
         [job] = worker.poll(PATIENCE)
         assert process.stdout.readline() == "holding\n", process.stderr.read()
-        node.process.send_signal(signal.SIGSTOP)
+        suspend(node.process)
         job.accept()
         for call in (worker.flush, worker.close):
             with pytest.raises(pessoa.Error, match="timed_out"):

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from registry_world import STORE, avro_record
 from rest_world import RestWorld, schema_body
-from world import PATIENCE, Node
+from world import PATIENCE, Node, suspend
 
 WRITERS = 6
 
@@ -132,7 +132,7 @@ class Failures(RestWorld):
     def pause_leader(self):
         """Until its successor has taken changes, so that it wakes up with an outdated log."""
         process = self.running[self.leader()][0].process
-        process.send_signal(signal.SIGSTOP)
+        suspend(process)
         try:
             self.await_changes(2 * WRITERS)
         finally:

@@ -13,6 +13,7 @@ from urllib.parse import quote
 from registry_world import STORE, avro_record
 from rest_world import MEDIA_TYPE, Registry, RestWorld, schema_body
 from secured_world import SecuredWorld
+from world import suspend
 
 FIRST = avro_record("Order", id="long")
 SECOND = avro_record("Order", id="long", note=("string", ""))
@@ -295,7 +296,7 @@ class Secured(RestWorld, SecuredWorld):
         self.assertEqual(self.fails(5, "security authority", *start, "--client-settings", settings).out, b"")
 
         self.addCleanup(node.process.send_signal, signal.SIGCONT)
-        node.process.send_signal(signal.SIGSTOP)
+        suspend(node.process)
         waiting = self.spawn(*start, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.assertIn(b"not ready until the cluster answers", waiting.stdout.readline())
         node.process.send_signal(signal.SIGCONT)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from sql_world import SqlWorld
 from tier import long_test
-from world import BINARY, PATIENCE
+from world import BINARY, PATIENCE, suspend
 
 TOTALS = "INSERT INTO totals SELECT shop, sum(amount) AS total\nFROM orders GROUP BY shop"
 MINUTES = "INSERT INTO minutes SELECT window_start, sum(amount) AS total FROM orders GROUP BY tumble(at, '1 minute')"
@@ -136,7 +136,7 @@ class Conditions(Reports):
         first, second = self.start_count("--client-config", "session.timeout.ms=6000"), self.start_count()
         self.await_condition("count", "running", 2)
         self.await_reports("count", 2)
-        first.process.send_signal(signal.SIGSTOP)
+        suspend(first.process)
         self.assertEqual(second.stop(), 0)
         self.await_condition("count", "lost", 0)
         first.process.kill()

@@ -4,7 +4,7 @@ import unittest
 
 from table_world import COMPACTED_SOON, TableWorld
 from tier import long_test
-from world import BINARY, PATIENCE
+from world import BINARY, PATIENCE, suspend
 
 SOURCE = "FROM orders o JOIN customers c ON c.id = o.customer"
 TOTALS = "INSERT INTO out SELECT g, count(*) AS n FROM t GROUP BY g"
@@ -82,7 +82,7 @@ class Faults(TableWorld):
         self.await_log(worker, "retention can delete rows of the joined table lands")
         for count in (2, 1):
             self.assertNotIn("raise its delete.retention.ms", worker.log())
-            worker.process.send_signal(signal.SIGSTOP)
+            suspend(worker.process)
             # It answers any fetch that waits, so that the tombstone does not.
             self.put("customers", [("0", {"id": 0})])
             self.delete_unseen("customers", [(str(count), None)])
@@ -132,7 +132,7 @@ class Faults(TableWorld):
     @long_test
     def test_an_output_that_is_deleted_under_a_worker_stops_it_and_is_filled_again(self):
         worker = self.start_totals()
-        worker.process.send_signal(signal.SIGSTOP)
+        suspend(worker.process)
         self.ok("topic", "delete", "out", "--yes")
         self.table("out")
         self.put("t", [("3", {"g": "a"})])

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from bucket_command_world import RECORDS, BucketCommandWorld
 from kafka_wire import Connection
-from world import PATIENCE
+from world import PATIENCE, suspend
 
 ALL = [b"%d" % number for number in range(RECORDS)]
 
@@ -133,7 +133,7 @@ class Catalogs(BucketCommandWorld):
         groups = self.topics_folder().parent / "groups"
         self.wait_for_content(groups, lambda found: any(b"billing" in content for content in found))
         objects = self.objects("trimmed") + self.objects("deleted")
-        original.process.send_signal(signal.SIGSTOP)
+        suspend(original.process)
         shutil.copytree(self.path("1"), self.path("copy"))
         original.process.send_signal(signal.SIGCONT)
 

@@ -7,7 +7,7 @@ import tempfile
 import time
 import unittest
 
-from world import BINARY, PATIENCE, World
+from world import BINARY, PATIENCE, World, suspend
 
 
 def numbers(begin, end):
@@ -159,7 +159,7 @@ class InAGroup(OneNode):
             self.fill(topic, 1, numbers(0, 100))
             member = self.consumer(topic, "-g", topic, "-o", "-50")
             self.until(lambda: content(member.out), member)
-            member.send_signal(signal.SIGSTOP)  # so that it has offsets to commit
+            suspend(member)  # so that it has offsets to commit
             self.ok("topic", "delete", topic, "--yes")
             self.fill(topic, partitions, b"new\n" * 200)
             member.send_signal(signal.SIGCONT)

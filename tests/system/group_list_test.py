@@ -7,7 +7,7 @@ from kafka_wire import Connection
 from queue_world import QueueWorld
 from record_history import write_transaction
 from tier import long_test
-from world import PATIENCE
+from world import PATIENCE, suspend
 
 
 class Lists(QueueWorld):
@@ -90,7 +90,7 @@ class Lists(QueueWorld):
         silent = self.leader("lone")
         self.env["PESSOA_BOOTSTRAP"] = ",".join(node.rpc for node in self.nodes if node is not silent)
         self.addCleanup(silent.process.send_signal, signal.SIGCONT)
-        silent.process.send_signal(signal.SIGSTOP)
+        suspend(silent.process)
 
         def answered():
             ended = self.run_command("group", "list")

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 from mirror_world import MirrorWorld
-from world import BINARY, PATIENCE
+from world import BINARY, PATIENCE, suspend
 
 
 class Clients(MirrorWorld):
@@ -96,7 +96,7 @@ class Clients(MirrorWorld):
             producer.stdin.write(b"stored\n")
             producer.stdin.flush()
             self.until(lambda: b"stored" in self.ok("consume", "t", "-e").out and self.ends("t")[0] > 100, "all are writing")
-            self.node.process.send_signal(signal.SIGSTOP)
+            suspend(self.node.process)
             producer.stdin.write(b"in doubt\n")
             producer.stdin.flush()
             time.sleep(0.5)  # it has read the line

@@ -9,7 +9,7 @@ from confluent_kafka import TopicPartition
 from kafka_wire import Connection
 from mirror_world import MirrorWorld
 from tier import long_test
-from world import BINARY, PATIENCE
+from world import BINARY, PATIENCE, suspend
 
 COMPACTED = "-c", "cleanup.policy=compact", "-c", "segment.ms=100", "-c", "min.cleanable.dirty.ratio=0"
 
@@ -78,7 +78,7 @@ class MirrorPromotion(MirrorWorld):
         producer.flush(PATIENCE)
         mirror = self.mirror()
         self.until_copied("keyed")
-        mirror.process.send_signal(signal.SIGSTOP)
+        suspend(mirror.process)
         self.write("keyed", 1, producer=producer)  # for the fetch that waits
         producer.produce("keyed", None, "gone")
 

@@ -7,6 +7,7 @@ import unittest
 from confluent_kafka import TopicPartition
 from mirror_world import MirrorWorld
 from tier import long_test
+from world import suspend
 
 # The newest versions that Redpanda offered at the end of 2024. The node refuses later ones.
 REDPANDA = "Fetch=11,Metadata=8,ListOffsets=4,OffsetFetch=7,FindCoordinator=3,ListGroups=3,DescribeAcls=1"
@@ -71,7 +72,7 @@ class Sources(MirrorWorld):
         self.until_copied("busy")
         copies = {topic: self.records(self.node, topic) for topic in ("idle", "busy")}
         # Its waiting fetch is answered before the deletion, so it gets no error, and the new topic has the same leader epoch.
-        mirror.process.send_signal(signal.SIGSTOP)
+        suspend(mirror.process)
         time.sleep(1)
         for topic in copies:
             self.at_source("topic", "delete", topic, "--yes")

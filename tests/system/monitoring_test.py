@@ -10,7 +10,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from world import PATIENCE, World
+from world import PATIENCE, World, suspend
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "chaos"))
 
@@ -118,7 +118,7 @@ class Monitoring(World):
     def kill_all_but(self, survivor):
         dead = [number for number in self.node if number != survivor]
         for number in dead:  # at once, so that no controller records the death of the first
-            self.node[number].process.send_signal(signal.SIGSTOP)
+            suspend(self.node[number].process)
         for number in dead:
             self.node[number].end(signal.SIGKILL)
         return dead

@@ -10,7 +10,7 @@ import confluent_kafka
 
 from kafka_wire import Connection
 from rack_world import RackWorld
-from world import BINARY, PATIENCE, reserve_port
+from world import BINARY, PATIENCE, reserve_port, suspend
 
 NOT_LEADER, OUT_OF_RANGE, NOT_AUTHORIZED = 6, 1, 29
 FOR_EVER = 2000 * PATIENCE  # ms; a fetch that waited so long would fail the test
@@ -193,7 +193,7 @@ class Reading(NearbyWorld):
         self.ok("quota", "set", "--client-id", "*", "--consume", "30k")
         backup = self.begin("backup", self.path("backup"))
         self.until(lambda: any(file.stat().st_size for file in Path(self.path("backup")).glob("*.batches")), "the backup's copy")
-        backup.send_signal(signal.SIGSTOP)
+        suspend(backup)
         self.ok("quota", "remove", "--client-id", "*")
         served = self.west.metric("pessoa_follower_bytes_out_total")
         write(b"aborted")
@@ -224,7 +224,7 @@ class Choosing(NearbyWorld):
 
         followed = self.follow()
         self.until(lambda: followed() == lines(0, 1), "the first record")
-        self.west.process.send_signal(signal.SIGSTOP)
+        suspend(self.west.process)
         self.ok("produce", "orders", stdin=lines(1, 2))
         self.assertNotIn(2, self.partitions("orders")[0]["isr"])
         self.assertEqual(self.named(), -1)

@@ -11,7 +11,7 @@ import unittest
 
 from queue_world import QueueWorld
 from record_history import Transaction, await_markers, write_transaction
-from world import BINARY, PATIENCE
+from world import BINARY, PATIENCE, suspend
 
 # Notes its start, and runs until the file "go" exists.
 LONG_JOB = 'echo "$PESSOA_JOB_OFFSET $PESSOA_JOB_DELIVERIES" >> started; until [ -e go ]; do sleep 0.05; done'
@@ -251,7 +251,7 @@ class Endings(CommandWorld):
         self.prepare("a")
         worker = self.work(FAMILY, "-n", "1")
         family = self.family()
-        worker.send_signal(signal.SIGSTOP)
+        suspend(worker)
         self.assertEqual(self.drain("cat").out, b"a")
         worker.send_signal(signal.SIGCONT)
         self.ends(worker, 1)

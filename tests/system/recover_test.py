@@ -3,7 +3,7 @@ import signal
 import subprocess
 import unittest
 
-from world import BINARY, PATIENCE, World
+from world import BINARY, PATIENCE, World, suspend
 
 LINES = [b"%d" % i for i in range(3_000)]
 
@@ -27,7 +27,7 @@ class Recover(World):
 
     def kill_all(self):
         for node in self.nodes:
-            node.process.send_signal(signal.SIGSTOP)
+            suspend(node.process)
         for node in self.nodes:
             node.end(signal.SIGKILL)
 

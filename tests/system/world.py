@@ -45,6 +45,13 @@ def reserve_port():
     return holder
 
 
+def suspend(process):
+    """Returns when all its threads stand still. They run on after SIGSTOP until one of them has taken the signal."""
+    process.send_signal(signal.SIGSTOP)
+    if process.returncode is None:
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 class Node:
     """`pessoa start` in the foreground of a child process; `prefix` is a command that runs it, such as nsenter."""
 
