@@ -85,7 +85,7 @@ bool may_have_overtaken(const producer_table& table, const batch_header& header,
   if (!header.idempotent()) return false;
   const auto* known = table.find(header.producer);
   if (known == nullptr) return header.base_sequence > 0;
-  if (known->count == 0 || known->newest().last_offset >= begin) return false;
+  if (known->count == 0 || known->batches.front().last_offset >= begin) return false;
   if (header.pepoch != known->epoch) return header.pepoch > known->epoch && header.base_sequence > 0;
   const auto ahead = sequence_distance(sequence_after(known->newest().last_sequence), header.base_sequence);
   return ahead > 0 && ahead < ahead_max;

@@ -34,7 +34,7 @@ result<void> check_sequences_unused(const producer_table& table, const batch_fac
 result<void> admit(const producer_table& table, const batch_header& header);
 
 // Whether `header` may have overtaken a batch that its client sent to a former leader: it is not its producer's next batch or
-// an earlier one, and the leader, whose epoch begins at `begin`, has appended nothing of that producer.
+// an earlier one, and the producer is unknown or has a remembered batch from before `begin`, the start of the leader's epoch.
 bool may_have_overtaken(const producer_table& table, const batch_header& header, offset begin);
 
 // For an admitted batch that is known to have a predecessor: out_of_order_sequence if `table` has no batch of its producer.

@@ -274,7 +274,7 @@ private:
         auto& newest = known.back().header;
         if (h.pepoch < newest.pepoch) return ec::invalid_producer_epoch;
         auto expected = h.pepoch > newest.pepoch ? 0 : newest.base_sequence + newest.record_count;
-        if (h.base_sequence > expected && known.back().end() <= begun && in.level != acks::none
+        if (h.base_sequence > expected && known.front().end() <= begun && in.level != acks::none
             && !is_noted(h)) {
           note(h, ec::overloaded);
           if (is_noted(h)) return ec::overloaded;

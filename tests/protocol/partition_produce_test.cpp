@@ -113,7 +113,9 @@ PARTITION_TEST(
     const auto first = produce(batch_of(7, epoch, next)), second = produce(batch_of(7, epoch, next + 1));
     CHECK(appends.at(first).base == offset{3});
     CHECK(appends.at(second).base == offset{4});
-    CHECK(error_of(produce(batch_of(7, epoch, next + 3))) == ec::out_of_order_sequence);
+    // The former leader may have had the batch between them, unless the producer has begun an epoch here.
+    CHECK(error_of(produce(batch_of(7, epoch, next + 3)))
+          == (epoch == 0 ? ec::overloaded : ec::out_of_order_sequence));
   }
 }
 
