@@ -1,5 +1,6 @@
 #include "node/set_aside_reader.hpp"
 
+#include "persistence/commit/journal_marker.hpp"
 #include "persistence/commit/journal_recovery.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/log/set_aside.hpp"
@@ -122,15 +123,27 @@ result<set_aside_summary> read_partition(persistence::storage_env& disk, const s
   // For its lock: a running node changes the files.
   PESSOA_TRY(const auto directory, persistence::data_directory::open(disk, data));
   PESSOA_TRY(auto journal, persistence::journal_recovery::read(disk, directory->journal_path()));
+  const bool journal_is_missing =
+      journal.empty() && !persistence::journal_marker{disk, directory->journal_path()}.check_absent();
   const auto frames = journal.take(key);
   set_aside_summary out{to_string(key), to_string(key.topic), key.index};
-  out.journal_is_damaged = frames.damage || !frames.lost.empty() || journal.dropped();
+  out.journal_is_damaged = journal_is_missing || frames.damage || !frames.lost.empty() || journal.dropped();
   const auto folder = directory->partition_path(key);
-  return read_records(
-      [&](const persistence::batch_visitor& each) {
-        return persistence::read_intact_batches(disk, folder, key, frames, each);
-      },
-      std::move(out), visit);
+  uint64_t missing = 0;
+  const auto read = [&](const persistence::batch_visitor& each) {
+    offset next{0};
+    missing = 0;
+    return persistence::read_intact_batches(disk, folder, key, frames,
+                                            [&](const batch_header& header, byte_view batch) {
+                                              if (header.base_offset > next)
+                                                missing += static_cast<uint64_t>(header.base_offset - next);
+                                              next = header.next_offset();
+                                              each(header, batch);
+                                            });
+  };
+  PESSOA_TRY(auto summary, read_records(read, std::move(out), visit));
+  summary.missing_offsets = missing;
+  return summary;
 }
 
 } // namespace

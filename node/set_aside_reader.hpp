@@ -17,7 +17,9 @@ struct set_aside_summary {
   uint64_t aborted_records = 0; // left out, also of `records`
   // Of transactions whose marker is not in the file. They get the header pessoa.transaction=undecided.
   uint64_t undecided_records = 0;
-  bool journal_is_damaged = false; // only of a partition's folder
+  // Only of a partition's folder:
+  bool journal_is_damaged = false; // or missing
+  uint64_t missing_offsets = 0;    // before and between its intact batches
 };
 
 using set_aside_visitor =

@@ -68,14 +68,18 @@ result<size_t> visit_frame(const random_file& file, uint64_t at, const partition
   return frame.size();
 }
 
+enum class on_read_error : uint8_t { fail, skip };
+
 // Returns how many bytes are damaged.
 result<uint64_t> visit_file(storage_env& env, const std::string& path, bool framed, const partition_key& key,
-                            const batch_visitor& visit) {
+                            const batch_visitor& visit, on_read_error reaction = on_read_error::fail) {
   PESSOA_TRY(auto file, env.open_file(path, open_mode::read));
   PESSOA_TRY(auto size, file->size());
   uint64_t damaged = 0;
   for (uint64_t at = 0; at < size;) {
-    PESSOA_TRY(auto length, framed ? visit_frame(*file, at, key, visit) : visit_batch(*file, at, visit));
+    const auto visited = framed ? visit_frame(*file, at, key, visit) : visit_batch(*file, at, visit);
+    if (!visited && reaction == on_read_error::fail) return visited.error();
+    auto length = visited ? *visited : 0;
     if (length == 0) { // the next intact one may begin anywhere
       length = framed ? frame_alignment : 1;
       damaged += length;
@@ -245,7 +249,8 @@ result<uint64_t> read_intact_batches(storage_env& env, const std::string& folder
   uint64_t damaged = 0;
   for (const auto& name : names) {
     if (!parse_file_name(name, segment_suffix)) continue;
-    PESSOA_TRY(const auto skipped, visit_file(env, folder + "/" + name, true, key, merge));
+    PESSOA_TRY(const auto skipped,
+               visit_file(env, folder + "/" + name, true, key, merge, on_read_error::skip));
     damaged += skipped;
   }
   visit_journal_up_to(offset_max);

@@ -139,6 +139,7 @@ class Kill(World):
         printed = self.ok("set-aside", "--data", str(data), folder)
         self.assertEqual([json.loads(line)["offset"] for line in printed.out.splitlines()], [0, 1, 3, 4])
         self.assertIn(b"the journal is damaged", printed.err)
+        self.assertIn(b"only in the bucket: 1\n", printed.err)
 
         self.start(self.path("new"))
         self.ok("topic", "create", "t", "-p", "1")

@@ -71,8 +71,11 @@ int print_records(console& term, const set_aside_options& o) {
   if (read->damaged_bytes > 0)
     term.say(joined(read->damaged_bytes, " bytes are damaged, and their records are left out"));
   if (read->journal_is_damaged)
+    term.say("the journal is damaged or missing, so the newest records may be left out");
+  if (read->missing_offsets > 0)
     term.say(
-        "the journal is damaged, so records may be missing: look for gaps in the offsets, and at the end");
+        joined("offsets before the last record that are lost, deleted, compacted or only in the bucket: ",
+               read->missing_offsets));
   if (read->aborted_records > 0)
     term.say(joined("records of aborted transactions are left out: ", read->aborted_records));
   if (read->undecided_records > 0)
