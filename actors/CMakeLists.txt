@@ -87,6 +87,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     transaction/transaction_watch.cpp
     archive/upload_questions.cpp
     archive/upload_survey.cpp
+    archive/stored_groups.cpp
   LINK pessoa_routing pessoa_protocol pessoa_persistence pessoa_wire pessoa_caf)
 
 # The routing snapshot and the node's bucket, for readers that do without CAF.

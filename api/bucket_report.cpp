@@ -429,7 +429,10 @@ void add_bucket_health(const node_view& view, health_verdict& verdict) {
   if (status && !status->problem.empty())
     (needs_a_person(status->what) ? verdict.bucket_problems : verdict.transaction_notes)
         .push_back(joined("node ", view.self, ": ", store_text(status->problem)));
-  add_partition_problems(view, verdict.bucket_problems.empty(), verdict.bucket_problems);
+  // Offsets that wait do not explain why partitions fail.
+  const bool only_offsets_wait =
+      status && status->what == bucket_state::failing && status->may_upload && !status->failure;
+  add_partition_problems(view, verdict.bucket_problems.empty() || only_offsets_wait, verdict.bucket_problems);
   std::ranges::move(eviction_problems(view, [](const std::string& /*topic*/) { return true; }),
                     std::back_inserter(verdict.bucket_problems));
   verdict.reasons.insert(verdict.reasons.end(), verdict.bucket_problems.begin(),

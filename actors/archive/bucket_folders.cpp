@@ -87,7 +87,7 @@ void folder_keeper::on_surveyed(const std::vector<folder_id>& topics,
   for (const auto& raw : archives)
     if (raw != catalogs_->archive().raw()) strays_.archives.emplace_back(raw);
   former_due_ = std::ranges::count(strays_.archives, context_->routes->bucket.former) > 0;
-  // By then the coordinators have written their own.
+  // By then the coordinators have written their own, since offsets that the bucket has wait for no upload.
   groups_due_ = !context_->routes->bucket.former.is_nil() && permit_since_
                 && now >= *permit_since_ + 2 * context_->env->bucket->settings().interval;
   surveyed_at_ = now;

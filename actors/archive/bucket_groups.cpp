@@ -20,9 +20,9 @@ uint32_t checksum_of_offsets(byte_view encoded) {
 group_saver::group_saver(const bucket_context& context, const catalog_keeper& catalogs, upload_survey& survey,
                          partition_id partition, const partition_route& route)
     : context_(&context), catalogs_(&catalogs), survey_(&survey),
-      gate_(context.env->bucket->settings().interval), callbacks_(context), partition_(partition),
-      key_(protocol::groups_key(catalogs.archive(), partition)), epoch_(route.epoch),
-      coordinator_(route.coordinator) {}
+      gate_(context.env->bucket->settings().interval), reader_(context, catalogs.archive(), partition),
+      callbacks_(context), partition_(partition), key_(protocol::groups_key(catalogs.archive(), partition)),
+      epoch_(route.epoch), coordinator_(route.coordinator) {}
 
 void group_saver::advance() {
   const auto now = context_->now();
@@ -31,8 +31,8 @@ void group_saver::advance() {
   if (!attempts_.may_begin(now)) return;
   const auto known = context_->env->bucket->groups().of(partition_);
   // Consumers commit the same offsets again and again, so a change alone does not say that the bucket lacks any.
-  const bool compares =
-      !known.is_saved(epoch_) && !differs_ && now >= compare_due_ && catalogs_->watch().may_upload();
+  const bool is_unsure = !is_seeded_ || (!known.is_saved(epoch_) && !differs_);
+  const bool compares = is_unsure && now >= compare_due_ && catalogs_->watch().may_upload();
   only_compares_ = !has_permit || now < due_;
   if (only_compares_ && !compares) return;
   attempts_.begin();
@@ -46,20 +46,26 @@ bool group_saver::has_stored_offsets() const {
 }
 
 std::optional<error> group_saver::problem() const {
+  return catalogs_->watch().has_permit() ? attempts_.problem() : std::nullopt;
+}
+
+std::optional<error> group_saver::delay() const {
   constexpr duration failover_time = std::chrono::minutes{1};
   if (!catalogs_->watch().has_permit()) return std::nullopt;
-  if (auto failure = attempts_.problem()) return failure;
   const auto blocker = gate_.blocked_by();
   if (!blocker
       || context_->now() - blocker->since < 2 * context_->env->bucket->settings().interval + failover_time)
     return std::nullopt;
   const auto* topic = context_->routes->find(blocker->partition.topic);
   if (topic == nullptr) return std::nullopt; // the next round no longer waits for it
-  return error{ec::timed_out,
-               joined("the offsets of groups are not saved, because they wait for the uploads of ",
-                      topic->name, "/", blocker->partition.index.value(),
-                      ", which may have their results: 'pessoa bucket --topic ", topic->name,
-                      "' shows whether it lacks a leader, fails, or has an open transaction")};
+  return error{
+      ec::timed_out,
+      joined(
+          "the offsets of groups are not saved, because they wait for the uploads of ", topic->name, "/",
+          blocker->partition.index.value(), ", which may have their results: 'pessoa bucket --topic ",
+          topic->name,
+          "' shows whether it lacks a leader, fails, or has an open transaction, and 'pessoa topic describe ",
+          topic->name, "' whether it has too few in-sync replicas")};
 }
 
 void group_saver::read_page(std::string from) {
@@ -88,13 +94,22 @@ void group_saver::on_page(result<protocol::group_answer> answer) {
 }
 
 void group_saver::on_read(protocol::saved_groups content) {
-  const auto encoded = protocol::encode_saved_groups(content);
-  const auto checksum = checksum_of_offsets(encoded);
-  if (only_compares_) return stored_checksum_ ? compare(checksum) : read_stored(checksum, encoded.size());
+  if (is_seeded_ && (stored_checksum_ || !only_compares_)) return decide(std::move(content));
+  const auto size = protocol::encode_saved_groups(content).size();
+  read_stored(std::move(content), size);
+}
+
+void group_saver::decide(protocol::saved_groups content) {
+  const auto checksum = checksum_of_offsets(protocol::encode_saved_groups(content));
+  if (only_compares_) return compare(checksum);
   const bool is_new = checksum != saved_checksum_ && checksum != stored_checksum_ && !content.offsets.empty();
-  if (is_new && context_->routes->feature_level >= feature_level_4)
-    return await_uploads(std::move(content), checksum);
-  gate_.clear();
+  if (is_new && context_->routes->feature_level >= feature_level_4) {
+    if (!has_moved_groups_) return await_uploads(std::move(content), checksum);
+    // Their objects are being overwritten or deleted, so not even a survey is waited for.
+    gate_.limit(content.offsets);
+    return save_passed(checksum);
+  }
+  gate_.pass({content.offsets, read_at_, read_changes_});
   if (checksum != saved_checksum_) return write(std::move(content), checksum);
   note_stored(checksum);
   if (context_->now() < check_due_) return end({});
@@ -133,18 +148,28 @@ void group_saver::save_passed(uint32_t newest_checksum) {
   end({});
 }
 
-// A longer object has other offsets, so the rest of it is not needed.
-void group_saver::read_stored(uint32_t checksum, size_t size) {
-  constexpr size_t time_bytes_max = 10;
-  auto done = [this, checksum](const result<bytes>& data) {
-    if (!data && data.error().code != ec::not_found) return attempts_.end(*context_, data.error());
-    if (auto stored = data ? protocol::decode_saved_groups(*data) : protocol::saved_groups{}) {
-      stored->written = no_timestamp;
-      stored_checksum_ = checksum_of_offsets(protocol::encode_saved_groups(*stored));
-    }
-    compare(checksum);
+void group_saver::read_stored(protocol::saved_groups content, size_t size) {
+  auto done = [this, content](result<stored_groups> stored) {
+    if (!stored) return attempts_.end(*context_, stored.error());
+    if (stored->own) stored->own->written = no_timestamp;
+    if (!stored->is_damaged)
+      stored_checksum_ =
+          checksum_of_offsets(protocol::encode_saved_groups(stored->own.value_or(protocol::saved_groups{})));
+    if (!std::exchange(is_seeded_, true)) seed_gate(std::move(*stored));
+    decide(content);
   };
-  context_->store().read(key_, 0, size + time_bytes_max, callbacks_.of<bytes>(std::move(done)));
+  reader_.read(content.offsets, size, std::move(done));
+}
+
+// Offsets that the bucket has need not wait. A lost object is not replaced by an empty one, which would hide the loss.
+void group_saver::seed_gate(stored_groups stored) {
+  constexpr uint64_t unknown_changes = UINT64_MAX; // so they are not taken for the coordinator's newest
+  has_moved_groups_ = !stored.moved.empty();
+  if (!stored.own && !has_moved_groups_) return;
+  auto offsets = std::move(stored.moved);
+  if (stored.own) offsets.insert(offsets.end(), stored.own->offsets.begin(), stored.own->offsets.end());
+  const auto since = context_->env->bucket->groups().of(partition_).waiting_since;
+  gate_.pass({std::move(offsets), since.value_or(read_at_), unknown_changes});
 }
 
 void group_saver::compare(uint32_t checksum) {
@@ -177,6 +202,8 @@ void group_saver::write(protocol::saved_groups content, uint32_t checksum) {
                                 if (written) saved_checksum_ = checksum;
                                 if (written) note_stored(checksum);
                                 end(written);
+                                if (written && std::exchange(has_moved_groups_, false))
+                                  due_ = context_->now();
                               }));
 }
 
@@ -216,6 +243,12 @@ std::set<partition_id> group_savers::with_stored_offsets() const {
 std::optional<error> group_savers::problem() const {
   for (const auto& [partition, saver] : savers_)
     if (auto problem = saver.problem()) return problem;
+  return std::nullopt;
+}
+
+std::optional<error> group_savers::delay() const {
+  for (const auto& [partition, saver] : savers_)
+    if (auto delay = saver.delay()) return delay;
   return std::nullopt;
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/archive/bucket_catalogs.hpp"
+#include "actors/archive/stored_groups.hpp"
 #include "actors/archive/upload_survey.hpp"
 
 #include <map>
@@ -22,14 +23,18 @@ public:
   // The bucket is known to have an object with offsets.
   [[nodiscard]] bool has_stored_offsets() const;
   [[nodiscard]] std::optional<error> problem() const;
+  // The offsets have waited too long for uploads.
+  [[nodiscard]] std::optional<error> delay() const;
 
 private:
   void read_page(std::string from);
   void on_page(result<protocol::group_answer> answer);
   void on_read(protocol::saved_groups content);
+  void decide(protocol::saved_groups content);
   void await_uploads(protocol::saved_groups content, uint32_t checksum);
   void save_passed(uint32_t newest_checksum);
-  void read_stored(uint32_t checksum, size_t size);
+  void read_stored(protocol::saved_groups content, size_t size);
+  void seed_gate(stored_groups stored);
   void compare(uint32_t checksum);
   void note_stored(uint32_t checksum);
   void write(protocol::saved_groups content, uint32_t checksum);
@@ -39,6 +44,7 @@ private:
   const catalog_keeper* catalogs_;
   upload_survey* survey_;
   protocol::offset_gate gate_;
+  stored_groups_reader reader_;
   bucket_callbacks callbacks_;
   partition_id partition_;
   std::string key_;
@@ -55,6 +61,8 @@ private:
   uint64_t read_changes_ = 0;               // of the coordinator, before this round
   std::optional<uint32_t> stored_checksum_; // of the offsets in the bucket, whoever has written them
   bool differs_ = false;                    // known, so only a write can end it
+  bool is_seeded_ = false;                  // the gate knows what the bucket had at first
+  bool has_moved_groups_ = false;           // that only other objects have, until the first write
 };
 
 class group_savers {
@@ -65,6 +73,7 @@ public:
   void advance();
   [[nodiscard]] std::set<partition_id> with_stored_offsets() const;
   [[nodiscard]] std::optional<error> problem() const;
+  [[nodiscard]] std::optional<error> delay() const;
 
 private:
   const bucket_context* context_;

@@ -84,6 +84,8 @@ bucket_verdict verdict_with_archive(const bucket_parts& parts, const bucket_stat
   if (status.only_reads) return {}; // the probe runs
   if (!status.may_upload) return verdict_of_waiting(parts.context, since, !catalogs.is_agreed());
   if (status.failure) return verdict_of_failure(*status.failure);
+  // It is often the effect of a failure, so it comes last, and is not the status's `failure`.
+  if (const auto delay = parts.archive->groups.delay()) return verdict_of_failure(*delay);
   return {bucket_state_kind::ready};
 }
 

@@ -5,9 +5,28 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
+#include <iterator>
 #include <utility>
 
 namespace pessoa::actors {
+
+namespace {
+
+// Each partition confirms its leader for a survey, so a large cluster is asked less often.
+duration pause_between_surveys(const routing_snapshot& routes, duration interval) {
+  constexpr duration per_partition = std::chrono::milliseconds{10},
+                     of_small_cluster = std::chrono::seconds{5};
+  constexpr int surveys_per_interval_max = 8;
+  int64_t partitions = 0;
+  for (const auto& [id, topic] : routes.topics)
+    if (topic->config.uploads()) partitions += std::ssize(topic->partitions);
+  return std::clamp<duration>(partitions * per_partition,
+                              std::min<duration>(interval / surveys_per_interval_max, of_small_cluster),
+                              interval / protocol::offset_gate::readings_per_interval);
+}
+
+} // namespace
 
 void upload_survey::advance() {
   if (!running_.empty()) {
@@ -22,13 +41,11 @@ void upload_survey::advance() {
 }
 
 void upload_survey::begin() {
-  constexpr duration patience = std::chrono::seconds{5}, pause_max = std::chrono::seconds{5};
-  constexpr int surveys_per_interval_max = 8;
+  constexpr duration patience = std::chrono::seconds{5};
   const auto& env = *context_->env;
   running_ = std::exchange(next_, {});
   deadline_ = context_->now() + patience + 2 * env.round_trip;
-  not_before_ =
-      context_->now() + std::min(env.bucket->settings().interval / surveys_per_interval_max, pause_max);
+  not_before_ = context_->now() + pause_between_surveys(*context_->routes, env.bucket->settings().interval);
   const auto question = env.bucket->survey_answers().next_question(env.process);
   awaited_ = {env.self};
   // All are asked, since another node may lead a partition of which this one has not heard yet.

@@ -24,17 +24,6 @@ void drop_uploaded_ends(std::map<partition_key, offset>& ends, const surveyed_up
   }
 }
 
-void limit_saved_offsets(std::vector<saved_offset>& older, const std::vector<saved_offset>& newest) {
-  std::map<std::pair<std::string_view, partition_key>, const saved_offset*> limits;
-  for (const auto& one : newest)
-    limits[{one.group, one.partition}] = &one;
-  std::vector<saved_offset> kept;
-  for (const auto& one : older)
-    if (const auto limit = limits.find({one.group, one.partition}); limit != limits.end())
-      kept.push_back(limit->second->next < one.next ? *limit->second : one);
-  older = std::move(kept);
-}
-
 } // namespace
 
 void offset_gate::advance(offsets_reading newest, const surveyed_uploads& uploads) {
@@ -49,7 +38,7 @@ void offset_gate::advance(offsets_reading newest, const surveyed_uploads& upload
     passed_ = std::move(waiting_.front().reading);
     waiting_.pop_front();
   }
-  if (passed_) limit_saved_offsets(passed_->offsets, current);
+  limit(current);
 
   const auto count = waiting_.size();
   if (count > size_t{readings_per_interval} + 1
@@ -57,9 +46,22 @@ void offset_gate::advance(offsets_reading newest, const surveyed_uploads& upload
     waiting_.pop_back();
 }
 
-void offset_gate::clear() {
+void offset_gate::pass(offsets_reading reading) {
   waiting_.clear();
-  passed_.reset();
+  passed_ = std::move(reading);
+}
+
+// In the order of `current`, so that equal offsets have equal checksums.
+void offset_gate::limit(const std::vector<saved_offset>& current) {
+  if (!passed_) return;
+  std::map<std::pair<std::string_view, partition_key>, const saved_offset*> older;
+  for (const auto& one : passed_->offsets)
+    older[{one.group, one.partition}] = &one;
+  std::vector<saved_offset> kept;
+  for (const auto& one : current)
+    if (const auto found = older.find({one.group, one.partition}); found != older.end())
+      kept.push_back(one.next < found->second->next ? one : *found->second);
+  passed_->offsets = std::move(kept);
 }
 
 std::optional<offset_gate::blocker> offset_gate::blocked_by() const {

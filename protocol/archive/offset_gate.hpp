@@ -38,7 +38,10 @@ public:
 
   // Requires: the survey began after the reading. A partition that it lacks is no longer waited for.
   void advance(offsets_reading newest, const surveyed_uploads& uploads);
-  void clear();
+  // For offsets that need not wait, such as those that the bucket has. No earlier reading waits any longer.
+  void pass(offsets_reading reading);
+  // Applies deletions and seeks back to the reading that has passed. advance() does so too.
+  void limit(const std::vector<saved_offset>& current);
 
   // The newest reading that may be saved, without what has been deleted or moved back since.
   [[nodiscard]] const std::optional<offsets_reading>& passed() const { return passed_; }

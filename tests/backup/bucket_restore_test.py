@@ -133,6 +133,37 @@ class BucketRestore(RestoreWorld):
         self.restore()
         self.assertEqual((self.committed("billing"), self.lines("bills")), ([1], []))
 
+    def test_groups_that_a_restore_gives_other_coordinators_stay_saved_while_newer_offsets_wait(self):
+        groups = [f"reader-{number}" for number in range(8)]
+        folder = self.bucket / self.small_archive() / "groups"
+        self.ok("topic", "create", "bills", "-p", "1")
+        self.await_uploads("bills")
+        for group in groups:
+            self.commit(group, "orders", 1)
+        for group in groups:
+            self.await_object("groups", group.encode())
+
+        # The permit takes ten upkeep intervals, so this node saves no offsets before its restart.
+        self.node.end(signal.SIGKILL)
+        self.data = self.path("restored")
+        self.node = self.start(self.data, "--bucket", self.address, "--bucket-interval", "200ms", "--upkeep-interval", "1s",
+                               "--peer-listen", "127.0.0.1:0", "--offsets-partitions", "3", new=True)
+        self.cluster = [self.node]
+        self.env["PESSOA_BOOTSTRAP"] = self.node.rpc
+        self.ok("cluster", "health", "-e")
+        self.restore()
+        self.open_transaction("slow", "bills")  # no newer offsets pass from here on
+        for group in groups:
+            self.commit(group, "orders", 2)
+        self.node.end(signal.SIGKILL)
+        self.cluster = [self.start_node(self.data, new=False)]
+        self.node = self.cluster[0]
+        self.until(lambda: len(list(folder.iterdir())) == 3, "the surplus objects are deleted")
+
+        self.new_cluster()
+        self.restore()
+        self.assertEqual([self.committed(group) for group in groups], [[1]] * len(groups))
+
     def test_a_restored_cluster_goes_on_and_is_restored_again(self):
         self.small_archive()
         self.commit("billing", "orders", 1)

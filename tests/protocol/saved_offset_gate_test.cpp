@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 namespace pessoa::protocol {
 
@@ -83,6 +84,29 @@ SAVED_OFFSETS_TEST("an older reading undoes no seek and no deletion") {
   gate.advance({{}, at(2)}, results(9, 5));
   REQUIRE(gate.passed());
   CHECK(gate.passed()->offsets.empty());
+}
+
+SAVED_OFFSETS_TEST("stored ones follow a seek back and a deletion while no reading passes") {
+  gate.advance(reading(0, 20), results(5, 0));
+  gate.pass(reading(1, 10));
+  CHECK(!gate.blocked_by());
+  gate.advance(reading(2, 15), results(5, 0));
+  CHECK(passed() == 10);
+  gate.advance(reading(3, 4), results(5, 0));
+  CHECK(passed() == 4);
+  gate.advance({{{"other", input, offset{7}}}, at(4)}, results(5, 0));
+  CHECK(gate.blocked_by());
+  REQUIRE(gate.passed());
+  CHECK(gate.passed()->offsets.empty());
+}
+
+SAVED_OFFSETS_TEST("stored ones from several objects get the order of the coordinator") {
+  const saved_offset audit{"audit", input, offset{1}}, billing{"billing", input, offset{2}};
+  gate.pass({{billing, audit}, at(0)});
+  gate.limit({audit, {"billing", input, offset{9}}, {"new", input, offset{3}}});
+  REQUIRE(gate.passed());
+  const std::vector<saved_offset> expected{audit, billing};
+  CHECK(gate.passed()->offsets == expected);
 }
 
 } // namespace pessoa::protocol
