@@ -90,25 +90,27 @@ void restores::roll_back_before_late_start() {
 }
 
 void restores::majority_goes_back() {
-  enum variant : uint8_t { earlier_starts, same_start, intact_node_late };
-  const auto how = static_cast<variant>(random().below(3));
+  // In the last variant the copies have all metadata, so the intact node joins them and truncates its logs.
+  enum variant : uint8_t { earlier_starts, same_start, intact_node_late, same_start_and_late };
+  const auto how = static_cast<variant>(random().below(4));
+  const bool is_late = how == intact_node_late || how == same_start_and_late;
   const nodes stale{all_[0], all_[1]};
   auto* intact = all_[2];
   for (auto* node : stale)
-    back_up(*node, how != same_start);
+    back_up(*node, how == earlier_starts || how == intact_node_late);
   if (how == same_start) end_process(*intact, false); // its partitions get epochs that the copies lack
-  auto cluster_ends = [this, how, stale, intact] {
-    end(all_, false, [this, how, stale, intact] {
+  auto cluster_ends = [this, how, is_late, stale, intact] {
+    end(all_, false, [this, how, is_late, stale, intact] {
       majority_went_back_ = true;
       world_.check_only({restore_checks::last_disk, restore_checks::own_history, restore_checks::loss_named});
       restore(stale, how == earlier_starts);
-      finish(intact, how == intact_node_late ? 20 * second : 0);
+      finish(intact, is_late ? 20 * second : 0);
     });
   };
-  when_whole([this, how, intact, cluster_ends] {
+  when_whole([this, is_late, intact, cluster_ends] {
     world_.time().after(
-        second, [this, how, intact, cluster_ends] { // records are written in the newest epochs
-          if (how == intact_node_late) return cluster_ends();
+        second, [this, is_late, intact, cluster_ends] { // records are written in the newest epochs
+          if (is_late) return cluster_ends();
           end({intact}, true, [this, cluster_ends] { world_.time().after(second, cluster_ends); });
         });
   });
