@@ -273,7 +273,7 @@ TEST_CASE("peer codec: a kind of a newer release is refused as such", "[schema][
   };
   auto message = wire::encode_peer(peer::take_over{leader_epoch{1}}).message;
   REQUIRE(wire::decode_peer(with_tag(message, 4), {}).ok());
-  CHECK(wire::decode_peer(with_tag(message, 18), {}).error().code == ec::unsupported_version);
+  CHECK(wire::decode_peer(with_tag(message, 20), {}).error().code == ec::unsupported_version);
   CHECK(wire::decode_peer(with_tag(message, 65535), some_batches(8)).error().code == ec::unsupported_version);
 }
 
