@@ -38,6 +38,7 @@ void compacted_topic::start(client_process& in) {
 
 void compacted_topic::end() {
   if (writer_ == nullptr) return;
+  stopped_ = true; // after a failure it still runs, and entering the loop fires the timers that are due
   writer_->loop().enter([this] {
     if (copy_) copy_->end();
     if (!producer_) return;
