@@ -4,6 +4,7 @@
 #include "protocol/metadata/election_rules.hpp"
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/hold_rules.hpp"
+#include "protocol/metadata/leader_rack.hpp"
 #include "protocol/metadata/maintenance_rules.hpp"
 #include "protocol/metadata/move_planner.hpp"
 #include "protocol/metadata/move_rules.hpp"
@@ -158,15 +159,13 @@ public:
 
   void look_at(const topic_state& topic, size_t index) {
     auto& now = topic.partitions[index];
-    auto preferred = now.replicas.front();
     if (now.leader == node_id{-1}) {
       find_leader(topic, index);
     } else if (drain_full_disks(topic, index)) {
       return;
-    } else if (now.leader != preferred && contains(now.isr, preferred) && returns_ < returns_max
-               && takes_leaderships(preferred)) {
+    } else if (const auto preferred = find_better_leader(topic, now); preferred && returns_ < returns_max) {
       partition_draft draft{topic, index, living_};
-      if (!draft.elect(preferred)) return;
+      if (!draft.elect(*preferred)) return;
       ++returns_;
       records.push_back(draft.record());
     } else if (living_.is_drained(now.leader)) {
@@ -179,6 +178,20 @@ public:
   metadata_records records;
 
 private:
+  // The first replica. While it cannot lead, another one in the leader rack is better than a leader outside of it.
+  [[nodiscard]] std::optional<node_id> find_better_leader(const topic_state& topic,
+                                                          const partition_state& now) const {
+    const auto first = now.replicas.front();
+    if (now.leader == first) return std::nullopt;
+    const auto can_lead = [&](node_id node) { return contains(now.isr, node) && takes_leaderships(node); };
+    if (can_lead(first)) return first;
+    const leader_rack_nodes rack{image_, topic.settings};
+    if (now.pinned || rack.has(now.leader) || !rack.has(first)) return std::nullopt;
+    for (const auto node : now.replicas)
+      if (rack.has(node) && can_lead(node)) return node;
+    return std::nullopt;
+  }
+
   [[nodiscard]] bool takes_leaderships(node_id node) const {
     const auto& marks = image_.find_node(node)->marks;
     return !marks.low && !marks.drained && !flapping_.contains(node) && avoidance(node) == 0;

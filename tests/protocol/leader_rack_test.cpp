@@ -1,6 +1,7 @@
 // Leaders gather in the leader rack, leave with it, and return.
 #include "protocol/metadata/leader_rack.hpp"
 
+#include "protocol/metadata/node_rules.hpp"
 #include "protocol/raft/voter_choice.hpp"
 #include "tests/protocol/moves_fixture.hpp"
 
@@ -150,6 +151,24 @@ TEST_CASE("leader rack: another is chosen while the first is down", "[protocol][
   f.set_rack("orders", "");
   f.settle();
   CHECK(f.leaders("orders") == led{{1, 6}});
+}
+
+TEST_CASE("leader rack: the second replica there leads while the first is short of space",
+          "[protocol][sites]") {
+  sites_fixture f{3, "east", 2};
+  f.place({1, 3, 2});
+  f.kill(1);
+  f.kill(3);
+  REQUIRE(f.log().leader == node_id{2});
+  f.start(1);
+  f.start(3);
+  f.must(mark_disk({.node = f.life(1), .low = true}, f.image));
+  f.catch_up();
+  f.settle();
+  CHECK(f.log().leader == node_id{3});
+  f.must(mark_disk({.node = f.life(1)}, f.image));
+  f.settle();
+  CHECK(f.log().leader == node_id{1});
 }
 
 TEST_CASE("leader rack: pinned lists stay, and an unreliable node gets nothing back", "[protocol][sites]") {
