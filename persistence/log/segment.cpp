@@ -48,6 +48,7 @@ bool segment::buffer(uint64_t position, std::span<const bytes> parts,
 
 result<void> segment::write_buffered() {
   std::unique_lock lock{mutex_};
+  if (failed_) return *failed_;
   const auto open = file_;
   lock.unlock();
   return open ? open->write_buffered() : result<void>{};
@@ -60,7 +61,12 @@ void segment::release() {
 }
 
 void segment::close() {
-  if (!file_ || file_->has_buffered()) return;
+  if (!file_) return;
+  if (file_->has_buffered()) {
+    const auto failure = file_->failure();
+    if (!failure) return;
+    failed_ = failure; // only the journal has these frames now, so the file must not be opened again
+  }
   open_segments::of_process().closed(this);
   synced_ = file_.use_count() == 1 && file_->synced(); // another thread may be writing to it
   file_.reset();

@@ -68,7 +68,7 @@ private:
   std::shared_ptr<segment_file> file_;
   bool synced_ =
       false; // whether all of it was synced when the file was closed last; false for data of an earlier process
-  std::optional<error> failed_; // a sync of close_if_unused()
+  std::optional<error> failed_; // a sync of close_if_unused(), or a write of buffered frames
   std::atomic<uint64_t> last_use_{0};
 };
 

@@ -150,6 +150,11 @@ result<void> segment_file::write_piece() {
   return {};
 }
 
+std::optional<error> segment_file::failure() const {
+  const std::lock_guard lock{mutex_};
+  return failure_;
+}
+
 error segment_file::fail(const error& cause) {
   PESSOA_PROBE("buffered_write_failed");
   const std::lock_guard lock{mutex_};

@@ -38,6 +38,8 @@ public:
   // Appends in memory, and never blocks. False: nothing was done. Requires: `position` is the end of the file.
   bool buffer(uint64_t position, std::span<const bytes> parts, const std::shared_ptr<write_behind>& budget);
   [[nodiscard]] bool has_buffered() const { return has_buffered_; }
+  // Why the buffered bytes will never be written, if that is so.
+  [[nodiscard]] std::optional<error> failure() const;
   // Writes what was buffered before the call. Error: storage_failed.
   result<void> write_buffered();
   // For write_behind: the same without using the reservation, so that it may say disk_full.

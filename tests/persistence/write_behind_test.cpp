@@ -137,6 +137,11 @@ TEST_CASE_METHOD(writer_fixture,
       {.operation = sim::disk_operation::write, .fault = sim::disk_fault::error, .path_contains = ".log"});
   let_time_pass();
   check_all_readable(logs[0]->log_end());
+  if (GENERATE(false, true)) {
+    logs[0]->release_files();
+    for (const auto& path : disk.open_files())
+      CHECK(path.find(to_string(keys[0])) == std::string::npos);
+  }
   const auto answer = commit(0);
   run_all();
   REQUIRE(answer->came);
