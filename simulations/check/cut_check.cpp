@@ -2,8 +2,13 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/seams/io_loop.hpp"
+#include "simulations/world/coordinator.hpp"
+
+#include <caf/actor_system.hpp>
+#include <caf/scheduled_actor.hpp>
 
 #include <algorithm>
+#include <string_view>
 
 namespace pessoa::sim {
 
@@ -13,6 +18,19 @@ namespace {
 constexpr world_time wait_max = 4 * second;
 // Between sites each of those leases grows by four, and the controller's time by six.
 constexpr int64_t round_trips_of_cut = 14;
+// The share of the two leases in each of these.
+constexpr world_time two_leases = 2 * second;
+constexpr int64_t round_trips_of_two_leases = 8;
+
+// A peer actor has a message and has not run yet. Only the fault late_down makes that last.
+bool has_waiting_peer_actor(const node_process& life) {
+  if (life.actors().empty()) return false;
+  const auto& jobs = dynamic_cast<coordinator&>(life.actors().front().home_system().scheduler()).jobs;
+  return std::any_of(jobs.begin(), jobs.end(), [](caf::resumable* job) {
+    const auto* actor = dynamic_cast<caf::scheduled_actor*>(job);
+    return actor != nullptr && std::string_view{actor->name()} == "peer";
+  });
+}
 
 } // namespace
 
@@ -36,7 +54,12 @@ std::optional<std::string> cut_check::check(const protocol::partition_leader& le
     auto& seen = waits_[{leader.key(), member}];
     if (seen.epoch != leader.epoch() || seen.cut_until <= now) seen = {leader.epoch(), now};
     seen.cut_until = cut_until;
-    if (now - std::max(seen.since, resumed) > wait_max + round_trips_of_cut * world_.net().sites().round_trip)
+    const auto round_trip = world_.net().sites().round_trip;
+    // The broker learns of a lost link when its peer actor exits. While the simulator holds that back, the wait
+    // stands still at the end of the leases, so that only the controller's time and the margin remain afterwards.
+    if (known->second.linked && has_waiting_peer_actor(*node_.life()))
+      seen.since = std::max(seen.since, now - two_leases - round_trips_of_two_leases * round_trip);
+    if (now - std::max(seen.since, resumed) > wait_max + round_trips_of_cut * round_trip)
       return joined(to_string(leader.key()), ": the link to node ", member,
                     " has been cut for seconds, and the leader still waits for it");
   }
