@@ -5,7 +5,10 @@
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
+#include <array>
+#include <iterator>
 #include <set>
+#include <string_view>
 
 namespace pessoa::sim {
 
@@ -50,6 +53,24 @@ void restart_low_nodes(world& of, const actors::routing_snapshot& routes, std::s
     of.say(node.name() + " is told to stop, because its disk was full");
     node.stop();
   }
+}
+
+// The controller no longer counts a replica whose log has failed as one that has all committed records.
+bool may_fail_a_log(const fault_choice& fault) {
+  constexpr std::array<std::string_view, 9> kinds{"write_error", "sync_error", "remove_error",
+                                                  "read_error",  "full_disk",  "rot",
+                                                  "rot_on_read", "lost_write", "misdirected_write"};
+  return std::ranges::count(kinds, fault.kind) > 0;
+}
+
+// Whether some in-sync set is too small without the node, which would therefore stay eligible after its death.
+bool is_needed_in_sync(node_id node, const actors::routing_snapshot& routes) {
+  for (const auto& [id, topic] : routes.topics)
+    for (const auto& partition : topic->partitions) {
+      const auto others = std::ssize(partition.isr) - std::ranges::count(partition.isr, node);
+      if (protocol::contains(partition.replicas, node) && others < partition.min_in_sync) return true;
+    }
+  return false;
 }
 
 } // namespace
@@ -137,9 +158,12 @@ void operator_actions::remove_nodes(const actors::routing_snapshot& routes) {
     if (node->retired()) continue;
     // In half of the seeds the first dies for good, if the others keep a majority and a copy of everything.
     // A voter with a damaged metadata log does not count until it has caught up.
+    // If the last log in sync fails while a dead node is eligible, the partition waits for that node or an unclean election.
+    const bool may_hold_last_copy =
+        std::ranges::any_of(what_.faults, may_fail_a_log) && is_needed_in_sync(node->id(), routes);
     const bool dies = node == leaving_.front() && world_.seed() % 2 == 0 && what_.joining == 0
                       && !what_.loses_copies() && what_.nodes - what_.leaving >= usual_replicas
-                      && routes.voters.size() >= 3
+                      && routes.voters.size() >= 3 && !may_hold_last_copy
                       && std::ranges::count(what_.faults, "metadata_damage", &fault_choice::kind) == 0;
     if (!dies && !(protocol::contains(routes.removed_nodes, node->id()) && random_.below(4) == 0)) continue;
     world_.say_fault(node->name() + " is switched off for good");
