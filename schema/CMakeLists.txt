@@ -105,6 +105,7 @@ pessoa_library(pessoa_wire
     wire/earlier_reasons.cpp
     seams/transport_failure.cpp
     wire/peer_upload_codec.cpp
+    wire/peer_controller_codec.cpp
   LINK pessoa_schema CapnProto::capnp-rpc CapnProto::capnp CapnProto::kj-async CapnProto::kj
   PRIVATE_LINK PkgConfig::openssl)
 target_include_directories(pessoa_wire PUBLIC $<BUILD_INTERFACE:${CAPNPC_OUTPUT_DIR}>)

@@ -3,6 +3,7 @@
 #include "schema/limits.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/peer_flat.hpp"
+#include "schema/wire/peer_key_codec.hpp"
 
 namespace pessoa::wire {
 
@@ -13,15 +14,6 @@ constexpr uint32_t queue_settings_max = 1'000;
 template <class Container>
 unsigned list_size(const Container& list) {
   return static_cast<unsigned>(list.size());
-}
-
-void write_queue_partition(const partition_key& key, PartitionKey::Builder out) {
-  write(key.topic, out.initTopic());
-  out.setIndex(key.index.value());
-}
-
-partition_key read_queue_partition(PartitionKey::Reader in) {
-  return {read<topic_id>(in.getTopic()), partition_id{in.getIndex()}};
 }
 
 capnp::Data::Reader progress_to_wire(const std::string& progress) {
@@ -52,7 +44,7 @@ void write_claims(const std::vector<peer::claimed_progress>& claims,
                   capnp::List<ClaimedProgress>::Builder out) {
   for (unsigned i = 0; i < out.size(); ++i) {
     const auto& [partition, claim, progress] = claims[i];
-    write_queue_partition(partition, out[i].initPartition());
+    write_peer_key(partition, out[i].initPartition());
     out[i].setClaim(claim);
     if (!progress.empty()) out[i].setProgress(progress_to_wire(progress));
   }
@@ -63,7 +55,7 @@ result<std::vector<peer::claimed_progress>> read_claims(capnp::List<ClaimedProgr
   std::vector<peer::claimed_progress> out;
   for (const auto each : in)
     out.push_back(
-        {read_queue_partition(each.getPartition()), each.getClaim(), progress_from_wire(each.getProgress())});
+        {read_peer_key(each.getPartition()), each.getClaim(), progress_from_wire(each.getProgress())});
   return out;
 }
 
@@ -81,7 +73,7 @@ struct queue_writer {
   void operator()(const peer::claim_partition& message) {
     const auto& [partition, epoch, topic_partitions] = message;
     auto claim = out.initClaim();
-    write_queue_partition(partition, claim.initPartition());
+    write_peer_key(partition, claim.initPartition());
     claim.setEpoch(epoch.value());
     claim.setTopicPartitions(topic_partitions);
   }
@@ -106,11 +98,11 @@ struct queue_writer {
     configure.setValidateOnly(validate_only);
   }
   void operator()(const peer::append_letters& message) {
-    write_queue_partition(message.partition, out.initAppendLetters());
+    write_peer_key(message.partition, out.initAppendLetters());
     letters = message.batch;
   }
   void operator()(const peer::find_bounds& message) {
-    write_queue_partition(message.partition, out.initFindBounds());
+    write_peer_key(message.partition, out.initFindBounds());
   }
 
   void operator()(const peer::partition_claimed& message) {
@@ -148,7 +140,7 @@ result<peer::queue_request> read_queue_request(QueueMessage::Reader in, bytes ba
   using request = peer::queue_request;
   switch (in.which()) {
   case QueueMessage::CLAIM:
-    return request{peer::claim_partition{read_queue_partition(in.getClaim().getPartition()),
+    return request{peer::claim_partition{read_peer_key(in.getClaim().getPartition()),
                                          leader_epoch{in.getClaim().getEpoch()},
                                          in.getClaim().getTopicPartitions()}};
   case QueueMessage::STORE: {
@@ -168,9 +160,9 @@ result<peer::queue_request> read_queue_request(QueueMessage::Reader in, bytes ba
         peer::configure_queue{std::move(changes), configure.getReplace(), configure.getValidateOnly()}};
   }
   case QueueMessage::APPEND_LETTERS:
-    return request{peer::append_letters{read_queue_partition(in.getAppendLetters()), std::move(batch)}};
+    return request{peer::append_letters{read_peer_key(in.getAppendLetters()), std::move(batch)}};
   default:
-    return request{peer::find_bounds{read_queue_partition(in.getFindBounds())}};
+    return request{peer::find_bounds{read_peer_key(in.getFindBounds())}};
   }
 }
 

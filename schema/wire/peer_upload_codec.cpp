@@ -1,7 +1,7 @@
 #include "schema/wire/peer_upload_codec.hpp"
 
-#include "schema/wire/convert.hpp"
 #include "schema/wire/peer_flat.hpp"
+#include "schema/wire/peer_key_codec.hpp"
 
 namespace pessoa::wire {
 
@@ -16,9 +16,7 @@ void write_uploads_told(const peer::uploads_told& message, UploadsTold::Builder 
   unsigned i = 0;
   for (const auto& [key, progress] : message.led) {
     auto entry = list[i++];
-    auto partition = entry.initPartition();
-    write(key.topic, partition.initTopic());
-    partition.setIndex(key.index.value());
+    write_peer_key(key, entry.initPartition());
     entry.setEnd(progress.end.value());
     entry.setUploaded(progress.uploaded.value());
   }
@@ -29,10 +27,9 @@ peer::ask_uploads read_ask_uploads(AskUploads::Reader in) { return {in.getProces
 result<peer::uploads_told> read_uploads_told(UploadsTold::Reader in) {
   peer::uploads_told out{read_ask_uploads(in.getAsked()), {}};
   for (const auto entry : in.getLed()) {
-    const auto partition = entry.getPartition();
-    if (partition.getIndex() < 0 || entry.getEnd() < 0 || entry.getUploaded() < 0)
+    const auto key = read_peer_key(entry.getPartition());
+    if (key.index.value() < 0 || entry.getEnd() < 0 || entry.getUploaded() < 0)
       return out_of_range("the progress of an upload");
-    const partition_key key{read<topic_id>(partition.getTopic()), partition_id{partition.getIndex()}};
     out.led[key] = {offset{entry.getEnd()}, offset{entry.getUploaded()}};
   }
   return out;
