@@ -456,7 +456,9 @@ def meet(scene, event, read, topic, until, waits=False, is_second_pass=False):
 def fill(scene, topic, shape, partitions=1):
     scene.cluster.admin().create_topic(topic, partitions)
     scene.record_bytes, scene.shape = 1000, shape
-    scene.write(topic, range(COUNT))
+    # The scene's producer may still know a deleted topic of this name, and would fail the records that it sends there.
+    with pessoa.connect(scene.gate.address, settings={"client.id": OWN_CLIENT}) as cluster:
+        scene.write(topic, range(COUNT), cluster.producer(settings={"compression.type": "none"}))
 
 
 @each_event
