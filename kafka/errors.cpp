@@ -188,6 +188,8 @@ std::optional<std::string_view> hint_for_kafka(ec code) {
     return "choose another name, or use the topic as it is";
   case ec::leader_not_available:
     return "retry; if it persists, the broker's log gives the reason";
+  case ec::corrupt_data:
+    return "data is damaged: a broker copies it again if others have it; otherwise its log names the remedy";
   case ec::topic_restoring:
     return "retry when the restore has finished";
   case ec::not_enough_replicas:
