@@ -14,7 +14,7 @@ catalog_keeper::catalog_keeper(const bucket_context& context, const archive_id& 
 void catalog_keeper::advance() {
   follow_routes();
   if (!waiting_.empty() ? !attempts_.is_running() : attempts_.may_begin(context_->now()) && is_due()) {
-    attempts_.begin();
+    attempts_.begin(*context_);
     answering_ = std::exchange(waiting_, {});
     list();
   }

@@ -58,7 +58,14 @@ duration bucket_attempts::pause_max(const bucket_context& context) {
   return std::clamp<duration>(context.env->upkeep_interval, pause_min, std::chrono::seconds{30});
 }
 
+void bucket_attempts::begin(const bucket_context& context) {
+  running_ = true;
+  began_ = context.now();
+}
+
 void bucket_attempts::end(const bucket_context& context, const result<void>& outcome) {
+  constexpr duration slow_attempt = std::chrono::seconds{10};
+  was_slow_ = running_ && context.now() - began_ >= slow_attempt;
   running_ = false;
   failures_ = outcome ? 0 : failures_ + 1;
   failure_ = outcome ? error{} : outcome.error();
@@ -68,7 +75,7 @@ void bucket_attempts::end(const bucket_context& context, const result<void>& out
 
 std::optional<error> bucket_attempts::problem() const {
   const bool needs_person = failure_.code == ec::denied || failure_.code == ec::invalid_config;
-  return failures_ > 1 || needs_person ? std::optional{failure_} : std::nullopt;
+  return failures_ > (was_slow_ ? 0 : 1) || needs_person ? std::optional{failure_} : std::nullopt;
 }
 
 } // namespace pessoa::actors

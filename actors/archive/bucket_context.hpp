@@ -61,16 +61,18 @@ public:
   [[nodiscard]] bool is_running() const { return running_; }
   [[nodiscard]] bool may_begin(instant now) const { return !running_ && now >= not_before_; }
   [[nodiscard]] bool has_failed() const { return failures_ > 0; }
-  void begin() { running_ = true; }
+  void begin(const bucket_context& context);
   void end(const bucket_context& context, const result<void>& outcome);
-  // A single failure that may pass is no problem yet.
+  // A single failure that may pass is no problem yet, unless it took as long as a request that times out.
   [[nodiscard]] std::optional<error> problem() const;
 
 private:
   bool running_ = false;
+  instant began_{};
   instant not_before_{};
   duration pause_{0};
   size_t failures_ = 0;
+  bool was_slow_ = false;
   error failure_;
 };
 

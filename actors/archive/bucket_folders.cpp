@@ -57,7 +57,7 @@ bool folder_keeper::was_deleted(const topic_id& topic) const {
 // -- surveys ---
 
 void folder_keeper::survey() {
-  surveys_.begin();
+  surveys_.begin(*context_);
   answering_ = std::exchange(waiting_, {});
   auto on_topics = [this](const result<std::vector<folder_id>>& topics) {
     if (!topics) return end_survey(topics.error());
@@ -122,7 +122,7 @@ void folder_keeper::remove_next() {
 }
 
 void folder_keeper::remove_topic(const topic_id& topic) {
-  removals_.begin();
+  removals_.begin(*context_);
   auto done = [this, topic](const result<uint64_t>& removed) {
     removals_.end(*context_, success_of(removed));
     const auto found = topics_due_.find(topic);
@@ -138,7 +138,7 @@ void folder_keeper::remove_topic(const topic_id& topic) {
 
 // If this cluster is a copy, its former archive is the original's.
 void folder_keeper::check_former(const archive_id& former) {
-  removals_.begin();
+  removals_.begin(*context_);
   auto on_topics = [this, former](const result<std::vector<folder_id>>& topics) {
     if (!topics) return end_removal(topics.error(), former_due_);
     remove_former(former, *topics);
@@ -170,7 +170,7 @@ void folder_keeper::remove_former(const archive_id& former, const std::vector<fo
 
 // The cluster from which this one was restored may have had more partitions in its offsets topic.
 void folder_keeper::remove_surplus_groups(size_t partitions) {
-  removals_.begin();
+  removals_.begin(*context_);
   auto on_listed = [this, partitions](const result<std::vector<listed_object>>& listing) {
     if (!listing) return end_removal(listing.error(), groups_due_);
     std::vector<std::string> keys;

@@ -15,7 +15,7 @@ void archive_founder::advance() {
     draw();
     probe_->advance(drawn_);
   } else if (may_begin) {
-    attempts_.begin();
+    attempts_.begin(*context_);
     begin([this](const result<metadata_index>& outcome) { attempts_.end(*context_, success_of(outcome)); });
   } else if (!has_listed_ || attempts_.problem()) {
     try_listing();
@@ -24,7 +24,7 @@ void archive_founder::advance() {
 
 // So that a wrong address or key is named at the start.
 void archive_founder::try_listing() {
-  attempts_.begin();
+  attempts_.begin(*context_);
   context_->store().list("", "", 1,
                          callbacks_.of<object_listing>([this](const result<object_listing>& listed) {
                            has_listed_ = listed.ok();

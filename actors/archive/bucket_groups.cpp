@@ -35,7 +35,7 @@ void group_saver::advance() {
   const bool compares = is_unsure && now >= compare_due_ && catalogs_->watch().may_upload();
   only_compares_ = !has_permit || now < due_;
   if (only_compares_ && !compares) return;
-  attempts_.begin();
+  attempts_.begin(*context_);
   read_at_ = now;
   read_changes_ = known.changes;
   read_page("");

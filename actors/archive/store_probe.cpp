@@ -45,7 +45,7 @@ void store_probe::advance(const archive_id& archive) {
   if (now < not_before_) return;
   if (!passed_ && (archive != archive_ || step_ == step::done)) restart(archive);
   if (step_ == step::done || !attempts_.may_begin(now)) return;
-  attempts_.begin();
+  attempts_.begin(*context_);
   switch (step_) {
   case step::create_higher: // first, so that an order by time does not pass
     return create(higher_, step::create_lower);
