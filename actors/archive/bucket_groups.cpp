@@ -29,6 +29,7 @@ void group_saver::advance() {
   const bool has_permit = catalogs_->watch().has_permit();
   if (!has_permit) saved_checksum_.reset(); // another cluster may overwrite it meanwhile
   if (!attempts_.may_begin(now)) return;
+  if (is_seeded_) apply_rewinds();
   const auto known = context_->env->bucket->groups().of(partition_);
   // Consumers commit the same offsets again and again, so a change alone does not say that the bucket lacks any.
   const bool is_unsure = !is_seeded_ || (!known.is_saved(epoch_) && !differs_);
@@ -39,6 +40,20 @@ void group_saver::advance() {
   read_at_ = now;
   read_changes_ = known.changes;
   read_page("");
+}
+
+// They are saved at once, because the topic with the old results may be gone already.
+void group_saver::apply_rewinds() {
+  if (!gate_.rewind(context_->env->bucket->groups().take_rewinds(partition_))) return;
+  is_rewound_ = true;
+  due_ = std::min(due_, rewind_due_);
+  if (rewind_due_ <= context_->now()) rewind_due_ = context_->now() + waiting_pause();
+}
+
+duration group_saver::waiting_pause() const {
+  constexpr duration pause_max = std::chrono::seconds{15};
+  const auto interval = context_->env->bucket->settings().interval;
+  return std::min(interval / protocol::offset_gate::readings_per_interval, pause_max);
 }
 
 bool group_saver::has_stored_offsets() const {
@@ -102,7 +117,8 @@ void group_saver::on_read(protocol::saved_groups content) {
 void group_saver::decide(protocol::saved_groups content) {
   const auto checksum = checksum_of_offsets(protocol::encode_saved_groups(content));
   if (only_compares_) return compare(checksum);
-  const bool is_new = checksum != saved_checksum_ && checksum != stored_checksum_ && !content.offsets.empty();
+  const bool is_stored = !is_rewound_ && (checksum == saved_checksum_ || checksum == stored_checksum_);
+  const bool is_new = !is_stored && !content.offsets.empty();
   if (is_new && context_->routes->feature_level >= feature_level_4) {
     if (!has_moved_groups_) return await_uploads(std::move(content), checksum);
     // Their objects are being overwritten or deleted, so not even a survey is waited for.
@@ -174,7 +190,7 @@ void group_saver::seed_gate(stored_groups stored) {
 
 void group_saver::compare(uint32_t checksum) {
   constexpr int pause_per_reading = 10; // so that this takes a small share of the coordinator's time
-  differs_ = checksum != stored_checksum_;
+  differs_ = is_rewound_ || checksum != stored_checksum_;
   if (!differs_) note_stored(checksum);
   compare_due_ =
       context_->now()
@@ -184,7 +200,7 @@ void group_saver::compare(uint32_t checksum) {
 
 void group_saver::note_stored(uint32_t checksum) {
   stored_checksum_ = checksum;
-  differs_ = false;
+  differs_ = is_rewound_ = false;
   context_->env->bucket->groups().note_saved(partition_, epoch_, read_changes_, read_at_);
 }
 
@@ -210,11 +226,8 @@ void group_saver::write(protocol::saved_groups content, uint32_t checksum) {
 void group_saver::end(const result<void>& outcome) {
   attempts_.end(*context_, outcome);
   if (!outcome) return;
-  constexpr duration waiting_pause_max = std::chrono::seconds{15};
   const auto interval = context_->env->bucket->settings().interval;
-  const auto waiting_pause =
-      std::min(interval / protocol::offset_gate::readings_per_interval, waiting_pause_max);
-  due_ = context_->now() + (gate_.blocked_by() ? waiting_pause : interval);
+  due_ = context_->now() + (gate_.blocked_by() ? waiting_pause() : interval);
 }
 
 void group_savers::advance() {

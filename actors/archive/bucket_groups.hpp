@@ -27,6 +27,8 @@ public:
   [[nodiscard]] std::optional<error> delay() const;
 
 private:
+  void apply_rewinds();
+  [[nodiscard]] duration waiting_pause() const;
   void read_page(std::string from);
   void on_page(result<protocol::group_answer> answer);
   void on_read(protocol::saved_groups content);
@@ -51,7 +53,7 @@ private:
   leader_epoch epoch_;
   std::shared_ptr<const coordinator_handle> coordinator_;
   bucket_attempts attempts_;
-  instant due_{}, check_due_{};
+  instant due_{}, check_due_{}, rewind_due_{};
   std::vector<protocol::saved_offset> pages_;
   std::optional<uint32_t> saved_checksum_; // of the offsets alone
   std::vector<uint8_t> saved_header_;
@@ -63,6 +65,7 @@ private:
   bool differs_ = false;                    // known, so only a write can end it
   bool is_seeded_ = false;                  // the gate knows what the bucket had at first
   bool has_moved_groups_ = false;           // that only other objects have, until the first write
+  bool is_rewound_ = false;                 // the bucket has offsets that the gate has taken back
 };
 
 class group_savers {

@@ -2,12 +2,15 @@
 // changes before they answer, so a status never calls an acknowledged offset saved too early. Thread-safe.
 #pragma once
 
+#include "protocol/group/offset_rewind.hpp"
 #include "schema/ids.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <map>
 #include <mutex>
 #include <optional>
+#include <utility>
+#include <vector>
 
 namespace pessoa::actors {
 
@@ -35,6 +38,22 @@ public:
     if (!known.waiting_since) known.waiting_since = now;
   }
 
+  // A later reading does not show them if the offsets have risen again.
+  void note_rewinds(partition_id partition, std::vector<protocol::offset_rewind> rewinds) {
+    constexpr size_t rewinds_max = 10'000; // nobody takes them while the bucket is out of reach
+    const std::lock_guard lock{mutex_};
+    auto& known = rewinds_[partition];
+    for (auto& rewind : rewinds)
+      if (known.size() < rewinds_max) known.push_back(std::move(rewind));
+  }
+
+  std::vector<protocol::offset_rewind> take_rewinds(partition_id partition) {
+    const std::lock_guard lock{mutex_};
+    auto found = rewinds_.extract(partition);
+    if (!found) return {};
+    return std::move(found.mapped());
+  }
+
   void note_queues(partition_id partition, bool present) {
     const std::lock_guard lock{mutex_};
     partitions_[partition].has_queues = present;
@@ -51,6 +70,7 @@ public:
 private:
   mutable std::mutex mutex_;
   std::map<partition_id, state> partitions_;
+  std::map<partition_id, std::vector<protocol::offset_rewind>> rewinds_;
 };
 
 } // namespace pessoa::actors

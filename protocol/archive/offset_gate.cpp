@@ -24,6 +24,22 @@ void drop_uploaded_ends(std::map<partition_key, offset>& ends, const surveyed_up
   }
 }
 
+using lowest_rewinds = std::map<std::pair<std::string_view, partition_key>, const offset_rewind*>;
+
+bool lower_reading(offsets_reading& reading, const lowest_rewinds& rewinds) {
+  std::vector<saved_offset> kept;
+  for (const auto& one : reading.offsets) {
+    const auto found = rewinds.find({one.group, one.partition});
+    if (found == rewinds.end() || found->second->next >= one.next)
+      kept.push_back(one);
+    else if (const auto& rewind = *found->second; rewind.next)
+      kept.push_back({one.group, one.partition, *rewind.next, rewind.metadata});
+  }
+  const bool has_changed = kept != reading.offsets;
+  reading.offsets = std::move(kept);
+  return has_changed;
+}
+
 } // namespace
 
 void offset_gate::advance(offsets_reading newest, const surveyed_uploads& uploads) {
@@ -62,6 +78,18 @@ void offset_gate::limit(const std::vector<saved_offset>& current) {
     if (const auto found = older.find({one.group, one.partition}); found != older.end())
       kept.push_back(one.next < found->second->next ? one : *found->second);
   passed_->offsets = std::move(kept);
+}
+
+bool offset_gate::rewind(const std::vector<offset_rewind>& rewinds) {
+  if (rewinds.empty()) return false;
+  lowest_rewinds lowest;
+  for (const auto& one : rewinds) {
+    auto& known = lowest[{one.group, one.partition}];
+    if (known == nullptr || one.next < known->next) known = &one;
+  }
+  for (auto& one : waiting_)
+    lower_reading(one.reading, lowest);
+  return passed_ && lower_reading(*passed_, lowest);
 }
 
 std::optional<offset_gate::blocker> offset_gate::blocked_by() const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "protocol/archive/catalog_format.hpp"
+#include "protocol/group/offset_rewind.hpp"
 #include "schema/records/upload_messages.hpp"
 #include "schema/seams/clock.hpp"
 
@@ -42,6 +43,9 @@ public:
   void pass(offsets_reading reading);
   // Applies deletions and seeks back to the reading that has passed. advance() does so too.
   void limit(const std::vector<saved_offset>& current);
+  // Lowers all readings, because the results that they have waited for may be written again. Returns whether the one that
+  // has passed has changed.
+  bool rewind(const std::vector<offset_rewind>& rewinds);
 
   // The newest reading that may be saved, without what has been deleted or moved back since.
   [[nodiscard]] const std::optional<offsets_reading>& passed() const { return passed_; }

@@ -6,6 +6,13 @@ void committed_offsets::store(const offset_committed& record) {
   offsets_[record.partition] = {record.next, record.epoch, record.metadata, record.at};
 }
 
+void committed_offsets::commit(const offset_committed& record, decision_queue& decisions) {
+  if (const auto found = offsets_.find(record.partition);
+      found != offsets_.end() && record.next < found->second.next)
+    decisions.note_rewind({group_, record.partition, record.next, record.metadata});
+  store(record);
+}
+
 std::vector<group_record> committed_offsets::remove_if(const predicate& matches) {
   std::vector<group_record> out;
   std::erase_if(offsets_, [&](auto& each) {

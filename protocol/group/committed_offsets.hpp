@@ -1,6 +1,7 @@
 // The committed offsets of one consumer group. It does not decide which client may change them.
 #pragma once
 
+#include "protocol/group/decision_queue.hpp"
 #include "protocol/group/requests.hpp"
 #include "schema/records/group_records.hpp"
 
@@ -18,6 +19,8 @@ public:
   explicit committed_offsets(std::string group) : group_(std::move(group)) {}
 
   void store(const offset_committed& record);
+  // For a new record, which the caller must decide next.
+  void commit(const offset_committed& record, decision_queue& decisions);
   // Returns the records of the removal.
   using predicate = std::function<bool(const partition_key& partition, timestamp committed)>;
   std::vector<group_record> remove_if(const predicate& matches);

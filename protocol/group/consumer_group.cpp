@@ -186,7 +186,7 @@ void consumer_group::commit(request_id id, const commit_offsets& asked, const co
                             offset.epoch,  offset.metadata,  at.wall};
     if (asked.generation < 0)
       record.metadata = metadata_after_move(offsets_.find(std::vector{offset.partition}).front(), offset);
-    offsets_.store(record);
+    offsets_.commit(record, at.out);
     pending_.supersede(offset.partition, records);
     records.emplace_back(std::move(record));
   }

@@ -62,8 +62,9 @@ public:
   // Returns whether offsets are pending now. Requires: the transaction may append.
   bool commit_in_transaction(request_id id, const commit_offsets& asked, const context& at);
   // Appends the records that store or drop the producer's pending offsets.
-  void end_transaction(const transaction_marker& marker, std::vector<group_record>& out) {
-    pending_.end(marker.producer, marker.commit, offsets_, out);
+  void end_transaction(const transaction_marker& marker, decision_queue& decisions,
+                       std::vector<group_record>& out) {
+    pending_.end(marker.producer, marker.commit, offsets_, decisions, out);
   }
   // Whether a stable fetch has to wait.
   [[nodiscard]] bool is_unstable(const fetch_offsets& asked) const;

@@ -5,9 +5,19 @@ namespace pessoa::protocol {
 void decision_queue::decide(std::vector<group_record> records) {
   std::vector<keyed_record> encoded;
   encoded.reserve(records.size());
-  for (auto& record : records)
+  for (auto& record : records) {
     encoded.push_back(encode(record));
+    if (const auto* removed = std::get_if<offset_removed>(&record))
+      note_rewind({removed->group, removed->partition, std::nullopt});
+  }
   add(std::move(encoded));
+}
+
+std::vector<offset_rewind> decision_queue::take_rewinds() {
+  std::vector<offset_rewind> out;
+  while (!rewinds_.empty() && rewinds_.begin()->first < committed_so_far())
+    out.push_back(std::move(rewinds_.extract(rewinds_.begin()).mapped()));
+  return out;
 }
 
 void decision_queue::answer(request_id id, group_answer what) {

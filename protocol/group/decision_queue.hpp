@@ -7,6 +7,7 @@
 #pragma once
 
 #include "protocol/coordinator/record_queue.hpp"
+#include "protocol/group/offset_rewind.hpp"
 #include "protocol/group/requests.hpp"
 #include "schema/records/group_records.hpp"
 
@@ -36,8 +37,14 @@ public:
   void announce_rebalance(const std::string& group) { rebalances_.insert(group); }
   std::set<std::string> take_rebalances() { return std::exchange(rebalances_, {}); }
 
+  // The next decision lowers an offset. decide() notes deletions by itself.
+  void note_rewind(offset_rewind rewind) { rewinds_.emplace(decided(), std::move(rewind)); }
+  // Those that are committed.
+  std::vector<offset_rewind> take_rewinds();
+
 private:
   std::set<std::string> rebalances_;
+  std::multimap<uint64_t, offset_rewind> rewinds_;                       // by the last decision before them
   std::multimap<uint64_t, std::pair<request_id, group_answer>> waiting_; // by the last decision before them
 };
 

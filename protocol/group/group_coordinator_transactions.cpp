@@ -68,7 +68,7 @@ void group_coordinator::write_marker(const transaction_marker& marker, instant n
   if (auto names = groups_of_producer_.extract(marker.producer))
     for (const auto& name : names.mapped())
       if (const auto found = groups_.find(name); found != groups_.end()) {
-        found->second.end_transaction(marker, records);
+        found->second.end_transaction(marker, decisions_, records);
         changed.push_back(found);
       }
   transactions_.add_marker(marker, position() + 1, wall);

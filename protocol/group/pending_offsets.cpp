@@ -27,7 +27,7 @@ void pending_offsets::supersede(const partition_key& partition, std::vector<grou
 }
 
 void pending_offsets::end(producer_id producer, bool commit, committed_offsets& into,
-                          std::vector<group_record>& out) {
+                          decision_queue& decisions, std::vector<group_record>& out) {
   std::vector<offset_pending> ended;
   for (const auto& [key, pending] : offsets_)
     if (pending.producer == producer) ended.push_back(pending);
@@ -38,7 +38,7 @@ void pending_offsets::end(producer_id producer, bool commit, committed_offsets& 
     supersede(pending.partition, out, pending.order);
     const offset_committed record{pending.group, pending.partition, pending.next,
                                   pending.epoch, pending.metadata,  pending.at};
-    into.store(record);
+    into.commit(record, decisions);
     out.emplace_back(record);
   }
 }

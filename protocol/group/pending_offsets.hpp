@@ -17,7 +17,8 @@ public:
   void add(offset_pending record, std::vector<group_record>& out);
   void supersede(const partition_key& partition, std::vector<group_record>& out,
                  int64_t below_order = INT64_MAX);
-  void end(producer_id producer, bool commit, committed_offsets& into, std::vector<group_record>& out);
+  void end(producer_id producer, bool commit, committed_offsets& into, decision_queue& decisions,
+           std::vector<group_record>& out);
 
   [[nodiscard]] bool empty() const { return offsets_.empty(); }
   [[nodiscard]] bool contains(const partition_key& partition) const;

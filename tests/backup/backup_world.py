@@ -99,9 +99,10 @@ class BackupWorld(StreamWorld):
         self.assertEqual(producer.flush(PATIENCE), 0)
         return producer
 
-    def commit(self, group, topic, offset):
+    def commit(self, group, topic, *offsets):
         consumer = Consumer({"bootstrap.servers": self.node.kafka, "group.id": group, "log_level": 0})
-        consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
+        for offset in offsets:
+            consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
         consumer.close()
 
     def committed(self, group):

@@ -113,6 +113,25 @@ class BucketRestore(RestoreWorld):
         self.assertEqual(self.committed("billing"), [2])
         self.assertIn("result of b", self.lines("bills"))
 
+    def test_a_group_that_starts_over_is_not_past_input_whose_new_results_are_lost(self):
+        self.small_archive()
+        self.commit("billing", "orders", 2)
+        self.await_object("groups", b"billing")
+        self.ok("topic", "create", "bills", "-p", "1")
+        producer = self.producer(**{"transactional.id": "slow"})
+        producer.init_transactions(PATIENCE)
+        producer.begin_transaction()
+        producer.produce("bills", "open", partition=0)
+        producer.flush(PATIENCE)
+        self.produce("bills", ["result of a", "result of b"])
+        self.commit("billing", "orders", 0, 2)
+        for _ in range(6):  # each takes an interval
+            self.produce("orders", ["later"])
+            self.await_ends("orders")
+        self.new_cluster()
+        self.restore()
+        self.assertEqual((self.committed("billing"), self.lines("bills")), ([0], []))
+
     def test_a_restored_group_is_not_past_input_whose_results_are_lost(self):
         self.small_archive()
         self.ok("topic", "create", "bills", "-p", "1")

@@ -57,6 +57,19 @@ SAVED_OFFSETS_TEST("behind uploads that always lag, they are at most a quarter o
   }
 }
 
+SAVED_OFFSETS_TEST("one that moves back and rises again waits for its new results") {
+  gate.advance(reading(0, 10), results(5, 5));
+  gate.advance(reading(40, 20), results(9, 5));
+  CHECK(!gate.rewind({{"billing", input, offset{15}}, {"other", input, std::nullopt}}));
+  CHECK(gate.rewind({{"billing", input, offset{2}}, {"billing", input, offset{7}}}));
+  gate.advance(reading(80, 20), results(18, 9));
+  CHECK(passed() == 2);
+  gate.advance(reading(120, 20), results(18, 18));
+  CHECK(passed() == 20);
+  CHECK(gate.rewind({{"billing", input, offset{3}}, {"billing", input, std::nullopt}}));
+  CHECK(gate.passed()->offsets.empty());
+}
+
 SAVED_OFFSETS_TEST("a partition without a leader holds them back, and is named") {
   for (int64_t now = 0; now < 200; now += 10)
     gate.advance(reading(now, 10), {{output, std::nullopt}});
