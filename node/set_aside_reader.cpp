@@ -3,9 +3,13 @@
 #include "persistence/commit/journal_marker.hpp"
 #include "persistence/commit/journal_recovery.hpp"
 #include "persistence/data_directory.hpp"
+#include "persistence/log/log_directory.hpp"
 #include "persistence/log/set_aside.hpp"
 #include "protocol/archive/object_format.hpp"
 #include "schema/batch/marker.hpp"
+
+#include <algorithm>
+#include <filesystem>
 
 namespace pessoa::node {
 
@@ -118,20 +122,40 @@ result<set_aside_summary> read_entry(const set_aside_store& store, const set_asi
                       {entry.name, store.topic_of(entry), entry.key.index}, visit);
 }
 
+// By the last clean stop, and by the names of the segments.
+result<uint64_t> count_lost_offsets(const persistence::log_directory& folder, offset intact_end) {
+  offset durable_end{0};
+  PESSOA_TRY(const auto names, folder.env().list_directory(folder.path()));
+  for (const auto& name : names)
+    if (const auto base = persistence::parse_file_name(name, persistence::segment_suffix))
+      durable_end = std::max(durable_end, *base);
+  auto state = folder.read_state();
+  if (!state) state = persistence::log_state{};
+  if (const auto checkpoint = folder.read_checkpoint(state->generation); checkpoint && *checkpoint)
+    durable_end = std::max(durable_end, (*checkpoint)->log_end);
+  if (state->truncating) durable_end = std::min(durable_end, state->truncated_to);
+  const auto from = std::max(intact_end, state->local_start());
+  return static_cast<uint64_t>(std::max(durable_end, from) - from);
+}
+
 result<set_aside_summary> read_partition(persistence::storage_env& disk, const std::string& data,
                                          const partition_key& key, const set_aside_visitor& visit) {
   // For its lock: a running node changes the files.
   PESSOA_TRY(const auto directory, persistence::data_directory::open(disk, data));
-  PESSOA_TRY(auto journal, persistence::journal_recovery::read(disk, directory->journal_path()));
+  auto found = persistence::journal_recovery::read(disk, directory->journal_path());
+  if (!found && found.error().code != ec::not_found) return found.error();
+  auto journal = found ? std::move(*found) : persistence::journal_recovery{};
   const bool journal_is_missing =
       journal.empty() && !persistence::journal_marker{disk, directory->journal_path()}.check_absent();
   const auto frames = journal.take(key);
   set_aside_summary out{to_string(key), to_string(key.topic), key.index};
   out.journal_is_damaged = journal_is_missing || frames.damage || !frames.lost.empty() || journal.dropped();
   const auto folder = directory->partition_path(key);
+  out.is_folder = true;
   uint64_t missing = 0;
+  offset next{0};
   const auto read = [&](const persistence::batch_visitor& each) {
-    offset next{0};
+    next = offset{0};
     missing = 0;
     return persistence::read_intact_batches(disk, folder, key, frames,
                                             [&](const batch_header& header, byte_view batch) {
@@ -143,6 +167,7 @@ result<set_aside_summary> read_partition(persistence::storage_env& disk, const s
   };
   PESSOA_TRY(auto summary, read_records(read, std::move(out), visit));
   summary.missing_offsets = missing;
+  PESSOA_TRY(summary.lost_offsets, count_lost_offsets({disk, folder, key}, next));
   return summary;
 }
 
@@ -172,10 +197,20 @@ result<set_aside_summary> read_set_aside(const std::string& data, std::string fi
   auto name = file.substr(file.rfind('/') + 1);
   for (auto& entry : store.entries())
     if (entry.name == name) return read_entry(store, entry, visit);
-  if (const auto key = persistence::parse_partition_name(name))
+  std::filesystem::path folder{file};
+  if (!persistence::parse_partition_name(name)) folder = folder.parent_path();
+  if (const auto key = persistence::parse_partition_name(folder.filename().string())) {
+    // A path from a node's message may not exist where this command runs.
+    std::error_code ignored;
+    if (folder.has_parent_path() && exists(folder, ignored)
+        && !equivalent(folder, std::filesystem::path{data} / "topics" / folder.filename(), ignored))
+      return error{ec::invalid_argument,
+                   folder.string() + " is not in " + data + "/topics: give --data the directory that has it"};
     return read_partition(*disk, data, *key, visit);
+  }
   return error{ec::not_found, "nothing is set aside as " + pessoa::quoted(name)
-                                  + ": 'pessoa set-aside --data " + data + "' lists the names"};
+                                  + ": 'pessoa set-aside --data " + data + "' lists the names, and " + data
+                                  + "/topics has the folders of the partitions"};
 }
 
 result<set_aside_summary> read_downloaded_object(const std::string& file, const bytes& content,

@@ -20,6 +20,8 @@ struct set_aside_summary {
   // Only of a partition's folder:
   bool journal_is_damaged = false; // or missing
   uint64_t missing_offsets = 0;    // before and between its intact batches
+  uint64_t lost_offsets = 0;       // behind them, as far as its files say that they were durable
+  bool is_folder = false;
 };
 
 using set_aside_visitor =
@@ -27,8 +29,9 @@ using set_aside_visitor =
 
 // Errors: invalid_argument (no data directory), those of reading.
 result<std::vector<set_aside_summary>> list_set_aside(const std::string& data);
-// `file` is a name from the list, or its path. Or it is the folder of a partition, which is read together with the journal;
-// then the node must not run, and the topic is named by its id. Errors: as above, not_found and directory_in_use.
+// `file` is a name from the list, or its path. Or it is the folder of a partition or a file in it. That folder is read
+// together with the journal; then the node must not run, and the topic is named by its id. Errors: as above, not_found and
+// directory_in_use.
 result<set_aside_summary> read_set_aside(const std::string& data, std::string file,
                                          const set_aside_visitor& visit);
 // Of an object that was downloaded from the bucket. It names its topic by the id. Errors: corrupt_data, unsupported_version.

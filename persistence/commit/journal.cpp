@@ -369,7 +369,7 @@ result<void> journal::flush() {
     PESSOA_TRY(auto more, step(false));
     if (!more)
       return error{ec::storage_failed,
-                   directory_ + " keeps a file as long as those of an earlier life are there"};
+                   directory_ + " is kept for the next start, because a replica could not be opened"};
   }
 }
 

@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import threading
@@ -136,15 +137,40 @@ class Kill(World):
         folder = re.search(r"offline: log (\S+):", offline.err.decode()).group(1)
         self.fails(1, "pessoa.lock|in use", "set-aside", "--data", str(data), folder)
         node.end()
-        printed = self.ok("set-aside", "--data", str(data), folder)
+        printed = self.fails(1, "the journal is damaged", "set-aside", "--data", str(data), folder)
         self.assertEqual([json.loads(line)["offset"] for line in printed.out.splitlines()], [0, 1, 3, 4])
-        self.assertIn(b"the journal is damaged", printed.err)
         self.assertIn(b"only in the bucket: 1\n", printed.err)
+
+        node = self.start(str(data), new=False)
+        self.ok("topic", "delete", "t", "--yes")
+        node.until(lambda: not journal.exists())
+        self.assertEqual(node.end(), 0)
 
         self.start(self.path("new"))
         self.ok("topic", "create", "t", "-p", "1")
         self.ok("produce", "t", "-f", "json", stdin=printed.out)
         self.assertEqual(self.ok("consume", "t", "-o", "start", "-e").out, b"record 0\nrecord 1\nrecord 3\nrecord 4\n")
+
+    def test_printing_a_folder_names_its_lost_end(self):
+        data = Path(self.path("data"))
+        node = self.start(str(data))
+        self.ok("topic", "create", "t", "-p", "1")
+        self.ok("produce", "t", stdin=b"first\nsecond\n")
+        node.end()
+        segment = next(each for each in data.glob("topics/*/*.log") if b"first" in each.read_bytes())
+        self.assertEqual(len(self.ok("set-aside", "--data", str(data), str(segment)).out.splitlines()), 2)
+        copy = shutil.copytree(data, self.path("copy"))
+        self.fails(2, "is not in", "set-aside", "--data", copy, str(segment.parent))
+        segment.write_bytes(b"")
+        self.fails(1, "lost: 2", "set-aside", "--data", str(data), str(segment.parent))
+        segment.unlink()
+        self.fails(1, "lost: 2", "set-aside", "--data", str(data), str(segment.parent))
+
+    def test_a_folder_is_printed_without_the_journal(self):
+        data = self.killed_after(b"the last record")
+        shutil.rmtree(data / "journal")
+        for folder in (data / "topics").iterdir():
+            self.fails(1, "journal is damaged or missing", "set-aside", "--data", str(data), str(folder))
 
 
 if __name__ == "__main__":

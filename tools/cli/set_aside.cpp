@@ -76,13 +76,16 @@ int print_records(console& term, const set_aside_options& o) {
     term.say(
         joined("offsets before the last record that are lost, deleted, compacted or only in the bucket: ",
                read->missing_offsets));
+  if (read->lost_offsets > 0)
+    term.say(joined("offsets behind the last record that are lost: ", read->lost_offsets));
   if (read->aborted_records > 0)
     term.say(joined("records of aborted transactions are left out: ", read->aborted_records));
   if (read->undecided_records > 0)
     term.say(
         joined("records of transactions whose outcome is not in this file: ", read->undecided_records,
                "; they have the header pessoa.transaction=undecided, so check them before you produce them"));
-  return read->damaged_bytes > 0 && !o.data ? exit_failed : exit_ok;
+  const bool has_loss = read->damaged_bytes > 0 || read->journal_is_damaged || read->lost_offsets > 0;
+  return has_loss && (!o.data || read->is_folder) ? exit_failed : exit_ok;
 }
 
 int run_set_aside(console& term, const set_aside_options& o) {
