@@ -288,10 +288,11 @@ void broker_state::gone(const replica_gone& message) {
     env_->log->warn("broker", "closing " + to_string(key) + ": " + to_string(*message.problem));
   if (message.problem && replaced_.erase(key) > 0) postponed_.insert(key);
   // A replica that never opened cannot report its own end.
-  const bool was_unopened = local_.erase(key) == 0 && hosting_->find(key)->failure;
-  if (was_unopened) env_->counters->replicas_offline.fetch_sub(1, std::memory_order_relaxed);
+  const bool had_failed = hosting_->find(key)->failure.has_value();
+  if (local_.erase(key) == 0 && had_failed)
+    env_->counters->replicas_offline.fetch_sub(1, std::memory_order_relaxed);
   carry_out(hosting_->gone(image_, key, message.problem.has_value()));
-  if (was_unopened && !message.problem && !replaced_.contains(key)) remove_old_journal();
+  if (had_failed && !message.problem && !replaced_.contains(key)) remove_old_journal();
   book_.changed(key);
   changed();
   check_stopped();

@@ -144,7 +144,7 @@ class Kill(World):
         node = self.start(str(data), new=False)
         self.ok("topic", "delete", "t", "--yes")
         node.until(lambda: not journal.exists())
-        self.assertEqual(node.end(), 0)
+        self.assertEqual((journal.exists(), node.end()), (False, 0))
 
         self.start(self.path("new"))
         self.ok("topic", "create", "t", "-p", "1")
