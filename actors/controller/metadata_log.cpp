@@ -166,6 +166,7 @@ bytes encode_proposal(const std::vector<metadata_record>& records, offset base, 
   }
   auto batch = builder.finish();
   stamp_batch(batch.data(), base, term);
+  batch.shrink_to_fit(); // it stays in memory until the next snapshot
   return bytes::take(std::move(batch));
 }
 

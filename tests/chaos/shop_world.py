@@ -19,7 +19,9 @@ from postgres import Postgres
 from programs import Service
 
 NODE_FLAGS = ("--offsets-partitions", "3", "--coordinator-log-records", "1000", "--replica-lag-max", "3s", "--workers", "2")
-SMALL_CACHE = ("--bucket-memory", "16MiB")  # of the objects' headers, among others. The default's would take the hour to fill
+# With the defaults, the cache of the objects' headers and the metadata log would take more than the hour to reach their bounds.
+SMALL_CACHE = ("--bucket-memory", "16MiB")
+SHORT_METADATA_LOG = ("--metadata-snapshot-interval", "256KiB")
 ORDER_SECONDS = 0.25
 
 
@@ -51,7 +53,7 @@ class Shop(World):
 
     def flags(self, name: str, has_bucket: bool = True) -> list[str]:
         bucket = ("--bucket", str((self.store if name == "main" else self.root / name) / "bucket"), *HASTE, *SMALL_CACHE)
-        return [*NODE_FLAGS, "--secret-file", str(self.root / name / "secret"), *(bucket if has_bucket else ())]
+        return [*NODE_FLAGS, *SHORT_METADATA_LOG, "--secret-file", str(self.root / name / "secret"), *(bucket if has_bucket else ())]
 
     def start_named_cluster(self, name: str, places, old_binary: str | None = None) -> Cluster:
         (self.root / name).mkdir()
