@@ -50,6 +50,34 @@ routine<stored_state> read_state_of(context& shared, const std::string& connecto
   co_return stored;
 }
 
+using state_reads = std::map<std::string, routine<stored_state>>;
+
+bool poll_all(state_reads& reads) {
+  bool are_done = true;
+  for (auto& entry : reads)
+    are_done = entry.second.poll() && are_done;
+  return are_done;
+}
+
+result<void> check_other_source(const definition& of, const std::string& other,
+                                const result<stored_state>& stored, bool is_writer, const std::string& topic,
+                                const std::string& topic_id) {
+  if (!stored && stored.error().code == ec::topic_denied && is_writer)
+    return blocked(
+        joined("connector ", other, " has written topic ", topic,
+               " too, and a snapshot of either would delete the other's keys"),
+        joined("give each source a topic of its own; if the other was reset, let this user read topic ",
+               state_topic_of(other), " to see that"));
+  if (!stored && !client::is_permanent(stored.error())) return stored.error();
+  if (!stored || stored->type != of.type) return {};
+  const auto written = stored->written_ids.find(topic);
+  if (written == stored->written_ids.end() || written->second != topic_id) return {};
+  return blocked(joined("connector ", other, " writes topic ", topic,
+                        " too, and a snapshot of either would delete the other's keys"),
+                 "give each source a topic of its own; if the other is no longer in use: "
+                     + reset_command(other));
+}
+
 } // namespace
 
 result<void> check_state_topic(const client::topic_info& topic, const stored_state& stored,
@@ -103,23 +131,19 @@ routine<void> check_sole_source(context& shared, std::string topic, std::string 
     if (const auto policy = each.info.config.find("cleanup.policy");
         each.info.name.starts_with(prefix) && policy != each.info.config.end() && policy->second == "compact")
       others.insert(each.info.name.substr(prefix.size()));
-  for (const auto& other : others) {
-    if (other.empty() || other == shared.of().name) continue;
-    PESSOA_AWAIT(const auto stored, read_state_of(shared, other));
-    if (!stored && stored.error().code == ec::topic_denied && writers.contains(other))
-      co_return blocked(
-          joined("connector ", other, " has written topic ", topic,
-                 " too, and a snapshot of either would delete the other's keys"),
-          joined("give each source a topic of its own; if the other was reset, let this user read topic ",
-                 state_topic_of(other), " to see that"));
-    if (!stored && !client::is_permanent(stored.error())) co_return stored.error();
-    if (!stored || stored->type != shared.of().type) continue;
-    if (const auto written = stored->written_ids.find(topic);
-        written != stored->written_ids.end() && written->second == topic_id)
-      co_return blocked(joined("connector ", other, " writes topic ", topic,
-                               " too, and a snapshot of either would delete the other's keys"),
-                        "give each source a topic of its own; if the other is no longer in use: "
-                            + reset_command(other));
+  others.erase("");
+  others.erase(shared.of().name);
+  // Together, because the client fetches the metadata of all its topics again for each new one.
+  constexpr size_t reads_max = 64;
+  for (auto next = others.begin(); next != others.end();) {
+    state_reads reads;
+    for (; next != others.end() && reads.size() < reads_max; ++next)
+      reads.emplace(*next, read_state_of(shared, *next));
+    while (!poll_all(reads))
+      PESSOA_AWAIT_CHECK(shared.cluster.yield(client::buffer_pause));
+    for (auto& [other, read] : reads)
+      PESSOA_CO_CHECK(
+          check_other_source(shared.of(), other, read.take(), writers.contains(other), topic, topic_id));
   }
   co_return result<void>{};
 }
