@@ -122,6 +122,8 @@ class Run:
         slot = f"FROM pg_replication_slots WHERE database = '{self.name}'"
         self.world.until(lambda: not self.server.sql("postgres", f"SELECT 1 {slot} AND active"), "the slot is free")
         self.server.sql("postgres", f"DROP DATABASE {self.name} (FORCE); DROP DATABASE {self.name}_copy (FORCE)")
+        # Each snapshot reads the states of all other connectors.
+        self.world.run_command("topic", "delete", f"connect.{self.name}", f"connect.{self.name}_copy", "--yes")
         return verdict
 
 
