@@ -122,8 +122,9 @@ class Run:
         slot = f"FROM pg_replication_slots WHERE database = '{self.name}'"
         self.world.until(lambda: not self.server.sql("postgres", f"SELECT 1 {slot} AND active"), "the slot is free")
         self.server.sql("postgres", f"DROP DATABASE {self.name} (FORCE); DROP DATABASE {self.name}_copy (FORCE)")
-        # Each snapshot reads the states of all other connectors.
-        self.world.run_command("topic", "delete", f"connect.{self.name}", f"connect.{self.name}_copy", "--yes")
+        if verdict in ("equal", "blocked"):  # each snapshot reads the states of all other connectors
+            for connector in (self.name, f"{self.name}_copy"):
+                self.world.ok("topic", "delete", f"connect.{connector}", "--yes")
         return verdict
 
 
