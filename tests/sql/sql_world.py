@@ -55,9 +55,10 @@ class SqlWorld(StreamWorld):
         return self.spawn([BINARY, "sql", "--client-config", "session.timeout.ms=2000", *flags, statement])
 
     def written(self, topic):
-        """Its committed keys and parsed values; nothing while it does not exist."""
+        """Its committed keys and parsed values, one partition after the other; nothing while it does not exist."""
         lines = self.run_command("consume", topic, "-o", "start", "-e", "-f", "json").out.decode().split("\n")[:-1]
-        return [(each["key"], each["value"] and parse(each["value"])) for each in map(json.loads, lines)]
+        records = sorted(map(json.loads, lines), key=lambda each: each["partition"])
+        return [(each["key"], each["value"] and parse(each["value"])) for each in records]
 
     def await_written(self, topic, count):
         self.until(lambda: len(self.written(topic)) >= count, f"{count} records in {topic}")
