@@ -123,19 +123,15 @@ result<set_aside_summary> read_entry(const set_aside_store& store, const set_asi
 }
 
 // By the last clean stop, and by the names of the segments.
-result<uint64_t> count_lost_offsets(const persistence::log_directory& folder, offset intact_end) {
+result<offset> durable_end_of(const persistence::log_directory& folder, const persistence::log_state& state) {
   offset durable_end{0};
   PESSOA_TRY(const auto names, folder.env().list_directory(folder.path()));
   for (const auto& name : names)
     if (const auto base = persistence::parse_file_name(name, persistence::segment_suffix))
       durable_end = std::max(durable_end, *base);
-  auto state = folder.read_state();
-  if (!state) state = persistence::log_state{};
-  if (const auto checkpoint = folder.read_checkpoint(state->generation); checkpoint && *checkpoint)
+  if (const auto checkpoint = folder.read_checkpoint(state.generation); checkpoint && *checkpoint)
     durable_end = std::max(durable_end, (*checkpoint)->log_end);
-  if (state->truncating) durable_end = std::min(durable_end, state->truncated_to);
-  const auto from = std::max(intact_end, state->local_start());
-  return static_cast<uint64_t>(std::max(durable_end, from) - from);
+  return state.truncating ? std::min(durable_end, state.truncated_to) : durable_end;
 }
 
 result<set_aside_summary> read_partition(persistence::storage_env& disk, const std::string& data,
@@ -150,24 +146,30 @@ result<set_aside_summary> read_partition(persistence::storage_env& disk, const s
   const auto frames = journal.take(key);
   set_aside_summary out{to_string(key), to_string(key.topic), key.index};
   out.journal_is_damaged = journal_is_missing || frames.damage || !frames.lost.empty() || journal.dropped();
-  const auto folder = directory->partition_path(key);
+  const persistence::log_directory folder{disk, directory->partition_path(key), key};
+  auto state = folder.read_state();
+  if (!state) state = persistence::log_state{};
   out.is_folder = true;
-  uint64_t missing = 0;
-  offset next{0};
+  // From its local start on, a log has a batch for every offset, even after compaction.
+  const auto start = state->local_start();
+  uint64_t lost = 0;
+  offset next = start;
+  const auto skip_to = [&](offset at) { lost += static_cast<uint64_t>(std::max(at, next) - next); };
   const auto read = [&](const persistence::batch_visitor& each) {
-    next = offset{0};
-    missing = 0;
-    return persistence::read_intact_batches(disk, folder, key, frames,
+    next = start;
+    lost = 0;
+    return persistence::read_intact_batches(disk, folder.path(), key, frames,
                                             [&](const batch_header& header, byte_view batch) {
-                                              if (header.base_offset > next)
-                                                missing += static_cast<uint64_t>(header.base_offset - next);
-                                              next = header.next_offset();
+                                              skip_to(header.base_offset);
+                                              next = std::max(next, header.next_offset());
                                               each(header, batch);
                                             });
   };
   PESSOA_TRY(auto summary, read_records(read, std::move(out), visit));
-  summary.missing_offsets = missing;
-  PESSOA_TRY(summary.lost_offsets, count_lost_offsets({disk, folder, key}, next));
+  PESSOA_TRY(const auto durable_end, durable_end_of(folder, *state));
+  skip_to(durable_end);
+  summary.lost_offsets = lost;
+  summary.missing_offsets = static_cast<uint64_t>(start.value());
   return summary;
 }
 

@@ -19,8 +19,8 @@ struct set_aside_summary {
   uint64_t undecided_records = 0;
   // Only of a partition's folder:
   bool journal_is_damaged = false; // or missing
-  uint64_t missing_offsets = 0;    // before and between its intact batches
-  uint64_t lost_offsets = 0;       // behind them, as far as its files say that they were durable
+  uint64_t missing_offsets = 0;    // before its local start
+  uint64_t lost_offsets = 0;       // from there on, as far as its files say that they were durable
   bool is_folder = false;
 };
 

@@ -139,7 +139,7 @@ class Kill(World):
         node.end()
         printed = self.fails(1, "the journal is damaged", "set-aside", "--data", str(data), folder)
         self.assertEqual([json.loads(line)["offset"] for line in printed.out.splitlines()], [0, 1, 3, 4])
-        self.assertIn(b"only in the bucket: 1\n", printed.err)
+        self.assertIn(b"lost: 1\n", printed.err)
 
         node = self.start(str(data), new=False)
         self.ok("topic", "delete", "t", "--yes")
@@ -165,6 +165,21 @@ class Kill(World):
         self.fails(1, "lost: 2", "set-aside", "--data", str(data), str(segment.parent))
         segment.unlink()
         self.fails(1, "lost: 2", "set-aside", "--data", str(data), str(segment.parent))
+
+    def test_printing_a_folder_tells_a_lost_segment_from_compaction(self):
+        data = Path(self.path("data"))
+        node = self.start(str(data), "--upkeep-interval", "100ms")
+        self.ok("topic", "create", "t", "-p", "1", "-c", "cleanup.policy=compact", "-c", "segment.bytes=16KiB",
+                "-c", "min.cleanable.dirty.ratio=0")
+        for i in range(12):
+            self.ok("produce", "t", "-f", "%k:%v\\n", stdin=b"%d:marker %s\n" % (i if i % 2 else 0, b"x" * 9000))
+        node.until(lambda: len(self.ok("consume", "t", "-o", "start", "-e").out.splitlines()) < 12)
+        self.assertLess(len(self.ok("consume", "t", "-o", "start", "-e").out.splitlines()), 12)
+        node.end()
+        *older, _ = sorted(each for each in data.glob("topics/*/*.log") if b"marker" in each.read_bytes())
+        self.ok("set-aside", "--data", str(data), str(older[-1].parent))
+        older[-1].unlink()
+        self.fails(1, "offsets that are lost", "set-aside", "--data", str(data), str(older[-1].parent))
 
     def test_a_folder_is_printed_without_the_journal(self):
         data = self.killed_after(b"the last record")

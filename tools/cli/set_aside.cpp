@@ -73,11 +73,8 @@ int print_records(console& term, const set_aside_options& o) {
   if (read->journal_is_damaged)
     term.say("the journal is damaged or missing, so the newest records may be left out");
   if (read->missing_offsets > 0)
-    term.say(
-        joined("offsets before the last record that are lost, deleted, compacted or only in the bucket: ",
-               read->missing_offsets));
-  if (read->lost_offsets > 0)
-    term.say(joined("offsets behind the last record that are lost: ", read->lost_offsets));
+    term.say(joined("offsets at the start that are deleted or only in the bucket: ", read->missing_offsets));
+  if (read->lost_offsets > 0) term.say(joined("offsets that are lost: ", read->lost_offsets));
   if (read->aborted_records > 0)
     term.say(joined("records of aborted transactions are left out: ", read->aborted_records));
   if (read->undecided_records > 0)
