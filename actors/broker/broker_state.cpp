@@ -292,6 +292,7 @@ void broker_state::gone(const replica_gone& message) {
   if (local_.erase(key) == 0 && had_failed)
     env_->counters->replicas_offline.fetch_sub(1, std::memory_order_relaxed);
   carry_out(hosting_->gone(image_, key, message.problem.has_value()));
+  if (hosting_->find(key) == nullptr) replaced_.erase(key); // it will not be opened again
   if (had_failed && !message.problem && !replaced_.contains(key)) remove_old_journal();
   book_.changed(key);
   changed();
