@@ -44,7 +44,7 @@ void group_saver::advance() {
 
 // They are saved at once, because the topic with the old results may be gone already.
 void group_saver::apply_rewinds() {
-  if (!gate_.rewind(context_->env->bucket->groups().take_rewinds(partition_))) return;
+  if (!gate_.rewind(context_->env->bucket->groups().take_rewinds(partition_, epoch_))) return;
   is_rewound_ = true;
   due_ = std::min(due_, rewind_due_);
   if (rewind_due_ <= context_->now()) rewind_due_ = context_->now() + waiting_pause();
@@ -179,13 +179,12 @@ void group_saver::read_stored(protocol::saved_groups content, size_t size) {
 
 // Offsets that the bucket has need not wait. A lost object is not replaced by an empty one, which would hide the loss.
 void group_saver::seed_gate(stored_groups stored) {
-  constexpr uint64_t unknown_changes = UINT64_MAX; // so they are not taken for the coordinator's newest
   has_moved_groups_ = !stored.moved.empty();
   if (!stored.own && !has_moved_groups_) return;
   auto offsets = std::move(stored.moved);
   if (stored.own) offsets.insert(offsets.end(), stored.own->offsets.begin(), stored.own->offsets.end());
   const auto since = context_->env->bucket->groups().of(partition_).waiting_since;
-  gate_.pass({std::move(offsets), since.value_or(read_at_), unknown_changes});
+  gate_.pass({std::move(offsets), since.value_or(read_at_), protocol::offsets_reading::unknown_changes});
 }
 
 void group_saver::compare(uint32_t checksum) {

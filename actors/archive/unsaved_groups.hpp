@@ -39,19 +39,25 @@ public:
   }
 
   // A later reading does not show them if the offsets have risen again.
-  void note_rewinds(partition_id partition, std::vector<protocol::offset_rewind> rewinds) {
+  void note_rewinds(partition_id partition, leader_epoch epoch,
+                    std::vector<protocol::offset_rewind> rewinds) {
     constexpr size_t rewinds_max = 10'000; // nobody takes them while the bucket is out of reach
     const std::lock_guard lock{mutex_};
     auto& known = rewinds_[partition];
+    if (known.epoch < epoch) known = {epoch, {}};
     for (auto& rewind : rewinds)
-      if (known.size() < rewinds_max) known.push_back(std::move(rewind));
+      if (known.epoch == epoch && known.rewinds.size() < rewinds_max)
+        known.rewinds.push_back(std::move(rewind));
   }
 
-  std::vector<protocol::offset_rewind> take_rewinds(partition_id partition) {
+  // Drops those of an earlier epoch, because another coordinator may have saved newer offsets since.
+  std::vector<protocol::offset_rewind> take_rewinds(partition_id partition, leader_epoch epoch) {
     const std::lock_guard lock{mutex_};
-    auto found = rewinds_.extract(partition);
-    if (!found) return {};
-    return std::move(found.mapped());
+    const auto found = rewinds_.find(partition);
+    if (found == rewinds_.end() || found->second.epoch > epoch) return {};
+    auto taken = std::move(rewinds_.extract(found).mapped());
+    if (taken.epoch < epoch) return {};
+    return std::move(taken.rewinds);
   }
 
   void note_queues(partition_id partition, bool present) {
@@ -68,9 +74,14 @@ public:
   }
 
 private:
+  struct rewinds_of_epoch {
+    leader_epoch epoch = no_epoch;
+    std::vector<protocol::offset_rewind> rewinds;
+  };
+
   mutable std::mutex mutex_;
   std::map<partition_id, state> partitions_;
-  std::map<partition_id, std::vector<protocol::offset_rewind>> rewinds_;
+  std::map<partition_id, rewinds_of_epoch> rewinds_;
 };
 
 } // namespace pessoa::actors

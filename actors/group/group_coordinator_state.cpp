@@ -103,7 +103,7 @@ void group_coordinator_state::on_batch_committed() {
   groups_->decisions().committed();
   auto rewinds = groups_->decisions().take_rewinds();
   if (env_->bucket == nullptr) return;
-  if (!rewinds.empty()) env_->bucket->groups().note_rewinds(key_.index, std::move(rewinds));
+  if (!rewinds.empty()) env_->bucket->groups().note_rewinds(key_.index, epoch_, std::move(rewinds));
   if (batch_has_offsets_) env_->bucket->groups().note_change(key_.index, env_->time->now());
   env_->bucket->groups().note_queues(key_.index, groups_->has_queues());
 }

@@ -37,6 +37,7 @@ bool lower_reading(offsets_reading& reading, const lowest_rewinds& rewinds) {
   }
   const bool has_changed = kept != reading.offsets;
   reading.offsets = std::move(kept);
+  if (has_changed) reading.changes = offsets_reading::unknown_changes;
   return has_changed;
 }
 

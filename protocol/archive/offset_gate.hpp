@@ -17,6 +17,8 @@
 namespace pessoa::protocol {
 
 struct offsets_reading {
+  static constexpr uint64_t unknown_changes = UINT64_MAX; // so it is not taken for the coordinator's newest
+
   std::vector<saved_offset> offsets;
   instant at{};
   uint64_t changes = 0; // of the coordinator, before it

@@ -174,3 +174,16 @@ TEST_CASE("upload slots: at most four, and each object fits the memory", "[bucke
   held.clear();
   CHECK(uploads.bytes_in_use() == 0);
 }
+
+TEST_CASE("unsaved groups: seeks back are forgotten with their coordinator's epoch", "[bucket]") {
+  const partition_id partition{0};
+  const protocol::offset_rewind rewind{"billing", {}, offset{0}};
+  unsaved_groups groups;
+  groups.note_rewinds(partition, leader_epoch{1}, {rewind, rewind});
+  CHECK(groups.take_rewinds(partition, leader_epoch{3}).empty());
+  groups.note_rewinds(partition, leader_epoch{3}, {rewind, rewind});
+  groups.note_rewinds(partition, leader_epoch{5}, {rewind});
+  CHECK(groups.take_rewinds(partition, leader_epoch{3}).empty());
+  CHECK(groups.take_rewinds(partition, leader_epoch{5}).size() == 1);
+  CHECK(groups.take_rewinds(partition, leader_epoch{5}).empty());
+}

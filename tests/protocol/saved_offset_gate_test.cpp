@@ -64,6 +64,7 @@ SAVED_OFFSETS_TEST("one that moves back and rises again waits for its new result
   CHECK(gate.rewind({{"billing", input, offset{2}}, {"billing", input, offset{7}}}));
   gate.advance(reading(80, 20), results(18, 9));
   CHECK(passed() == 2);
+  CHECK(gate.passed()->changes == offsets_reading::unknown_changes);
   gate.advance(reading(120, 20), results(18, 18));
   CHECK(passed() == 20);
   CHECK(gate.rewind({{"billing", input, offset{3}}, {"billing", input, std::nullopt}}));
