@@ -19,9 +19,11 @@ from postgres import Postgres
 from programs import Service
 
 NODE_FLAGS = ("--offsets-partitions", "3", "--coordinator-log-records", "1000", "--replica-lag-max", "3s", "--workers", "2")
-# With the defaults, the cache of the objects' headers and the metadata log would take more than the hour to reach their bounds.
+# With the defaults, the cache of the objects' headers, the metadata log and the write buffers of the queries' state would take more
+# than the hour to reach their bounds.
 SMALL_CACHE = ("--bucket-memory", "16MiB")
 SHORT_METADATA_LOG = ("--metadata-snapshot-interval", "256KiB")
+SMALL_STATE_BUFFERS = ("--memory", "4MiB")
 ORDER_SECONDS = 0.25
 
 
@@ -66,7 +68,7 @@ class Shop(World):
     def move_to(self, cluster: Cluster) -> None:
         """Starts no worker."""
         self.cluster, self.nodes = cluster, cluster.nodes
-        self.pipeline = Pipeline(site_of(cluster), self.database, self.root / "outbox", self.cleanup)
+        self.pipeline = Pipeline(site_of(cluster), self.database, self.root / "outbox", self.cleanup, SMALL_STATE_BUFFERS)
 
     def say(self, text: str) -> None:
         print(f"chaos: {time.monotonic() - self.began:6.1f} s: {text}", flush=True)
