@@ -1,7 +1,10 @@
 """Counts and ends on topics with transactions and compaction, where offsets are not records."""
+import re
+import select
 import subprocess
 import time
 import unittest
+import urllib.request
 
 from record_history import Transaction, await_markers, counts_to_try, read_values, seeded, write_history
 from world import BINARY, PATIENCE, World
@@ -121,6 +124,24 @@ class BehindAnOpenTransaction(World):
             self.assertEqual(process.wait(PATIENCE), 0)
             self.assertRegex(said(log), self.NAMED)
             self.assertEqual(said(log).count(b"loader"), 1)
+
+    def test_a_reader_of_many_partitions_checks_them_in_turn(self):
+        def messages_beside_fetches():
+            with urllib.request.urlopen(f"http://{self.node.at['http']}/metrics", timeout=PATIENCE) as answer:
+                counts = dict(re.findall(r"^pessoa_(\w+)_total (\d+)$", answer.read().decode(), re.M))
+            return int(counts["rpc_received_messages"]) - 2 * int(counts["fetches"])
+        partitions, messages_per_check = 400, 8
+        self.ok("topic", "create", "wide", "-p", str(partitions))
+        self.ok("produce", "wide", "-p", "60", stdin=b"first\n")
+        Transaction(self, "wide", "slow").write(["60 k held\n"])
+        reader = self.enterContext(subprocess.Popen([BINARY, "consume", "wide", "-o", "start"], stdout=subprocess.PIPE,
+                                                    stderr=subprocess.PIPE, env=self.env))
+        self.addCleanup(reader.kill)
+        self.assertTrue(select.select([reader.stdout], [], [], PATIENCE)[0])
+        before = messages_beside_fetches()
+        self.assertTrue(select.select([reader.stderr], [], [], PATIENCE)[0])
+        self.assertIn(b"wide[60], held back by transaction 'slow'", reader.stderr.readline())
+        self.assertLess(messages_beside_fetches() - before, partitions * messages_per_check)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,8 @@
 #include "tools/common/program/console.hpp"
 #include "tools/common/reports/open_transactions.hpp"
 
+#include <set>
+
 namespace pessoa::cli {
 
 // Its end closes the connection (periodic_request.hpp).
@@ -24,7 +26,9 @@ private:
   console& term_;
   std::vector<std::string> topics_;
   std::vector<int64_t> indexes_;
-  std::map<client::topic_partition, blockage> blocked_; // at the last check
+  std::map<client::topic_partition, blockage> blocked_; // at the last check of each
+  std::set<client::topic_partition> suspects_;          // newly blocked, so the next check asks again
+  size_t turn_ = 0;
   periodic_request request_;
 };
 
