@@ -60,6 +60,14 @@ function(pessoa_test name)
     pessoa_precompile(test_${name} pessoa_test_headers)
   endif()
   catch_discover_tests(test_${name} EXTRA_ARGS ${fail_without_tests} PROPERTIES TIMEOUT 300 PROCESSORS ${busy_slots})
+  # The discovery takes any exit status for a count, so a program that a sanitizer stops would just have no tests.
+  set(program ${CMAKE_CURRENT_BINARY_DIR}/test_${name})
+  file(CONFIGURE OUTPUT ${program}_listed.cmake @ONLY CONTENT [[
+if(EXISTS "@program@" AND NOT DEFINED test_@name@_TESTS)
+  add_test("test_@name@ lists its tests when it is built" false)
+endif()
+]])
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${program}_listed.cmake)
 endfunction()
 
 # Keeps sources out of the unity batches: their names or macros clash with others in a way that unity_batches.py does not see.
