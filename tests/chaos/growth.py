@@ -5,6 +5,7 @@ import os
 import re
 import time
 from collections import defaultdict
+from contextlib import suppress
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple
@@ -20,10 +21,19 @@ class Sample(NamedTuple):
     files: int
 
 
+def count_files(pid: int) -> int:
+    """Without LevelDB's sorted files: their number rises and falls with its compactions, and it keeps at most 100 of a table open."""
+    count = 0
+    for descriptor in Path(f"/proc/{pid}/fd").iterdir():
+        with suppress(FileNotFoundError):  # closed meanwhile
+            count += not os.readlink(descriptor).endswith(".ldb")
+    return count
+
+
 def sample_of(pid: int) -> Sample:
     sizes = {name: int(size) / 1024 for name, size in re.findall(r"(\w+):\s+(\d+) kB", Path(f"/proc/{pid}/status").read_text())}
     return Sample(time.monotonic(), pid, sum(sizes.get(name, 0) for name in ("RssAnon", "RssShmem", "VmSwap")), sizes.get("RssFile", 0),
-                  len(os.listdir(f"/proc/{pid}/fd")))
+                  count_files(pid))
 
 
 def columns(values: list[float]) -> str:

@@ -23,7 +23,7 @@ NODE_FLAGS = ("--offsets-partitions", "3", "--coordinator-log-records", "1000", 
 # than the hour to reach their bounds.
 SMALL_CACHE = ("--bucket-memory", "16MiB")
 SHORT_METADATA_LOG = ("--metadata-snapshot-interval", "256KiB")
-SMALL_STATE_BUFFERS = ("--memory", "4MiB")
+SMALL_STATE_BUFFERS = ("--memory", "4MiB")  # also limits a restarted query's table of customers: enough for 90 minutes
 ORDER_SECONDS = 0.25
 
 
