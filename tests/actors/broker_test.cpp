@@ -300,6 +300,16 @@ TEST_CASE_METHOD(broker_fixture, "broker: a deletion that only a snapshot knows 
   CHECK_FALSE(logged("left untouched"));
 }
 
+// A ready node removes the old journal, which may have the last records of a copy that was moved away.
+TEST_CASE_METHOD(broker_fixture, "broker: it is not ready before it has listed the copies on its disk",
+                 "[actors][broker]") {
+  say({cluster_created{cluster_id{draw_uuid(random)}, ""}, registration()});
+  auto ready = all_ready();
+  CHECK(ready->empty());
+  settle();
+  CHECK(ready->size() == 1);
+}
+
 TEST_CASE_METHOD(broker_fixture, "broker: a topic deleted before its log is opened leaves nothing",
                  "[actors][broker]") {
   env.opens_in_parallel = 1;

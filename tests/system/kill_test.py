@@ -151,6 +151,23 @@ class Kill(World):
         self.ok("produce", "t", "-f", "json", stdin=printed.out)
         self.assertEqual(self.ok("consume", "t", "-o", "start", "-e").out, b"record 0\nrecord 1\nrecord 3\nrecord 4\n")
 
+    def test_the_old_journal_goes_when_a_failed_replica_is_moved_away(self):
+        self.start_three_nodes()
+        node, data = self.nodes[2], Path(self.path("3"))
+        self.ok("topic", "create", "t", "-p", "1")
+        self.ok("produce", "t", stdin=b"the record\n")
+        node.end(signal.SIGKILL)
+        journal = max((data / "journal").glob("*.journal"))
+        segment = next(each for each in data.glob("topics/*/*.log") if b"the record" in each.read_bytes())
+        segment.unlink()
+        segment.mkdir()
+
+        node = self.start(str(data), "--listen", node.rpc, "--peer-listen", node.at["peer"], new=False)
+        self.assertTrue(journal.exists())
+        self.ok("topic", "move", "t", "-p", "0", "--to", "1,2")
+        node.until(lambda: not journal.exists())
+        self.assertFalse(journal.exists())
+
     def test_printing_a_folder_names_its_lost_end(self):
         data = Path(self.path("data"))
         node = self.start(str(data))
