@@ -33,7 +33,7 @@ std::optional<std::string> metadata_image::check_invariants() const {
     auto settings = settings_in_force(topic.name, topic.config);
     if (settings)
       settings->held_for_backup = std::ranges::any_of(
-          holds_, [&](const auto& each) { return each.second.topics.contains(topic.id); });
+          holds_, [held = id](const auto& each) { return each.second.topics.contains(held); });
     if (!settings || *settings != topic.settings)
       return joined("topic ", pessoa::quoted(topic.name),
                     " has other settings than those that were made for it");
