@@ -10,7 +10,6 @@ PAGES = ("*.md", "docs/*")
 # Many tests read the users' manual and the top README. Only the rules of tests/tidy and the packages read the other pages.
 CONTRIBUTORS_PAGES = ("docs/internals/*", "*/README.md")
 NODES_AND_CLIENTS = ("schema", "persistence", "actors", "api", "kafka", "node", "client", "system", "security", "interop", "chaos")
-BUILD = ("scripts/setup", "scripts/build")
 
 STAGES = [
     Stage("tests", "scripts/test --all, except the packages",
@@ -28,9 +27,9 @@ STAGES = [
     Stage("mixed", "chaos: mixed, with twenty minutes of faults",
           Ctest("PESSOA_CHAOS_SECONDS=1200 scripts/test --all", choice="-R '^chaos: mixed$'"), ignores=PAGES),
     Stage("shop", "the shop, with an upgrade and an hour of faults",
-          Commands("PESSOA_CHAOS_SECONDS=3600 scripts/interop shop"), prepare=BUILD, ignores=PAGES),
+          Commands("PESSOA_CHAOS_SECONDS=3600 scripts/interop shop"), prepare=("scripts/setup",), ignores=PAGES),
     Stage("interop", "every suite of scripts/interop",
-          Commands("scripts/interop {}", listing="scripts/interop --list"), prepare=BUILD, ignores=CONTRIBUTORS_PAGES),
+          Commands("scripts/interop {}", listing="scripts/interop --list"), prepare=("scripts/setup",), ignores=CONTRIBUTORS_PAGES),
     Stage("packages", "the archive, the packages, the wheel and pip from a git URL, in fresh systems",
           Ctest("scripts/test --all", choice="-L '^packages$'")),
 ]
