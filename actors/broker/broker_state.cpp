@@ -181,7 +181,7 @@ void broker_state::opened_late(const partition_key& key, bool lost) {
 // The old journal stays while a log has not been opened: it may be the only evidence of a loss, which the
 // next start must find again.
 void broker_state::remove_old_journal() {
-  if (stopping_ || hosting_->opening() || hosting_->failures() > 0) return;
+  if (stopping_ || listing_ || hosting_->opening() || hosting_->failures() > 0) return;
   env_->reads->post([env = env_] {
     if (auto removed = env->commits->recovery_complete(); !removed)
       env->log->warn("broker", "the old journal cannot be removed: " + to_string(removed.error()));
@@ -359,6 +359,7 @@ void broker_state::leftovers(const leftovers_found& message) {
                                     + ": its directory is left untouched");
     }
   }
+  check_ready();
   check_stopped();
 }
 
@@ -453,7 +454,8 @@ void broker_state::check_ready() {
   // Callers use the routes as soon as they are told that all is ready, so the routes are published first
   // (publish() calls this again).
   if (publish_pending_ || ready_waits_.empty() || !hosting_->ready()) return;
-  if (!image_.is_formed()) return;
+  // A ready node removes the old journal, which the copies that the listing finds may still need.
+  if (!image_.is_formed() || listing_) return;
   ready_replicas ready{hosting_->all().size(), hosting_->failures()};
   for (auto& wait : std::exchange(ready_waits_, {}))
     wait->reply->answer(ready);
