@@ -72,9 +72,10 @@ add_test(NAME "chaos: forming" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURC
 add_test(NAME "chaos: kubernetes" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_test.py) # Debian's has yaml
 set_tests_properties("chaos: forming" "chaos: kubernetes" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)
+# They run alone: beside other tests a node's network thread can wait a second for a core, and its links are rightly renewed.
 foreach(name "chaos: sites" "chaos: sites for ten minutes")
   add_test(NAME ${name} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/distance_test.py)
-  set_tests_properties(${name} PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 1800 LABELS chaos)
+  set_tests_properties(${name} PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" RUN_SERIAL ON TIMEOUT 1800 LABELS chaos)
 endforeach()
 set_property(TEST "chaos: sites for ten minutes" APPEND PROPERTY ENVIRONMENT PESSOA_CHAOS_SECONDS=600)
 add_executable(transfer ${CMAKE_SOURCE_DIR}/examples/transfer.cpp)

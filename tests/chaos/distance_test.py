@@ -65,7 +65,7 @@ def catch_up(cluster: DevCluster) -> None:
     print(f"chaos: node {behind} caught up on {BACKLOG_MIB} MiB in {time.monotonic() - began:.1f} s", flush=True)
     after = term(cluster), epochs(cluster, TOPIC), epochs(cluster, BACKLOG)
     expect(after[0] <= before[0] and after[1:] == before[1:], f"there was an election: term and epochs were {before}, and are {after}")
-    expect(cluster.counter("pessoa_peer_link_renewals_total") == 0, "a link was renewed")
+    expect(cluster.counter("pessoa_peer_link_renewals_total") == 0, f"a link was renewed: {cluster.logged('has a new link')}")
     cluster.must("topic", "delete", BACKLOG, "--yes")
 
 

@@ -55,13 +55,17 @@ class DevCluster(Cluster):
         """The sum over all nodes."""
         return sum(counter_at(node["http"], name) for node in self.members.values())
 
+    def log_of(self, number: int) -> str:
+        with open(os.path.join(os.path.dirname(self.members[number]["data"]), "log"), errors="replace", encoding="utf-8") as log:
+            return log.read()
+
     def logs(self) -> str:
         """The end of each node's log."""
-        out = ""
-        for number, node in self.members.items():
-            with open(os.path.join(os.path.dirname(node["data"]), "log"), errors="replace", encoding="utf-8") as log:
-                out += f"--- node {number} ---\n{log.read()[-4000:]}"
-        return out
+        return "".join(f"--- node {number} ---\n{self.log_of(number)[-4000:]}" for number in self.members)
+
+    def logged(self, text: str) -> list[str]:
+        """The lines of all nodes that contain it."""
+        return [f"node {number}: {line}" for number in self.members for line in self.log_of(number).splitlines() if text in line]
 
 
 def counter_at(address: str, name: str) -> float:
