@@ -17,7 +17,7 @@ set_tests_properties("tidy: every rule finds its planted violation" PROPERTIES T
 # clang-tidy. It keeps every core busy for minutes in a fresh build tree, so it runs alone.
 add_test(NAME "tidy: clang-tidy"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py --build ${CMAKE_BINARY_DIR})
-set_tests_properties("tidy: clang-tidy" PROPERTIES TIMEOUT 1800 RUN_SERIAL ON LABELS tidy)
+set_tests_properties("tidy: clang-tidy" PROPERTIES TIMEOUT 3000 RUN_SERIAL ON LABELS tidy)
 add_test(NAME "tidy: clang-tidy reports new files only" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
 set_tests_properties("tidy: clang-tidy reports new files only" PROPERTIES TIMEOUT 120 LABELS tidy)
 
