@@ -121,6 +121,7 @@ void broker_state::open(const partition_key& key) {
   PESSOA_ASSERT(topic != nullptr, to_string(key)); // a deletion removes it from the list
   auto* partition = image_.find(key);
   const bool suspect = partition != nullptr && protocol::contains(partition->suspect, env_->self);
+  stranded_.erase(key);
   // A failed attempt to open it was no clean stop.
   bool clean = env_->clean_stop && !hosting_->find(key)->failure;
   const auto& origins = topic->restore.archived.partitions;
@@ -163,25 +164,27 @@ void broker_state::opened(log_opened& message) {
                                                       topic != nullptr ? topic->settings : topic_config{});
   }
   auto effects = hosting_->opened(image_, key, failure);
-  if (tried_before && !failure) opened_late(key, message.report.loss.has_value());
-  if (replaced_.erase(key) > 0 && !message.report.loss) remove_old_journal();
+  // Its replica reports that too, but by then a ready node may have removed the old journal.
+  if (!failure && message.report.loss) hosting_->failed(key, {ec::corrupt_data, *message.report.loss}, true);
+  if (tried_before && !failure) opened_late(key);
+  if (replaced_.erase(key) > 0) remove_old_journal();
   carry_out(effects);
   if (failure) report_failure(key, *failure);
   book_.changed(key);
   changed();
 }
 
-void broker_state::opened_late(const partition_key& key, bool lost) {
+void broker_state::opened_late(const partition_key& key) {
   PESSOA_PROBE("log_opened_late");
   env_->counters->replicas_offline.fetch_sub(1, std::memory_order_relaxed);
   env_->log->info("broker", to_string(key) + " is open now");
-  if (!lost) remove_old_journal();
+  remove_old_journal();
 }
 
 // The old journal stays while a log has not been opened: it may be the only evidence of a loss, which the
 // next start must find again.
 void broker_state::remove_old_journal() {
-  if (stopping_ || listing_ || hosting_->opening() || hosting_->failures() > 0) return;
+  if (stopping_ || listing_ || hosting_->opening() || hosting_->failures() > 0 || !stranded_.empty()) return;
   env_->reads->post([env = env_] {
     if (auto removed = env->commits->recovery_complete(); !removed)
       env->log->warn("broker", "the old journal cannot be removed: " + to_string(removed.error()));
@@ -286,13 +289,17 @@ void broker_state::gone(const replica_gone& message) {
   auto& key = message.key;
   if (message.problem)
     env_->log->warn("broker", "closing " + to_string(key) + ": " + to_string(*message.problem));
-  if (message.problem && replaced_.erase(key) > 0) postponed_.insert(key);
+  const bool not_set_aside = message.problem && replaced_.erase(key) > 0;
+  if (not_set_aside) postponed_.insert(key);
   // A replica that never opened cannot report its own end.
   const bool had_failed = hosting_->find(key)->failure.has_value();
   if (local_.erase(key) == 0 && had_failed)
     env_->counters->replicas_offline.fetch_sub(1, std::memory_order_relaxed);
   carry_out(hosting_->gone(image_, key, message.problem.has_value()));
-  if (hosting_->find(key) == nullptr) replaced_.erase(key); // it will not be opened again
+  if (hosting_->find(key) == nullptr) { // it will not be opened again
+    replaced_.erase(key);
+    if (not_set_aside) stranded_.insert(key);
+  }
   if (had_failed && !message.problem && !replaced_.contains(key)) remove_old_journal();
   book_.changed(key);
   changed();
@@ -456,7 +463,7 @@ void broker_state::check_ready() {
   if (publish_pending_ || ready_waits_.empty() || !hosting_->ready()) return;
   // A ready node removes the old journal, which the copies that the listing finds may still need.
   if (!image_.is_formed() || listing_) return;
-  ready_replicas ready{hosting_->all().size(), hosting_->failures()};
+  ready_replicas ready{hosting_->all().size() + stranded_.size(), hosting_->failures() + stranded_.size()};
   for (auto& wait : std::exchange(ready_waits_, {}))
     wait->reply->answer(ready);
 }

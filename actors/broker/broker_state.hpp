@@ -69,7 +69,7 @@ private:
   bool apply(const metadata_record& record, metadata_index index, protocol::metadata_changes& changes);
   void carry_out(const protocol::hosting_effects& effects);
   void open(const partition_key& key);
-  void opened_late(const partition_key& key, bool lost);
+  void opened_late(const partition_key& key);
   void remove_old_journal();
   void end_replica(const partition_key& key, bool remove, bool set_aside = false);
   void expire_set_aside();
@@ -119,6 +119,8 @@ private:
 
   std::set<partition_key> replaced_;  // set aside, and not open again yet
   std::set<partition_key> postponed_; // could not be set aside: the next upkeep tries again
+  std::set<partition_key>
+      stranded_; // likewise, but moved away: the next start tries again, with the old journal
   std::optional<protocol::disk_watch> disk_;
   bool polls_disk_ = false;
   protocol::room_watch room_;

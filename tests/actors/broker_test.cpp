@@ -4,6 +4,7 @@
 #include "actors/route_handles.hpp"
 #include "actors/type_ids.hpp"
 #include "persistence/data_directory.hpp"
+#include "schema/feature_level.hpp"
 #include "simulations/disk/sim_disk.hpp"
 #include "tests/support/answers.hpp"
 #include "tests/support/deterministic_system.hpp"
@@ -308,6 +309,34 @@ TEST_CASE_METHOD(broker_fixture, "broker: it is not ready before it has listed t
   CHECK(ready->empty());
   settle();
   CHECK(ready->size() == 1);
+}
+
+TEST_CASE_METHOD(broker_fixture, "broker: a copy that was moved away and needs the old journal has failed",
+                 "[actors][broker]") {
+  settle_in();
+  const auto id = create("orders");
+  settle();
+  produce(route(id).local->actor);
+  end();
+  SECTION("it opens with a loss") {
+    persistence::replace_file(disk.env(), path_of(id) + "/state", as_bytes("garbage")).value();
+  }
+  SECTION("it can neither be opened nor set aside") {
+    disk.faults().inject({sim::disk_operation::open, sim::disk_fault::error, 1, 1, path_of(id)});
+  }
+  const node_id other{2};
+  ++env.process;
+  spawn_anew();
+  jump({node_registered{other, directory_id{draw_uuid(random)}, "127.0.0.1:2", "", "", "", "", "0", 7},
+        feature_level_raised{feature_level_2},
+        partition_changed{id, partition_id{0}, other, leader_epoch{1}, {other}, {other}}, registration()});
+  const auto first = all_ready();
+  settle();
+  for (const auto& ready : {first, all_ready()}) {
+    REQUIRE(ready->size() == 1);
+    CHECK(ready->front()->hosted == 1);
+    CHECK(ready->front()->failed == 1);
+  }
 }
 
 TEST_CASE_METHOD(broker_fixture, "broker: a topic deleted before its log is opened leaves nothing",
