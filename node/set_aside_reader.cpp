@@ -147,6 +147,10 @@ result<set_aside_summary> read_partition(persistence::storage_env& disk, const s
   set_aside_summary out{to_string(key), to_string(key.topic), key.index};
   out.journal_is_damaged = journal_is_missing || frames.damage || !frames.lost.empty() || journal.dropped();
   const persistence::log_directory folder{disk, directory->partition_path(key), key};
+  if (const auto files = disk.list_directory(folder.path());
+      files && files->empty() && frames.entries.empty())
+    return error{ec::not_found,
+                 folder.path() + " is empty: look for its records on another node or in a backup"};
   auto state = folder.read_state();
   if (!state) state = persistence::log_state{};
   out.is_folder = true;

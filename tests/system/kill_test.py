@@ -182,6 +182,9 @@ class Kill(World):
         self.fails(1, "lost: 2", "set-aside", "--data", str(data), str(segment.parent))
         segment.unlink()
         self.fails(1, "lost: 2", "set-aside", "--data", str(data), str(segment.parent))
+        for file in segment.parent.iterdir():
+            file.unlink()
+        self.fails(4, "is empty", "set-aside", "--data", str(data), str(segment.parent))
 
     def test_printing_a_folder_tells_a_lost_segment_from_compaction(self):
         data = Path(self.path("data"))
