@@ -13,6 +13,8 @@ import sys
 import time
 import unittest
 
+import tree_repository
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 TREE = os.path.realpath(os.path.join(HERE, "..", ".."))
 sys.path.insert(0, os.path.join(TREE, "tests", "system"))
@@ -50,23 +52,10 @@ class Client(World):
         run(os.path.join(programs, "producer"), node.rpc, "first", input="one\ntwo\n")
         self.assertEqual(run(os.path.join(programs, "consumer"), node.rpc, "first"), "one\ntwo\n")
 
-    def repository(self) -> str:
-        """The tree as it lies here, also what was not committed, as the branch main of a repository."""
-        at = self.path("pessoa.git")
-        files = subprocess.run(["git", "-C", TREE, "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-                               capture_output=True, check=True)
-        present = b"\0".join(name for name in files.stdout.split(b"\0") if name and os.path.isfile(os.path.join(TREE.encode(), name)))
-        os.mkdir(at)
-        packed = subprocess.run(["tar", "-C", TREE, "--null", "-T", "-", "-c"], input=present, capture_output=True, check=True)
-        subprocess.run(["tar", "-C", at, "-x"], input=packed.stdout, check=True)
-        git = ["git", "-C", at, "-c", "user.name=test", "-c", "user.email=test@localhost", "-c", "commit.gpgsign=false"]
-        run(*git, "init", "-q", "-b", "main")
-        run(*git, "add", "--all", "--force")
-        run(*git, "commit", "-q", "-m", "as it is")
-        return f"file://{at}"
-
     def test_a_project_that_knows_the_url_builds_the_client_and_nothing_else(self) -> None:
-        build = self.project("fetched", f"-DPESSOA_URL={self.repository()}")
+        repository = self.path("pessoa.git")
+        tree_repository.create(repository)
+        build = self.project("fetched", f"-DPESSOA_URL=file://{repository}")
         for theirs in ("node", "actors", "tests"):
             self.assertFalse(os.path.exists(os.path.join(build, "_deps", "pessoa-build", theirs)), theirs)
         self.write_and_read(build)

@@ -12,6 +12,7 @@ import unittest
 from pathlib import Path
 
 import debian_root
+import tree_repository
 
 TREE = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TREE / "tests/system"))
@@ -30,7 +31,7 @@ with pessoa.connect() as cluster:
 
 
 class Pip(World):
-    def test_the_last_commit_is_built_and_reads_its_record(self) -> None:
+    def test_the_tree_is_built_and_reads_its_record(self) -> None:
         debian = debian_root.unpack(TAR)
         [packages] = re.findall(r"^sudo apt-get install (.*)", (TREE / "docs/python.md").read_text().replace("\\\n", " "), re.M)
         subprocess.run(debian.command("apt-get", "install", "-y", "--no-install-recommends", *packages.split()), check=True)
@@ -38,7 +39,7 @@ class Pip(World):
         requirements = tomllib.loads((TREE / "python/pyproject.toml").read_text())["build-system"]["requires"]
         subprocess.run([sys.executable, "-m", "pip", "download", "--quiet", "--dest", debian.at("opt/wheels"), *requirements,
                         "cmake", "ninja"], check=True)
-        subprocess.run(["git", "clone", "--quiet", "--bare", "--depth", "1", f"file://{TREE}", debian.at("opt/pessoa.git")], check=True)
+        tree_repository.create(debian.at("opt/pessoa.git"))
         debian_root.leave_network()
 
         debian.ok("python3", "-m", "venv", "/opt/venv")
