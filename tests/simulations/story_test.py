@@ -75,12 +75,20 @@ class Story(unittest.TestCase):
         self.assertEqual(re.findall(r'do = "(\w+)"', enough), ["cut_off"])
 
     def test_a_failing_seed_names_every_drawn_fault(self):
-        run = sim("--seeds", "1..20", "--scenario", "leader_alone", "--plant", "compare_offsets_alone", "--stop-at-first")
-        self.assertEqual(run.returncode, 1, run.stderr)
-        faults = json.loads(run.stdout.splitlines()[-1])["faults"]
-        self.assertEqual(run.stderr.count("is cut off"), faults["cut_off"])
-        self.assertEqual(run.stderr.count("is killed") - run.stderr.count("is killed before the last read"), faults["kill"])
-        self.assertRegex(run.stderr, r"node \d leads t1/\d, epoch")
+        unseen = {"cut_off", "kill"}
+        for seed in range(1, 101):
+            run = sim("--seed", str(seed), "--scenario", "leader_alone", "--plant", "compare_offsets_alone")
+            if run.returncode == 0:
+                continue
+            self.assertEqual(run.returncode, 1, run.stderr)
+            faults = json.loads(run.stdout)["faults"]
+            self.assertEqual(run.stderr.count("is cut off"), faults.get("cut_off", 0))
+            self.assertEqual(run.stderr.count("is killed") - run.stderr.count("is killed before the last read"), faults.get("kill", 0))
+            self.assertRegex(run.stderr, r"node \d leads t1/\d, epoch")
+            unseen -= faults.keys()
+            if not unseen:
+                return
+        self.fail(f"no failing seed has the faults {sorted(unseen)}")
 
     def test_each_fault_has_its_effect(self):
         leader = 'at = "2s", who = "leader t1/0", for = "5s", '
