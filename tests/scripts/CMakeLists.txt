@@ -10,4 +10,5 @@ add_test(NAME "scripts: a red run ends with its reasons"
 set_tests_properties("scripts: a red run ends with its reasons" PROPERTIES TIMEOUT 120 LABELS scripts)
 add_test(NAME "scripts: release-check" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/release_check_test.py)
 set_tests_properties("scripts: release-check" PROPERTIES TIMEOUT 300 LABELS scripts)
+set_tests_properties("scripts: demo" PROPERTIES TIMEOUT 600) # fourteen runs, beside tests that compile
 pessoa_long_tests("scripts: demo")
