@@ -122,13 +122,17 @@ result<set_aside_summary> read_entry(const set_aside_store& store, const set_asi
                       {entry.name, store.topic_of(entry), entry.key.index}, visit);
 }
 
-// By the last clean stop, and by the names of the segments.
+// By the last clean stop, the names of the segments, and the marks of the indexes.
 result<offset> durable_end_of(const persistence::log_directory& folder, const persistence::log_state& state) {
   offset durable_end{0};
   PESSOA_TRY(const auto names, folder.env().list_directory(folder.path()));
-  for (const auto& name : names)
+  for (const auto& name : names) {
     if (const auto base = persistence::parse_file_name(name, persistence::segment_suffix))
       durable_end = std::max(durable_end, *base);
+    if (const auto base = persistence::parse_file_name(name, persistence::index_suffix))
+      durable_end =
+          std::max(durable_end, folder.segment_at(*base)->index().durable_mark().value_or(offset{0}));
+  }
   if (const auto checkpoint = folder.read_checkpoint(state.generation); checkpoint && *checkpoint)
     durable_end = std::max(durable_end, (*checkpoint)->log_end);
   return state.truncating ? std::min(durable_end, state.truncated_to) : durable_end;

@@ -27,6 +27,7 @@ private:
   result<void> load_state();
   result<void> find_segments(const std::vector<std::string>& names);
   result<void> finish_removals(std::vector<offset>& bases);
+  result<void> remove_orphaned_indexes();
   result<void> load_sealed_segments();
   result<bool> load_sealed(segment_entry& sealed, offset next_base);
   result<bool> load_checkpoint();
@@ -47,6 +48,8 @@ private:
   const log_settings& settings_;
   recovery_report& report_;
   recovered_log found_;
+  // Indexes beyond the last segment. Their marks may be the only evidence that the newest segments are lost.
+  std::vector<std::shared_ptr<segment>> orphaned_indexes_;
 };
 
 result<recovered_log> log_recovery::run(bool clean_stop, const journal_frames& journal,
@@ -65,6 +68,7 @@ result<recovered_log> log_recovery::run(bool clean_stop, const journal_frames& j
     PESSOA_TRY(clean, load_checkpoint());
   }
   PESSOA_CHECK(clean ? load_producers(found_.log_end) : scan_active_segment(journal));
+  if (!has_loss()) PESSOA_CHECK(remove_orphaned_indexes());
   report_.clean = clean;
   if (clean) PESSOA_PROBE("opened_clean");
   if (has_loss()) PESSOA_PROBE("loss_reported");
@@ -116,11 +120,21 @@ result<void> log_recovery::find_segments(const std::vector<std::string>& names) 
   }
   for (auto base : bases)
     found_.segments.push_back({directory_.segment_at(base), {}});
-  for (auto& name : names)
-    if (auto base = parse_file_name(name, index_suffix);
-        base && !std::binary_search(bases.begin(), bases.end(), *base))
+  for (const auto& name : names) {
+    const auto base = parse_file_name(name, index_suffix);
+    if (!base || std::ranges::binary_search(bases, *base)) continue;
+    if (*base > bases.back() && !found_.state.truncating)
+      orphaned_indexes_.push_back(directory_.segment_at(*base));
+    else
       PESSOA_CHECK(env_.remove_file(directory_.path_of(name)));
+  }
   return load_sealed_segments();
+}
+
+result<void> log_recovery::remove_orphaned_indexes() {
+  for (const auto& missing : orphaned_indexes_)
+    PESSOA_CHECK(missing->remove());
+  return {};
 }
 
 result<void> log_recovery::finish_removals(std::vector<offset>& bases) {
@@ -264,6 +278,8 @@ result<void> log_recovery::check_for_loss(const scan_result& scan, const journal
   // the loss, also if an earlier one reported it and was killed.
   PESSOA_TRY(auto checkpoint, directory_.read_checkpoint(found_.state.generation));
   if (checkpoint) durable_end = std::max(durable_end, checkpoint->log_end);
+  for (const auto& missing : orphaned_indexes_)
+    durable_end = std::max(durable_end, missing->index().durable_mark().value_or(offset{0}));
   if (durable_end > rest.end && durable_end > found_.state.local_start())
     report_loss(path + " ends at byte " + std::to_string(scan.end.position) + " (offset "
                 + std::to_string(found_.log_end.value()) + ": " + scan.stop_reason + "), but offset "

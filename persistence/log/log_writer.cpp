@@ -274,7 +274,12 @@ result<void> log_writer::undo(const undo_point& before) {
   active.index().set_durable_mark(synced_end);
   PESSOA_CHECK(log_.directory.sync_or_remove_index(active));
   for (auto last = segments.size() - 1; last >= before.segment_count; --last) {
-    PESSOA_CHECK(segments[last].file->remove());
+    auto& undone = *segments[last].file;
+    if (undone.index().durable_mark()) { // a power loss may bring the index back without its segment
+      undone.index().set_durable_mark(offset{0});
+      PESSOA_CHECK(log_.directory.sync_or_remove_index(undone));
+    }
+    PESSOA_CHECK(undone.remove());
     mutex_lock lock{log_.mutex};
     log_.segments.keep_first(last);
   }

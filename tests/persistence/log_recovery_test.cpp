@@ -232,6 +232,25 @@ TEST_CASE_METHOD(log_fixture, "log: the loss of the only segment is noticed with
   CHECK_THAT(report.loss.value_or(""), Catch::Contains("all segments are missing"));
 }
 
+TEST_CASE_METHOD(log_fixture, "log: the loss of the newest segment is noticed at every start",
+                 "[persistence][log][recovery]") {
+  settings.segment_bytes = 4000;
+  open();
+  append_synced(60);
+  crash(sim::crash_kind::kill);
+  offset newest{0};
+  const auto names = disk.env().list_directory(directory).value();
+  for (const auto& name : names)
+    newest = std::max(newest, parse_file_name(name, segment_suffix).value_or(offset{0}));
+  REQUIRE(newest > offset{0});
+  disk.remove(segment_path(newest.value()));
+  for (int start = 0; start < 2; ++start) {
+    open();
+    CHECK_THAT(report.loss.value_or(""), Catch::Contains("offset 60 was durable"));
+    crash(sim::crash_kind::kill);
+  }
+}
+
 TEST_CASE_METHOD(log_fixture,
                  "log: producers are the same after a crash, a truncation, and without snapshots",
                  "[persistence][log][producers]") {

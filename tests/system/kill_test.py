@@ -186,6 +186,20 @@ class Kill(World):
             file.unlink()
         self.fails(4, "is empty", "set-aside", "--data", str(data), str(segment.parent))
 
+    def test_a_newest_segment_that_is_lost_after_a_crash_is_reported(self):
+        data = Path(self.path("data"))
+        node = self.start(str(data))
+        self.ok("topic", "create", "t", "-p", "1", "-c", "segment.bytes=16KiB")
+        for _ in range(4):
+            self.ok("produce", "t", stdin=b"marker %s\n" % (b"x" * 6000))
+        node.end(signal.SIGKILL)
+        self.start(str(data), new=False).end(signal.SIGKILL)  # now the journal no longer has the records
+        newest = max(each for each in data.glob("topics/*/*.log") if b"marker" in each.read_bytes())
+        newest.unlink()
+        self.fails(1, "lost: 2", "set-aside", "--data", str(data), str(newest.parent))
+        self.start(str(data), new=False)
+        self.fails(1, "offset 4 was durable", "consume", "t", "-o", "start", "-e")
+
     def test_printing_a_folder_tells_a_lost_segment_from_compaction(self):
         data = Path(self.path("data"))
         node = self.start(str(data), "--upkeep-interval", "100ms")
