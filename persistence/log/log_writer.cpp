@@ -275,10 +275,10 @@ result<void> log_writer::undo(const undo_point& before) {
   PESSOA_CHECK(log_.directory.sync_or_remove_index(active));
   for (auto last = segments.size() - 1; last >= before.segment_count; --last) {
     auto& undone = *segments[last].file;
-    if (undone.index().durable_mark()) { // a power loss may bring the index back without its segment
-      undone.index().set_durable_mark(offset{0});
-      PESSOA_CHECK(log_.directory.sync_or_remove_index(undone));
-    }
+    // After a power loss, an index without its segment, or a hole between segments, would look like a loss.
+    undone.index().release();
+    PESSOA_CHECK(log_.directory.env().remove_file(undone.index_path()));
+    PESSOA_CHECK(log_.directory.sync());
     PESSOA_CHECK(undone.remove());
     mutex_lock lock{log_.mutex};
     log_.segments.keep_first(last);

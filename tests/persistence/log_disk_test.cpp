@@ -169,6 +169,28 @@ TEST_CASE_METHOD(log_fixture, "log: a full disk takes nothing, and the log goes 
   CHECK(content() == expected(0, 30));
 }
 
+TEST_CASE_METHOD(log_fixture, "log: a power loss while a write over several segments is undone is no loss",
+                 "[persistence][log][disk_full]") {
+  const auto cut_at = GENERATE(range(1U, 25U));
+  random = seeded_random{GENERATE(range(1U, 11U))};
+  settings.segment_bytes = 3000;
+  open();
+  append_synced(10);
+  disk.faults().inject({sim::disk_operation::write, sim::disk_fault::no_space, 4, 1, ".log"});
+  disk.faults().struck = [&](sim::disk_operation, sim::disk_fault fault, const std::string&) {
+    if (fault == sim::disk_fault::no_space) disk.faults().cut_power_at(cut_at);
+  };
+  std::vector<frame_input> many(80);
+  for (size_t i = 0; i < many.size(); ++i)
+    many[i] = {make_batch(offset{10 + static_cast<int64_t>(i)}, leader_epoch{0}), timestamp{1000}};
+  REQUIRE_FALSE(log->write(many).ok());
+  crash();
+  disk.faults().clear();
+  open();
+  CHECK(report.loss.value_or("none") == "none");
+  CHECK(log->log_end() >= offset{10});
+}
+
 TEST_CASE_METHOD(log_fixture, "log: an idle log holds no open file and reads again", "[persistence][log]") {
   open();
   append_synced(10);
