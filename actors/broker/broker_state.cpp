@@ -267,10 +267,12 @@ void broker_state::report_failure(const partition_key& key, const error& why) {
   if (!electable && !to_replace) return;
   auto command = std::make_shared<controller_command>();
   command->what = replica_failed_request{key, {env_->self, node->life}, to_string(why)};
-  // Without an answer, the next upkeep reports it again.
+  // After an error or a timeout, the next upkeep reports it again.
+  const auto answered = reports_[key] = std::make_shared<std::atomic<bool>>(false);
   command->reply = make_responder<controller_outcome>(
-      [me = broker_actor{self}, key](const result<controller_outcome>& outcome) {
+      [me = broker_actor{self}, key, answered](const result<controller_outcome>& outcome) {
         if (outcome) caf::anon_send(me, std::make_shared<failure_reported>(failure_reported{key}));
+        *answered = true;
       });
   env_->ask_controller(std::move(command));
 }
@@ -503,9 +505,11 @@ void broker_state::look_after_node() {
   check_disk();
   expire_set_aside();
   postponed_.clear();
+  // Each report costs the controller a commit. Repeating pending ones could delay all answers beyond their timeout.
+  std::erase_if(reports_, [](const auto& report) { return report.second->load(); });
   if (hosting_->failures() > 0)
     for (auto& [key, hosted] : hosting_->all())
-      if (hosted.failure) report_failure(key, *hosted.failure);
+      if (hosted.failure && !reports_.contains(key)) report_failure(key, *hosted.failure);
   if (!env_->commits->refusing()) carry_out(hosting_->try_again());
   auto now = env_->time->now();
   std::erase_if(index_waits_, [now](const ptr<index_wait>& wait) {

@@ -121,6 +121,8 @@ private:
   std::set<partition_key> postponed_; // could not be set aside: the next upkeep tries again
   std::set<partition_key>
       stranded_; // likewise, but moved away: the next start tries again, with the old journal
+  // The latest report of each replica's failure, and whether it has been answered.
+  std::map<partition_key, std::shared_ptr<std::atomic<bool>>> reports_;
   std::optional<protocol::disk_watch> disk_;
   bool polls_disk_ = false;
   protocol::room_watch room_;

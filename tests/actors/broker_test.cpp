@@ -368,6 +368,40 @@ TEST_CASE_METHOD(broker_fixture, "broker: what is written in flight is written b
   CHECK(counters.replicas_open == 0);
 }
 
+TEST_CASE_METHOD(broker_fixture, "broker: a failure is not reported again while its report is pending",
+                 "[actors][broker]") {
+  settle_in();
+  const auto id = create("orders");
+  settle();
+  produce(route(id).local->actor);
+  end();
+  persistence::replace_file(disk.env(), path_of(id) + "/state", as_bytes("garbage")).value();
+  const auto reports = std::make_shared<std::vector<ptr<controller_command>>>();
+  env.ask_controller = [reports](const ptr<controller_command>& command) {
+    if (std::holds_alternative<replica_failed_request>(command->what)) reports->push_back(command);
+  };
+  const node_id other{2};
+  ++env.process;
+  spawn_anew();
+  jump({node_registered{other, directory_id{draw_uuid(random)}, "127.0.0.1:2", "", "", "", "", "0", 7},
+        feature_level_raised{feature_level_2},
+        partition_changed{id, partition_id{0}, other, leader_epoch{1}, {other, env.self}, {other}},
+        registration()});
+  settle();
+  const auto reported_at_first = reports->size();
+  REQUIRE(reported_at_first > 0);
+  const auto after_upkeep = [&] {
+    pass(env.upkeep_interval);
+    settle();
+    return reports->size();
+  };
+  CHECK(after_upkeep() == reported_at_first);
+  reports->back()->reply->answer(error{ec::unknown_result, "no answer"});
+  CHECK(after_upkeep() == reported_at_first + 1);
+  reports->clear();
+  settle();
+}
+
 TEST_CASE_METHOD(broker_fixture, "broker: a log that cannot be opened is offline, and its route says why",
                  "[actors][broker]") {
   settle_in();
