@@ -505,7 +505,7 @@ void broker_state::look_after_node() {
   check_disk();
   expire_set_aside();
   postponed_.clear();
-  // Each report costs the controller a commit. Repeating pending ones could delay all answers beyond their timeout.
+  // Each repeat costs the controller a commit. Repeating pending reports could delay all answers beyond their timeout.
   std::erase_if(reports_, [](const auto& report) { return report.second->load(); });
   if (hosting_->failures() > 0)
     for (auto& [key, hosted] : hosting_->all())

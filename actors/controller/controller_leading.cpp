@@ -11,7 +11,7 @@ namespace {
 
 constexpr duration look_interval = std::chrono::seconds{1};
 constexpr duration candidates_wait = std::chrono::milliseconds{20};
-constexpr size_t together_max = 1000; // changes of in-sync sets in one proposal
+constexpr size_t together_max = 1000; // requests that are considered for one proposal
 
 // Whether the request only asks for validation.
 bool only_validates(const controller_request& what) {
@@ -19,6 +19,14 @@ bool only_validates(const controller_request& what) {
   if (auto* alter = std::get_if<alter_topic_request>(&what)) return alter->validate_only;
   if (auto* elect = std::get_if<elect_leader_request>(&what)) return elect->validate_only;
   return false;
+}
+
+// Empty if the request is not one of those that a node makes about a single partition.
+std::optional<partition_key> partition_of(const controller_request& what) {
+  if (auto* change = std::get_if<change_in_sync_request>(&what)) return change->key;
+  if (auto* failed = std::get_if<replica_failed_request>(&what)) return failed->key;
+  if (auto* lost = std::get_if<record_loss_request>(&what)) return lost->loss.key;
+  return std::nullopt;
 }
 
 } // namespace
@@ -98,24 +106,31 @@ void controller_state::take_word(const controller_request& of_candidate) {
   next_look_ = std::min(next_look_, now() + candidates_wait);
 }
 
-// When a node returns, the leader of each of its partitions asks for another in-sync set. Such a decision looks at its own
+// When a node returns or its disk is damaged, there is a request for each of its partitions. Such a decision looks at its own
 // partition and at the nodes, so those about different partitions need not wait for each other's commit.
 void controller_state::take_with_it(records& changes, std::vector<decided>& answers) {
-  std::set<partition_key> touched;
-  auto stands_alone = [&](const request& one) {
-    auto* change = std::get_if<change_in_sync_request>(&one.what);
-    return change != nullptr && touched.insert(change->key).second;
-  };
-  if (!stands_alone(answers.front().asked)) return;
+  const auto first = partition_of(answers.front().asked.what);
+  if (!first) return;
+  std::set<partition_key> touched{*first};
   protocol::controller_view view;
   view.avoided = reconnect_waits_.waiting(now());
-  while (answers.size() < together_max && !waiting_.empty() && stands_alone(waiting_.front())) {
-    auto made = protocol::decide(waiting_.front().what, image_, *env_->random, nullptr, view);
-    if (made.records.empty()) return; // it has its turn by itself
-    changes.insert(changes.end(), made.records.begin(), made.records.end());
-    answers.push_back({std::move(waiting_.front()), std::move(made.outcome), std::move(made.refused)});
+  std::vector<request> skipped; // about a partition that already has a request in this proposal
+  while (answers.size() + skipped.size() < together_max && !waiting_.empty()) {
+    const auto key = partition_of(waiting_.front().what);
+    if (!key) break;
+    auto next = std::move(waiting_.front());
     waiting_.pop_front();
+    if (!touched.insert(*key).second) {
+      skipped.push_back(std::move(next));
+      continue;
+    }
+    auto made = protocol::decide(next.what, image_, *env_->random, nullptr, view);
+    if (made.refused.code == ec::none) take_word(next.what);
+    // A request that changes nothing needs only proof that this node still leads, which the commit gives.
+    changes.insert(changes.end(), made.records.begin(), made.records.end());
+    answers.push_back({std::move(next), std::move(made.outcome), std::move(made.refused)});
   }
+  waiting_.insert(waiting_.begin(), std::move_iterator{skipped.begin()}, std::move_iterator{skipped.end()});
 }
 
 void controller_state::propose(const records& proposed, std::vector<decided> answers) {

@@ -129,6 +129,47 @@ CLUSTER_TEST("a node that returns is let into many in-sync sets at once") {
   check_all_equal();
 }
 
+CLUSTER_TEST("reports about many partitions share a few commits") {
+  begin(3);
+  create_topic_request wanted;
+  wanted.name = "orders";
+  wanted.partitions = 200;
+  const auto made = ask(1, wanted);
+  until([&] { return done(made); });
+  const auto topic = at(1).told.find("orders")->id;
+  const member_life damaged{node_id{3}, at(1).told.find_node(node_id{3})->life};
+  const member_life earlier{node_id{3}, damaged.life - 1};
+
+  const auto repeats = GENERATE(1, 2);
+  const auto has_refusals = GENERATE(false, true);
+  std::vector<answers<controller_outcome>> accepted;
+  std::vector<answers<controller_outcome>> refused;
+  for (int32_t i = 0; i < wanted.partitions; ++i) {
+    const partition_key key{topic, partition_id{i}};
+    if (has_refusals && i % 2 == 1)
+      refused.push_back(post(3, replica_failed_request{key, earlier, "damaged"}));
+    for (int repeat = 0; repeat < repeats; ++repeat)
+      accepted.push_back(post(3, replica_failed_request{key, damaged, "damaged"}));
+  }
+  pass(milliseconds{100});
+
+  std::set<metadata_index> commits;
+  for (const auto& answer : accepted) {
+    REQUIRE(answer->size() == 1);
+    commits.insert(answer->front().value().index);
+  }
+  CHECK(commits.size() <= 4);
+  for (const auto& answer : refused) {
+    REQUIRE(answer->size() == 1);
+    CHECK(answer->front().error().code == ec::fenced_leader_epoch);
+  }
+  for (const auto& partition : at(1).told.find("orders")->partitions) {
+    CHECK(std::ranges::is_permutation(partition.isr, std::vector{node_id{1}, node_id{2}}));
+    CHECK(partition.epoch >= leader_epoch{repeats});
+  }
+  check_all_equal();
+}
+
 CLUSTER_TEST("what was asked over a link that broke is in doubt, unless it may be asked again") {
   begin(3);
   cut.insert({1, 2}); // nobody has noticed
