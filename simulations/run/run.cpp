@@ -76,7 +76,7 @@ private:
   void work();
   void come_to_rest();
   void await_clients(const std::function<std::optional<std::string>()>& stalled);
-  void await_elections();
+  bool await_elections(); // whether it had to wait
   void await_repairs();
   world_time busy_after_clients();
   void rest();
@@ -272,12 +272,16 @@ void run::come_to_rest() {
 void run::await_clients(const std::function<std::optional<std::string>()>& stalled) {
   const auto limit = what_.expect.recovery_within;
   if (!limit || world_.failed()) return;
-  if (!world_.run_while_not([&] { return !stalled(); }, world_.now() + *limit) && !world_.failed())
-    world_.fail("clients_recover", format_span(*limit) + " after the faults, " + stalled().value_or(""));
+  const auto recovers = [&] {
+    return world_.run_while_not([&] { return !stalled(); }, world_.now() + *limit);
+  };
+  // Nodes that were still starting when the load ended may only now be waiting for a retired one.
+  if (recovers() || (await_elections() && recovers()) || world_.failed()) return;
+  world_.fail("clients_recover", format_span(*limit) + " after the faults, " + stalled().value_or(""));
 }
 
 // After a power loss, an election waits ten minutes for an eligible replica, also if that was switched off for good.
-void run::await_elections() {
+bool run::await_elections() {
   std::vector<node_id> gone;
   bool lost_power = false;
   for (const auto& node : world_.nodes()) {
@@ -294,10 +298,14 @@ void run::await_elections() {
           return true;
     return false;
   };
-  const auto deadline = world_.now() + whole_again_max;
+  const auto began = world_.now();
+  const auto deadline = began + whole_again_max;
   while (lost_power && std::ranges::any_of(world_.nodes(), waits) && world_.now() < deadline
-         && !world_.failed())
+         && !world_.failed()) {
+    history_.allow_timeouts_so_far();
     world_.run_until(world_.now() + second);
+  }
+  return world_.now() > began;
 }
 
 // Damage that nobody reads is found by the scrub.

@@ -66,7 +66,8 @@ void history::failed(const std::string& name, const client::error& why) {
   bool refused_rightly = why.code == ec::invalid_timestamp || why.code == ec::message_too_large || late
                          || (why.code == ec::unknown_result && resized_.count(what.to.topic) > 0);
   if (why.code == ec::invalid_timestamp) was_served(name, what);
-  bool owed = what.owed && what.idempotent && !any_damaged() && !refused_rightly;
+  const bool met_outage = why.code == ec::timed_out && outage_seen_at_ >= what.sent_at;
+  bool owed = what.owed && what.idempotent && !any_damaged() && !refused_rightly && !met_outage;
   if (owed && dropped_.count(what.to.topic) == 0 && online_())
     return world_.fail("calm_is_served", name + " was sent in calm and failed: " + client::to_string(why));
   ++errors_;

@@ -47,6 +47,8 @@ public:
   // Nothing goes wrong any more: what an idempotent producer sends from now on must be stored, as long as `online` says
   // that every partition is served. A log that failed is not, until its node starts again.
   void calm(std::function<bool()> online) { online_ = std::move(online); }
+  // A partition rightly has no leader now, so the records sent so far may time out, even just after it has got one.
+  void allow_timeouts_so_far() { outage_seen_at_ = world_.now(); }
   // Every record has its answer, and no more are sent.
   void writers_finished() { pauses_.finish(world_.now()); }
   // A producer was given this id.
@@ -184,6 +186,7 @@ private:
   std::function<offset(const partition_key&)> shown_;
   std::function<leadership(const std::string&)> leaders_;
   std::function<bool()> online_; // empty before the calm
+  std::optional<world_time> outage_seen_at_;
   uint64_t sent_ = 0;
   uint64_t acknowledged_ = 0, unknown_ = 0, failed_ = 0, reads_ = 0, doubled_ = 0, errors_ = 0;
   write_pauses pauses_;
