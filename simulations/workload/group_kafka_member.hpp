@@ -41,6 +41,7 @@ public:
   void start(); // inside the loop
   // Commits, leaves the group, and then calls `gone`, inside the loop.
   void leave(std::function<void()> gone) { gone_ = std::move(gone); }
+  [[nodiscard]] bool is_replaced() const { return is_replaced_; }
 
 private:
   struct part {
