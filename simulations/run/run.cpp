@@ -109,6 +109,7 @@ private:
   std::set<const node_place*> restarting_;
   double load_seconds_ = 0;
   world_time load_began_ = 0;
+  std::optional<world_time> election_wait_began_;
 };
 
 // -- peace ---
@@ -299,9 +300,10 @@ bool run::await_elections() {
     return false;
   };
   const auto began = world_.now();
-  const auto deadline = began + whole_again_max;
+  const auto deadline = election_wait_began_.value_or(began) + whole_again_max;
   while (lost_power && std::ranges::any_of(world_.nodes(), waits) && world_.now() < deadline
          && !world_.failed()) {
+    if (!election_wait_began_) election_wait_began_ = began;
     history_.allow_timeouts_so_far();
     world_.run_until(world_.now() + second);
   }

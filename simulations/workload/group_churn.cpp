@@ -137,9 +137,10 @@ void group_churn::replace(slot& of) {
   old.process->pause_until(world_.now() + between(random(), 0, stands_still_ms_max) * millisecond);
   of.on = &world_.add_machine(network + std::to_string(slots_.size() + watchers_.size() + replaced_.size()));
   live(of);
-  world_.time().after(leave_max, [this, &of, &old] {
+  world_.time().after(leave_max, [this, &of, &old, replaced_at = world_.now()] {
     // As in Kafka, the process that joins last gets the instance id. That can be the old one, if it had not joined before.
-    if (of.kafka_member && !of.leaves && of.kafka_member->is_replaced() && !old.kafka_member->is_replaced()) {
+    if (of.kafka_member && !of.leaves && of.kafka_member->is_replaced() && !old.kafka_member->is_replaced()
+        && old.kafka_member->joined_anew_since(replaced_at)) {
       world_.say(of.name + " was fenced by its earlier process, which stays");
       std::swap(of.process, old.process);
       std::swap(of.kafka_member, old.kafka_member);

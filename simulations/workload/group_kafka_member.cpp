@@ -201,9 +201,11 @@ kj::Promise<world_time> group_kafka_member::join(kafka_session& to) {
   protocol.name = options_.cooperative ? "cooperative-sticky" : "range";
   protocol.metadata =
       as_payload(write_consumer_subscription({options_.session.topics, by_topic(all()), generation_}));
+  joins_anew_ = id_.empty();
   // Members that are in the group may wait for longer than this one would.
   return to.ask(asked, waits + 20 * second)
       .then([this](result<kafka::join_group_response> got) -> kj::Promise<world_time> {
+        if (std::exchange(joins_anew_, false)) joined_anew_at_ = program_.of().now();
         if (!got) return look_elsewhere();
         return joined(*got);
       });

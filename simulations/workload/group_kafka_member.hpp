@@ -42,6 +42,10 @@ public:
   // Commits, leaves the group, and then calls `gone`, inside the loop.
   void leave(std::function<void()> gone) { gone_ = std::move(gone); }
   [[nodiscard]] bool is_replaced() const { return is_replaced_; }
+  // Only a JoinGroup without a member id may take the instance id from another process.
+  [[nodiscard]] bool joined_anew_since(world_time time) const {
+    return joins_anew_ || joined_anew_at_ >= time;
+  }
 
 private:
   struct part {
@@ -100,7 +104,9 @@ private:
   std::string id_;
   int32_t generation_ = -1;
   bool joins_ = true, leads_ = false;
-  bool is_replaced_ = false; // another process has its instance id
+  bool joins_anew_ = false;                  // a JoinGroup without a member id is in flight
+  std::optional<world_time> joined_anew_at_; // when the last one ended
+  bool is_replaced_ = false;                 // another process has its instance id
   // The newer protocol: what the next heartbeat says, and topics by their ids.
   bool says_all_ = true, has_let_go_ = false;
   std::map<topic_id, std::string> names_;
