@@ -183,6 +183,15 @@ struct broker_fixture : test::deterministic_system {
   }
 
   answers<bool> stopping;
+  // Leaves a topic with one record on the disk, and no broker.
+  topic_id write_and_end() {
+    settle_in();
+    const auto id = create("orders");
+    settle();
+    produce(route(id).local->actor);
+    end();
+    return id;
+  }
 };
 
 } // namespace
@@ -313,11 +322,7 @@ TEST_CASE_METHOD(broker_fixture, "broker: it is not ready before it has listed t
 
 TEST_CASE_METHOD(broker_fixture, "broker: a copy that was moved away and needs the old journal has failed",
                  "[actors][broker]") {
-  settle_in();
-  const auto id = create("orders");
-  settle();
-  produce(route(id).local->actor);
-  end();
+  const auto id = write_and_end();
   SECTION("it opens with a loss") {
     persistence::replace_file(disk.env(), path_of(id) + "/state", as_bytes("garbage")).value();
   }
@@ -370,11 +375,7 @@ TEST_CASE_METHOD(broker_fixture, "broker: what is written in flight is written b
 
 TEST_CASE_METHOD(broker_fixture, "broker: a failure is not reported again while its report is pending",
                  "[actors][broker]") {
-  settle_in();
-  const auto id = create("orders");
-  settle();
-  produce(route(id).local->actor);
-  end();
+  const auto id = write_and_end();
   persistence::replace_file(disk.env(), path_of(id) + "/state", as_bytes("garbage")).value();
   const auto reports = std::make_shared<std::vector<ptr<controller_command>>>();
   env.ask_controller = [reports](const ptr<controller_command>& command) {
