@@ -52,7 +52,7 @@ set_target_properties(pessoa_connect_shared PROPERTIES INSTALL_RPATH "$ORIGIN"
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/pessoa)
 install(TARGETS pessoa_client_shared pessoa_streams_shared pessoa_connect_shared EXPORT pessoa-targets
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client NAMELINK_COMPONENT client)
-install(DIRECTORY client/include/pessoa streams/include/pessoa connect/include/pessoa
+install(DIRECTORY client/include/pessoa services/streams/include/pessoa services/connect/include/pessoa
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client FILES_MATCHING PATTERN "*.hpp")
 foreach(word IN LISTS words)
   get_filename_component(folder ${word} DIRECTORY)

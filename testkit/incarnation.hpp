@@ -5,8 +5,8 @@
 #pragma once
 
 #include "client/runtime.hpp"
+#include "services/streams/simulated_host.hpp"
 #include "simulations/world/program.hpp"
-#include "streams/simulated_host.hpp"
 #include "testkit/scheduler.hpp"
 #include "testkit/turn_thread.hpp"
 

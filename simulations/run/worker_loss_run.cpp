@@ -4,14 +4,14 @@
 #include "actors/routing.hpp"
 #include "client/worker/record_writer.hpp"
 #include "client/worker/topic_access.hpp"
-#include "connect/runtime/worker.hpp"
 #include "pessoa/streams/topology.hpp"
 #include "schema/base/joined.hpp"
+#include "services/connect/runtime/worker.hpp"
+#include "services/streams/worker/worker.hpp"
 #include "simulations/run/knobs.hpp"
 #include "simulations/run/operator_actions.hpp"
 #include "simulations/run/targets.hpp"
 #include "simulations/world/client_process.hpp"
-#include "streams/worker/worker.hpp"
 
 #include <algorithm>
 #include <functional>

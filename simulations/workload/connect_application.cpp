@@ -1,6 +1,6 @@
 #include "simulations/workload/connect_application.hpp"
 
-#include "connect/runtime/worker.hpp"
+#include "services/connect/runtime/worker.hpp"
 
 namespace pessoa::sim {
 

@@ -4,7 +4,7 @@
 //                           -> a sink that stores none
 #pragma once
 
-#include "connect/runtime/definition.hpp"
+#include "services/connect/runtime/definition.hpp"
 #include "simulations/world/world.hpp"
 
 namespace pessoa::sim {

@@ -1,6 +1,6 @@
 #include "simulations/workload/stream_application.hpp"
 
-#include "streams/worker/worker.hpp"
+#include "services/streams/worker/worker.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 // The stream application of a simulation, and a naive batch computation of the same results.
 #pragma once
 
-#include "streams/core/plan.hpp"
+#include "services/streams/core/plan.hpp"
 
 namespace pessoa::sim {
 

@@ -2,7 +2,7 @@
 
 #include "pessoa/streams/topology.hpp"
 #include "schema/base/joined.hpp"
-#include "streams/core/statement_tag.hpp"
+#include "services/streams/core/statement_tag.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -1,6 +1,6 @@
 #include "simulations/workload/table_worker.hpp"
 
-#include "streams/worker/worker.hpp"
+#include "services/streams/worker/worker.hpp"
 
 #include <chrono>
 #include <optional>

@@ -28,11 +28,11 @@ class Selection(unittest.TestCase):
         self.assertEqual([name for name in (*builds, *leaves) if name in targets], list(builds))
 
     def test_a_source_affects_the_tests_that_start_its_program(self):
-        self.check("connect/connectors/lines.cpp", ["connect.files", "registry.connect", "tidy: layers"],
+        self.check("services/connect/connectors/lines.cpp", ["connect.files", "registry.connect", "tidy: layers"],
                    ["chaos: kill", "console.login", "sql.select"],
                    builds=["pessoa-connect", "tests/connect/test_connect", "tests/programs/pessoa+connect/pessoa"],
                    leaves=["tests/actors/test_actors", "tests/simulations/plain_sim"])
-        self.check("sql/evaluator/casts.cpp", ["sql.select", "console.query"], ["connect.files", "system.topic"],
+        self.check("services/sql/evaluator/casts.cpp", ["sql.select", "console.query"], ["connect.files", "system.topic"],
                    builds=["pessoa-streams", "pessoa-console"])
         self.check("tools/console/api/router.cpp", ["console.api", "registry.rest"], ["sql.select", "connect.files"])
 
@@ -58,10 +58,10 @@ class Selection(unittest.TestCase):
 
     def test_a_page_affects_the_tests_that_read_it(self):
         self.check("docs/queues.md", ["system.manual", "tidy: links"], ["system.topic", "connect.files"])
-        self.check("connect/README.md", ["tidy: links"], ["connect.files"])
+        self.check("services/connect/README.md", ["tidy: links"], ["connect.files"])
 
     def test_a_source_affects_the_tests_of_the_bugs_planted_in_it(self):
-        self.check("connect/connectors/postgres/pgoutput.cpp", ["fuzz: every target has a bug to find"])
+        self.check("services/connect/connectors/postgres/pgoutput.cpp", ["fuzz: every target has a bug to find"])
 
     def test_a_folders_build_file_affects_its_targets_and_tests(self):
         self.check("tests/sql/CMakeLists.txt", ["sql.select"], ["system.topic"], builds=["tests/sql/test_sql"])

@@ -1,7 +1,7 @@
-#include "backup/archive_plan.hpp"
+#include "services/backup/archive_plan.hpp"
 
 #include "schema/internal_topics.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <catch2/catch.hpp>
 

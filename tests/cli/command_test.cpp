@@ -1,6 +1,6 @@
+#include "services/common/program/connection.hpp"
+#include "services/common/program/profile.hpp"
 #include "tests/cli/run.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/profile.hpp"
 
 #include <fstream>
 

@@ -1,6 +1,6 @@
+#include "services/common/formats/embedded_json.hpp"
 #include "tools/cli/records/assignment_wait.hpp"
 #include "tools/cli/records/latest_records.hpp"
-#include "tools/common/formats/embedded_json.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "tools/common/reports/event_order.hpp"
+#include "services/common/reports/event_order.hpp"
 
 #include <catch2/catch.hpp>
 

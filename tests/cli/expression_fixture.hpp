@@ -1,7 +1,7 @@
 // Evaluates one expression over one value.
 #pragma once
 
-#include "tools/common/worker/record_query.hpp"
+#include "services/common/worker/record_query.hpp"
 
 #include <catch2/catch.hpp>
 

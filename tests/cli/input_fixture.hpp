@@ -1,7 +1,7 @@
 // Byte sources and a reading loop for the tests of produce's input formats.
 #pragma once
 
-#include "tools/common/formats/record_input.hpp"
+#include "services/common/formats/record_input.hpp"
 
 #include <algorithm>
 #include <cstring>

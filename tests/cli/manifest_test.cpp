@@ -1,4 +1,4 @@
-#include "backup/manifest.hpp"
+#include "services/backup/manifest.hpp"
 
 #include <catch2/catch.hpp>
 

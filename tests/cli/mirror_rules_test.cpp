@@ -1,10 +1,10 @@
-#include "mirror/copy_progress.hpp"
-#include "mirror/group_objections.hpp"
-#include "mirror/tail_comparison.hpp"
-#include "mirror/topic_rules.hpp"
 #include "schema/batch/batch_filter.hpp"
 #include "schema/batch/marker.hpp"
 #include "schema/batch/stored_batches.hpp"
+#include "services/mirror/copy_progress.hpp"
+#include "services/mirror/group_objections.hpp"
+#include "services/mirror/tail_comparison.hpp"
+#include "services/mirror/topic_rules.hpp"
 
 #include <catch2/catch.hpp>
 

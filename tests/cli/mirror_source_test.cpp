@@ -1,10 +1,10 @@
-#include "mirror/source/java_properties.hpp"
-#include "mirror/source/source_cluster.hpp"
-#include "mirror/source/source_tls.hpp"
 #include "schema/tls/certificates.hpp"
+#include "services/common/program/files.hpp"
+#include "services/mirror/source/java_properties.hpp"
+#include "services/mirror/source/source_cluster.hpp"
+#include "services/mirror/source/source_tls.hpp"
 #include "tests/cli/run.hpp"
 #include "tools/cli/access/login_text.hpp"
-#include "tools/common/program/files.hpp"
 
 #include <openssl/pem.h>
 

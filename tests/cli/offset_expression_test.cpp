@@ -1,4 +1,4 @@
-#include "tools/common/formats/offset_expression.hpp"
+#include "services/common/formats/offset_expression.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
+#include "services/common/program/files.hpp"
 #include "tests/cli/run.hpp"
-#include "tools/common/program/files.hpp"
 #include "tools/dev/processes.hpp"
 
 #include <csignal>

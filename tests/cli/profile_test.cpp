@@ -1,6 +1,6 @@
+#include "services/common/program/files.hpp"
+#include "services/common/program/profile.hpp"
 #include "tests/cli/run.hpp"
-#include "tools/common/program/files.hpp"
-#include "tools/common/program/profile.hpp"
 
 #include <cerrno>
 #include <functional>

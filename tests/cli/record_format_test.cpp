@@ -1,4 +1,4 @@
-#include "tools/common/formats/record_format.hpp"
+#include "services/common/formats/record_format.hpp"
 
 #include <catch2/catch.hpp>
 

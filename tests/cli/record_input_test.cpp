@@ -1,6 +1,6 @@
 #include "schema/limits.hpp"
+#include "services/common/formats/record_input.hpp"
 #include "tests/cli/input_fixture.hpp"
-#include "tools/common/formats/record_input.hpp"
 
 #include <catch2/catch.hpp>
 

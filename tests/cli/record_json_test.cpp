@@ -1,5 +1,5 @@
-#include "tools/common/formats/json_input.hpp"
-#include "tools/common/formats/record_json.hpp"
+#include "services/common/formats/json_input.hpp"
+#include "services/common/formats/record_json.hpp"
 
 #include <catch2/catch.hpp>
 

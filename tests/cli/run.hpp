@@ -1,7 +1,7 @@
 // Runs the command in this process with descriptors and an environment of its own.
 #pragma once
 
-#include "tools/common/program/command.hpp"
+#include "services/common/program/command.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <catch2/catch.hpp>
 

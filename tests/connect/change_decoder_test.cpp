@@ -1,4 +1,4 @@
-#include "connect/connectors/postgres/change_decoder.hpp"
+#include "services/connect/connectors/postgres/change_decoder.hpp"
 
 #include <catch2/catch.hpp>
 

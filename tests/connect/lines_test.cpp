@@ -1,4 +1,4 @@
-#include "connect/connectors/lines.hpp"
+#include "services/connect/connectors/lines.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,9 +1,9 @@
 // Avro's decoder refuses any bytes or writes a line of JSON, and it reads all that the encoder writes.
 //
 // Input: a schema, a line break, and then data or JSON; it is tried as both.
-#include "registry/formats/json_value.hpp"
-#include "registry/formats/parsed_schema.hpp"
 #include "schema/base/text.hpp"
+#include "services/registry/formats/json_value.hpp"
+#include "services/registry/formats/parsed_schema.hpp"
 
 using namespace pessoa;
 using namespace pessoa::registry;

@@ -1,8 +1,8 @@
 // Any text is refused as an Avro schema, or has a normal form that means the same; any two schemas can be compared.
 //
 // Input: a schema on each line. The first is also a reference of the others.
-#include "registry/formats/parsed_schema.hpp"
 #include "schema/base/text.hpp"
+#include "services/registry/formats/parsed_schema.hpp"
 
 using namespace pessoa;
 using namespace pessoa::registry;

@@ -2,8 +2,8 @@
 // As data, it is refused or becomes one line that stays as it is.
 //
 // Input: a schema on each line. The first is also the reference "first" of the others.
-#include "registry/formats/parsed_schema.hpp"
 #include "schema/base/text.hpp"
+#include "services/registry/formats/parsed_schema.hpp"
 
 using namespace pessoa;
 using namespace pessoa::registry;

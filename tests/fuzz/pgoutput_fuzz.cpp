@@ -1,5 +1,5 @@
 // Any bytes are refused or are exactly one message: what it shows lies within them, and neither less nor more of them is a message.
-#include "connect/connectors/postgres/row_encoder.hpp"
+#include "services/connect/connectors/postgres/row_encoder.hpp"
 
 namespace pgoutput = pessoa::connect::pgoutput;
 

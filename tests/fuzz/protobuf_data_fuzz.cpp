@@ -1,8 +1,8 @@
 // Data that decodes can be encoded, JSON that encodes can be decoded, and a second round changes nothing.
 //
 // Input: tried as message indexes with data, and as JSON.
-#include "registry/formats/parsed_schema.hpp"
 #include "schema/base/text.hpp"
+#include "services/registry/formats/parsed_schema.hpp"
 
 using namespace pessoa;
 using namespace pessoa::registry;

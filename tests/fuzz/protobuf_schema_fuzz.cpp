@@ -1,9 +1,9 @@
 // Any text, and any descriptor, is refused or is a schema that equals its descriptor and reads its own data.
 //
 // Input: the text. It is also tried as the bytes of a descriptor.
-#include "registry/formats/parsed_schema.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/text.hpp"
+#include "services/registry/formats/parsed_schema.hpp"
 
 using namespace pessoa;
 using namespace pessoa::registry;

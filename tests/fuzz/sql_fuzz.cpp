@@ -4,11 +4,11 @@
 // '-' is a tombstone, and the topics t and "table" are compacted.
 #include "schema/base/assert.hpp"
 #include "schema/base/text.hpp"
-#include "sql/execution/finite_query.hpp"
-#include "sql/execution/result_grid.hpp"
-#include "sql/execution/result_row.hpp"
-#include "sql/parser/parser.hpp"
-#include "sql/planner/planner.hpp"
+#include "services/sql/execution/finite_query.hpp"
+#include "services/sql/execution/result_grid.hpp"
+#include "services/sql/execution/result_row.hpp"
+#include "services/sql/parser/parser.hpp"
+#include "services/sql/planner/planner.hpp"
 
 using namespace pessoa;
 

@@ -8,8 +8,8 @@ pessoa_test(registry
 
 # In the test kit's world, with copies of the store's sources that have the bugs of plants/.
 pessoa_read_plants(${CMAKE_CURRENT_SOURCE_DIR}/plants)
-pessoa_plant_copy(../../registry/store/store_log.cpp planted_log)
-pessoa_plant_copy(../../registry/store/store_state.cpp planted_state)
+pessoa_plant_copy(../../services/registry/store/store_log.cpp planted_log)
+pessoa_plant_copy(../../services/registry/store/store_state.cpp planted_state)
 pessoa_test(registry_simulation SOURCES simulation_test.cpp LINK pessoa_registry_store_planted pessoa_registry pessoa_testkit)
 add_library(pessoa_registry_store_planted OBJECT ${planted_log} ${planted_state})
 target_link_libraries(pessoa_registry_store_planted PRIVATE pessoa_registry)

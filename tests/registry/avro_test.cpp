@@ -1,7 +1,7 @@
 // Avro: which schemas are valid, equal and compatible, and its data as JSON and back.
-#include "registry/formats/parsed_schema.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "services/registry/formats/parsed_schema.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,7 +1,7 @@
 // JSON Schema: which schemas are valid, equal and compatible, and its data as one line.
-#include "registry/formats/parsed_schema.hpp"
-#include "registry/json_schema/name_pattern.hpp"
 #include "schema/base/joined.hpp"
+#include "services/registry/formats/parsed_schema.hpp"
+#include "services/registry/json_schema/name_pattern.hpp"
 
 #include <catch2/catch.hpp>
 

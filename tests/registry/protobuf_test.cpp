@@ -1,6 +1,6 @@
 // Protobuf: which schemas are valid, equal and compatible, and its data as JSON and back.
-#include "registry/formats/parsed_schema.hpp"
 #include "schema/base/crypto.hpp"
+#include "services/registry/formats/parsed_schema.hpp"
 
 #include <catch2/catch.hpp>
 

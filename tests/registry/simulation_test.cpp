@@ -1,7 +1,7 @@
 // Stores that are written side by side, against a cluster with faults, in virtual time.
-#include "registry/record_codec.hpp"
-#include "registry/store/store.hpp"
 #include "schema/internal_topics.hpp"
+#include "services/registry/record_codec.hpp"
+#include "services/registry/store/store.hpp"
 #include "simulations/plants/plants.hpp"
 #include "tests/testkit/programs.hpp"
 

@@ -1,5 +1,5 @@
 // The store's records, their fold, and the rules of subjects.
-#include "registry/store/rules.hpp"
+#include "services/registry/store/rules.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,10 +1,10 @@
 // Groups that take rows back, compared with a query that ends over the rows that are left.
-#include "sql/execution/finite_query.hpp"
-#include "sql/execution/result_row.hpp"
-#include "sql/execution/retractable_group.hpp"
-#include "sql/parser/parser.hpp"
-#include "sql/planner/planner.hpp"
-#include "sql/values/comparison.hpp"
+#include "services/sql/execution/finite_query.hpp"
+#include "services/sql/execution/result_row.hpp"
+#include "services/sql/execution/retractable_group.hpp"
+#include "services/sql/parser/parser.hpp"
+#include "services/sql/planner/planner.hpp"
+#include "services/sql/values/comparison.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,6 +1,6 @@
-#include "sql/text/number_text.hpp"
-#include "sql/text/time_text.hpp"
-#include "sql/text/time_zone.hpp"
+#include "services/sql/text/number_text.hpp"
+#include "services/sql/text/time_text.hpp"
+#include "services/sql/text/time_zone.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
 // Bad records, bad topologies and bad settings.
-#include "streams/worker/topology_record.hpp"
+#include "services/streams/worker/topology_record.hpp"
 #include "tests/streams/streams_fixture.hpp"
 
 namespace pessoa::streams::test {

@@ -1,6 +1,6 @@
 // Stream joins against a comparison of all pairs, and the size of their state.
 #include "schema/seams/random.hpp"
-#include "streams/core/task.hpp"
+#include "services/streams/core/task.hpp"
 #include "tests/streams/streams_fixture.hpp"
 
 namespace pessoa::streams::test {

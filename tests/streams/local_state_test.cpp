@@ -1,6 +1,6 @@
 // A worker's tables are kept only while their changelog can bring them up to date.
+#include "services/streams/worker/local_state.hpp"
 #include "simulations/disk/sim_disk.hpp"
-#include "streams/worker/local_state.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,6 +1,6 @@
 // Conclusions from the reports of workers, also in orders of events that real processes seldom give.
-#include "streams/status/count_series.hpp"
-#include "streams/status/judgement.hpp"
+#include "services/streams/status/count_series.hpp"
+#include "services/streams/status/judgement.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
 // Aggregates over tables, through the typed API (S12).
-#include "streams/core/plan.hpp"
+#include "services/streams/core/plan.hpp"
 #include "tests/streams/streams_fixture.hpp"
 
 namespace pessoa::streams::test {

@@ -1,5 +1,5 @@
 // Applications over tables recover on real nodes: from kills, moved offsets, changed statements and missed deletions.
-#include "streams/core/statement_tag.hpp"
+#include "services/streams/core/statement_tag.hpp"
 #include "tests/streams/orders_fixture.hpp"
 #include "tests/testkit/programs.hpp"
 

@@ -10,7 +10,7 @@ NOT_PRODUCT = ("tests/", "bench/", "simulations/", "third_party/")
 # The one place that searches the messages of nodes, which earlier releases send without a reason.
 EARLIER_RELEASES = "schema/wire/earlier_reasons.cpp"
 # Here only a library's text tells: the code in the Abort of a Cap'n Proto peer, and the part of an exception that is for people.
-LIBRARY_SEAMS = ("client/rpc/wire_words.cpp", "node/peer/frame_stream.cpp", "registry/avro/parser.cpp")
+LIBRARY_SEAMS = ("client/rpc/wire_words.cpp", "node/peer/frame_stream.cpp", "services/registry/avro/parser.cpp")
 
 TEXT = r"(?:(?:\.|->)(?:message|hint|what\(\)|getDescription\(\)(?:\.cStr\(\))?)|last_causes(?:\.\w+\(\)|\[\w+\]))"
 SEARCH = r"\s*\.(?:r?find|starts_with|ends_with|contains|compare|startsWith|endsWith)\s*\(\s*[^'\s]"

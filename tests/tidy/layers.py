@@ -18,26 +18,27 @@ SEES: dict[str, set[str]] = {
     "kafka": {"schema", "api"},
     "node": {"schema", "protocol", "persistence", "actors", "api", "kafka"},
     "client": {"schema"},
-    "streams": {"schema", "persistence", "client"},
-    "sql": {"schema", "client"},
-    "registry": {"schema", "client", "sql"},
-    "tools/common": {"schema", "client", "streams", "sql", "registry", "node"},
-    "backup": {"schema", "client", "registry", "tools/common"},
-    "mirror": {"schema", "client", "registry", "kafka", "tools/common", "backup"},
-    "query": {"schema", "client", "streams", "sql", "registry", "tools/common"},
-    "connect": {"schema", "client", "sql", "registry", "tools/common"},
-    "tools/console": {"schema", "client", "streams", "sql", "registry", "node", "tools/common", "connect", "query", "tools/status"},
-    "tools/status": {"schema", "client", "streams", "tools/common", "connect"},
-    "tools/dev": {"schema", "client", "kafka", "node", "tools/common"},
-    "tools/cli": {"schema", "client", "streams", "sql", "registry", "kafka", "node", "tools/common", "tools/dev",
-                  "tools/status", "backup", "mirror", "query"},
-    "testkit": {"schema", "actors", "node", "client", "streams", "simulations"},
-    "examples": {"client", "streams", "connect", "testkit", "schema"},
+    "services/streams": {"schema", "persistence", "client"},
+    "services/sql": {"schema", "client"},
+    "services/registry": {"schema", "client", "services/sql"},
+    "services/common": {"schema", "client", "services/streams", "services/sql", "services/registry", "node"},
+    "services/backup": {"schema", "client", "services/registry", "services/common"},
+    "services/mirror": {"schema", "client", "services/registry", "kafka", "services/common", "services/backup"},
+    "services/query": {"schema", "client", "services/streams", "services/sql", "services/registry", "services/common"},
+    "services/connect": {"schema", "client", "services/sql", "services/registry", "services/common"},
+    "tools/console": {"schema", "client", "services/streams", "services/sql", "services/registry", "node", "services/common",
+                      "services/connect", "services/query", "tools/status"},
+    "tools/status": {"schema", "client", "services/streams", "services/common", "services/connect"},
+    "tools/dev": {"schema", "client", "kafka", "node", "services/common"},
+    "tools/cli": {"schema", "client", "services/streams", "services/sql", "services/registry", "kafka", "node",
+                  "services/common", "tools/dev", "tools/status", "services/backup", "services/mirror", "services/query"},
+    "testkit": {"schema", "actors", "node", "client", "services/streams", "simulations"},
+    "examples": {"client", "services/streams", "services/connect", "testkit", "schema"},
     "python": {"client"},
 }
 # Parts of a folder that see less than the whole of it.
 SEES_LESS = {"kafka/codec/": {"kafka", "schema"}, "node/rpc/": {"schema", "protocol", "api"},
-             "streams/core/": {"schema", "client"}, "connect/runtime/": {"schema", "client"}}
+             "services/streams/core/": {"schema", "client"}, "services/connect/runtime/": {"schema", "client"}}
 # The front and the protocols above it. They reach actors only through api/front.hpp.
 WITHOUT_CAF = ("api/", "kafka/", "node/kafka/", "node/rpc/")
 SEES_ALL = {"simulations", "tests", "bench"}
@@ -47,10 +48,13 @@ LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), 
              "pg_query": ("pg_query",), "cctz": ("cctz/",)}
 
 # Libraries that a single source wraps for each purpose; no other file includes them.
-WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "sql/evaluator/patterns.cpp", "registry/json_schema/value_rules.cpp"),
-              "sqlite": ("tools/common/worker/record_query.cpp",), "libpq": ("connect/connectors/postgres/pg_connection.cpp",),
-              "curl": ("schema/http/http_transport_posix.cpp",), "pg_query": ("sql/parser/parser.cpp",),
-              "boost": ("tools/console/http/request_parser.cpp", "sql/values/decimal.cpp"), "cctz": ("sql/text/time_zone.cpp",)}
+WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "services/sql/evaluator/patterns.cpp",
+                      "services/registry/json_schema/value_rules.cpp"),
+              "sqlite": ("services/common/worker/record_query.cpp",),
+              "libpq": ("services/connect/connectors/postgres/pg_connection.cpp",),
+              "curl": ("schema/http/http_transport_posix.cpp",), "pg_query": ("services/sql/parser/parser.cpp",),
+              "boost": ("tools/console/http/request_parser.cpp", "services/sql/values/decimal.cpp"),
+              "cctz": ("services/sql/text/time_zone.cpp",)}
 
 # Libraries a folder's files do not include themselves.
 NOT_DIRECTLY = {
@@ -61,11 +65,11 @@ NOT_DIRECTLY = {
     "api": {"capnp", "leveldb"},
     "kafka": {"capnp", "leveldb"},
     "client": {"caf", "leveldb"},
-    "streams": {"caf", "leveldb"},
-    **{f"tools/{tool}": {"caf", "leveldb"} for tool in ("common", "console", "dev", "cli", "status")},
-    **{product: {"caf", "leveldb"} for product in ("connect", "backup", "mirror", "query")},
-    "sql": {"caf", "capnp", "kj", "leveldb"},
-    "registry": {"caf", "capnp", "kj", "leveldb"},
+    "services/streams": {"caf", "leveldb"},
+    **{f"tools/{tool}": {"caf", "leveldb"} for tool in ("console", "dev", "cli", "status")},
+    **{f"services/{service}": {"caf", "leveldb"} for service in ("common", "connect", "backup", "mirror", "query")},
+    "services/sql": {"caf", "capnp", "kj", "leveldb"},
+    "services/registry": {"caf", "capnp", "kj", "leveldb"},
 }
 
 
@@ -98,7 +102,7 @@ def never_reached_from(file: File) -> set[str]:
     """Libraries a file may not see even through our own headers."""
     if is_words_header(file):
         return {"caf", "capnp", "kj", "leveldb"}
-    if file.folder == "protocol" or file.path.startswith(("kafka/codec/", "streams/core/")):
+    if file.folder == "protocol" or file.path.startswith(("kafka/codec/", "services/streams/core/")):
         return {"caf", "capnp", "kj", "leveldb"}
     if file.path.startswith(PUBLIC_INCLUDES):
         return {"caf", "capnp", "kj", "leveldb"} if file.is_header else set()
@@ -145,9 +149,9 @@ def layers(tree: Tree, report: Report) -> None:
 
 
 def cycles(tree: Tree, report: Report) -> None:
-    """No folder includes itself through others, whatever the table allows. The parts of tools/common count as folders."""
+    """No folder includes itself through others, whatever the table allows. The parts of services/common count as folders."""
     def part_of(path: str) -> str:
-        return os.path.dirname(path) if path.startswith("tools/common/") else folder_of(path)
+        return os.path.dirname(path) if path.startswith("services/common/") else folder_of(path)
 
     first_include: dict[tuple[str, str], tuple[str, int]] = {}
     for file, include, path in edges(tree):

@@ -8,8 +8,8 @@ import re
 
 from tree import File, Report, Rule, Tree
 
-FOLDERS = ("schema/", "protocol/", "persistence/", "actors/", "api/", "kafka/", "client/core/", "streams/core/", "streams/worker/",
-           "client/worker/", "connect/runtime/", "sql/")
+FOLDERS = ("schema/", "protocol/", "persistence/", "actors/", "api/", "kafka/", "client/core/", "services/streams/core/",
+           "services/streams/worker/", "client/worker/", "services/connect/runtime/", "services/sql/")
 
 _POSIX = (r"(?<![\w>])::(?:open|openat|creat|read|write|pread|pwrite|preadv|pwritev|readv|writev|fsync|fdatasync|ftruncate|"
           r"truncate|fallocate|posix_fallocate|mmap|unlink|unlinkat|rename|renameat|mkdir|rmdir|stat|fstat|statvfs|flock|"
@@ -68,7 +68,7 @@ COMPILED = {rule: [re.compile(p, re.M) for p, _ in rows] for rule, rows in PATTE
 
 
 # The handles of client and streams wait through client/runtime.hpp, or the test kit could not run them.
-WAITING_FOLDERS = ("client/", "streams/")
+WAITING_FOLDERS = ("client/", "services/streams/")
 WAITS = [
     (r"\bwait_(?:for|until)\s*\(", "signal.wait_for(lock, limit);"),
     (r"\.wait\s*\(\s*\w+\s*(?:\)|,\s*\[)", "signal.wait(lock, [&] { return done; });"),

@@ -22,7 +22,7 @@ _TICKED = re.compile(r"(?<!`)`([^`\n]+)`(?!`)")
 _REPO_PATH = re.compile(r"^([\w.-]+)(?:/[\w.@+-]+)*/?$")
 _HEADING = re.compile(r"^#{1,6}\s+(.*?)\s*#*$", re.M)
 # A first word that makes a backticked word with a slash a path of the tree.
-FOLDERS = set(SEES) | SEES_ALL | {"tools", "docs", "scripts", "cmake", ".ci", "changelog"}
+FOLDERS = set(SEES) | SEES_ALL | {"services", "tools", "docs", "scripts", "cmake", ".ci", "changelog"}
 MADE_LATER = ("tests/fuzz/corpus/",)  # grows; a text may name a corpus that is still empty
 
 

@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-PUBLIC_INCLUDES = ("client/include/", "streams/include/", "connect/include/", "testkit/include/")
+PUBLIC_INCLUDES = ("client/include/", "services/streams/include/", "services/connect/include/", "testkit/include/")
 CODE = {".cpp", ".hpp", ".h", ".cc"}
 TEXT = CODE | {".py", ".sh", ".cmake", ".md", ".txt", ".json", ".capnp", ".toml", ".in", ".yml", ".yaml", ".html", ""}
 KAFKA_TABLES = {"all", "api_key"}  # what kafka/generate.py writes beside a header per definition
@@ -31,9 +31,9 @@ def _spaces(match: re.Match[str]) -> str:
 
 
 def folder_of(path: str) -> str:
-    """The layer of a file: its top-level folder, or its folder in tools/."""
+    """The layer of a file: its top-level folder, or its folder in services/ or tools/."""
     parts = path.split("/")[:-1]
-    return "/".join(parts[:2 if parts[:1] == ["tools"] else 1])
+    return "/".join(parts[:2 if parts[:1] in (["services"], ["tools"]) else 1])
 
 
 class Include:

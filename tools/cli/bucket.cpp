@@ -1,12 +1,12 @@
 // pessoa bucket [--topic NAME] | claim | purge ID | give-up TOPIC -p N
-#include "backup/archive_check.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "services/backup/archive_check.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/bucket_json.hpp"
 #include "tools/cli/operations.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/bucket_json.hpp"
 
 #include <algorithm>
 

@@ -1,10 +1,10 @@
 // pessoa cluster info|health|acknowledge
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/state_json.hpp"
 
 #include <pessoa/admin.hpp>
 

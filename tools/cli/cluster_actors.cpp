@@ -1,11 +1,11 @@
 // pessoa cluster actors [--node ID]
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/state_json.hpp"
 
 #include <pessoa/admin.hpp>
 

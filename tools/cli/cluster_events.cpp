@@ -1,11 +1,11 @@
 // pessoa cluster events [-w] [--node ID]
 #include "schema/base/joined.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/event_order.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/event_order.hpp"
+#include "services/common/reports/state_json.hpp"
 
 #include <future>
 #include <map>

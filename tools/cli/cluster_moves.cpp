@@ -1,12 +1,12 @@
 // pessoa cluster moves [-w] [--pause|--resume] [--rate 64MiB]
 #include "schema/base/joined.hpp"
 #include "schema/base/units.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/state_json.hpp"
 #include "tools/cli/operations.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/state_json.hpp"
 
 #include <unistd.h>
 

@@ -1,8 +1,8 @@
 // pessoa cluster verify [TOPIC] [--bucket]
-#include "backup/archive_check.hpp"
 #include "schema/base/joined.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/backup/archive_check.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/json.hpp"
 
 #include <pessoa/admin.hpp>
 

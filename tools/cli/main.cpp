@@ -1,6 +1,6 @@
 // The `pessoa` command. Everything is in the library, so that tests can run it.
 #include "schema/seams/process_posix.hpp"
-#include "tools/common/program/command.hpp"
+#include "services/common/program/command.hpp"
 
 #include <csignal>
 #include <unistd.h>

@@ -1,9 +1,9 @@
 // pessoa node can-stop|drain|undrain|remove
 #include "schema/base/joined.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/cli/operations.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #include "tools/cli/operations.hpp"
 
 #include "schema/limits.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 namespace pessoa::cli {
 

@@ -1,7 +1,7 @@
 // Shared by the commands that move partitions and stop or remove nodes.
 #pragma once
 
-#include "tools/common/program/connection.hpp"
+#include "services/common/program/connection.hpp"
 
 #include <functional>
 

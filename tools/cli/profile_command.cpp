@@ -1,9 +1,9 @@
 // pessoa profile list|use|print
-#include "tools/common/program/command.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/profile.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/command.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/profile.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
 
 #include <filesystem>
 

@@ -2,8 +2,8 @@
 #include "node/recover.hpp"
 
 #include "schema/base/joined.hpp"
-#include "tools/common/program/command.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/command.hpp"
+#include "services/common/program/values.hpp"
 
 #include <sstream>
 

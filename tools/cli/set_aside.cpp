@@ -2,11 +2,11 @@
 // pessoa set-aside OBJECT
 #include "node/set_aside_reader.hpp"
 #include "schema/base/joined.hpp"
-#include "tools/common/formats/record_json.hpp"
-#include "tools/common/program/command.hpp"
-#include "tools/common/program/files.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
+#include "services/common/formats/record_json.hpp"
+#include "services/common/program/command.hpp"
+#include "services/common/program/files.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
 
 namespace pessoa::cli {
 

@@ -1,6 +1,6 @@
 // pessoa start: a node in the foreground.
 #include "node/node.hpp"
-#include "tools/common/program/command.hpp"
+#include "services/common/program/command.hpp"
 
 namespace pessoa::cli {
 

@@ -1,7 +1,7 @@
 #include "tools/cli/status.hpp"
 
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/status/next_command.hpp"
 #include "tools/status/status_formats.hpp"
 #include "tools/status/status_screen.hpp"

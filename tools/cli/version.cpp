@@ -1,6 +1,6 @@
 // pessoa version
-#include "tools/common/program/command.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/common/program/command.hpp"
+#include "services/common/program/json.hpp"
 
 namespace pessoa::cli {
 

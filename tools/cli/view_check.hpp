@@ -1,7 +1,7 @@
 // For commands that print one node's view of the metadata, which is outdated while that node is cut off.
 #pragma once
 
-#include "tools/common/program/connection.hpp"
+#include "services/common/program/connection.hpp"
 
 #include <functional>
 

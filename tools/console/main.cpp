@@ -1,7 +1,7 @@
 // The program behind `pessoa console` and `pessoa registry`. docs/console.md, docs/reference/registry.md
 #include "schema/tls/tls_endpoint.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/schemas/schema_options.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/schemas/schema_options.hpp"
 #include "tools/console/api/dev_commands.hpp"
 #include "tools/console/api/router.hpp"
 #include "tools/console/http/connection.hpp"

@@ -2,8 +2,8 @@
 // children do not inherit it.
 #pragma once
 
-#include "tools/common/program/descriptor.hpp"
-#include "tools/common/program/files.hpp"
+#include "services/common/program/descriptor.hpp"
+#include "services/common/program/files.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>

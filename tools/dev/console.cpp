@@ -1,8 +1,8 @@
 #include "tools/dev/console.hpp"
 
 #include "schema/base/joined.hpp"
-#include "tools/common/program/console.hpp"
-#include "tools/common/program/files.hpp"
+#include "services/common/program/console.hpp"
+#include "services/common/program/files.hpp"
 #include "tools/dev/processes.hpp"
 
 #include <array>

@@ -1,7 +1,7 @@
 // The web console and the schema registry of a development cluster: processes that outlive `pessoa dev up`, as the nodes do.
 #pragma once
 
-#include "tools/common/program/command.hpp"
+#include "services/common/program/command.hpp"
 
 namespace pessoa::cli {
 

@@ -1,11 +1,11 @@
 // pessoa dev: a development cluster on this machine.
 #include "tools/dev/dev.hpp"
 
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/files.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/files.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/dev/cluster_lock.hpp"
 #include "tools/dev/console.hpp"
 #include "tools/dev/dev_bucket.hpp"

@@ -1,7 +1,7 @@
 // Shared by the files of `pessoa dev`.
 #pragma once
 
-#include "tools/common/program/command.hpp"
+#include "services/common/program/command.hpp"
 #include "tools/dev/dev_cluster.hpp"
 
 namespace pessoa::cli {

@@ -1,7 +1,7 @@
 #include "tools/dev/dev_bucket.hpp"
 
 #include "schema/bucket_address.hpp"
-#include "tools/common/program/files.hpp"
+#include "services/common/program/files.hpp"
 
 #include <filesystem>
 #include <fstream>

@@ -2,8 +2,8 @@
 
 #include "node/supervision.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/files.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/files.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/dev/dev_bucket.hpp"
 #include "tools/dev/guardian/control_socket.hpp"
 

@@ -5,7 +5,7 @@
 // with a guardian also control, guardian.log and node-N/faults.
 #pragma once
 
-#include "tools/common/program/profile.hpp"
+#include "services/common/program/profile.hpp"
 #include "tools/dev/processes.hpp"
 
 #include <pessoa/settings.hpp>

@@ -1,5 +1,5 @@
 // pessoa dev fault|heal, and the unlisted verb that runs the guardian of `dev up`.
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/dev/cluster_lock.hpp"
 #include "tools/dev/dev.hpp"
 #include "tools/dev/guardian/control_socket.hpp"

@@ -1,6 +1,6 @@
 #include "tools/dev/dev_ports.hpp"
 
-#include "tools/common/program/files.hpp"
+#include "services/common/program/files.hpp"
 
 #include <arpa/inet.h>
 #include <charconv>

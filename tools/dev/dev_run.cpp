@@ -4,8 +4,8 @@
 // and which holds the reading end of a pipe whose writing end only this process has: when it reads the end of that pipe,
 // this process has gone, whatever the reason (kill -9 too), and the guardian takes away the command's process group, the
 // nodes and the directory. The nodes die with the guardian (PR_SET_PDEATHSIG), should that be killed.
-#include "tools/common/program/files.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/files.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/dev/dev.hpp"
 #include "tools/dev/dev_bucket.hpp"
 #include "tools/dev/dev_ports.hpp"

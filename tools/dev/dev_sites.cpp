@@ -1,7 +1,7 @@
 #include "tools/dev/dev_sites.hpp"
 
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <algorithm>
 

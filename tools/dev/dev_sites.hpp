@@ -1,7 +1,7 @@
 // The flags of `dev up` and `dev run` that spread a cluster over sites.
 #pragma once
 
-#include "tools/common/program/command.hpp"
+#include "services/common/program/command.hpp"
 #include "tools/dev/dev_cluster.hpp"
 
 namespace pessoa::cli {

@@ -2,7 +2,7 @@
 
 #include "node/supervision.hpp"
 #include "schema/base/assert.hpp"
-#include "tools/common/program/files.hpp"
+#include "services/common/program/files.hpp"
 
 #include <algorithm>
 #include <cerrno>

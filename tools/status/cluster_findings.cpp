@@ -1,6 +1,6 @@
 // The findings about the nodes and the bucket.
 #include "schema/base/joined.hpp"
-#include "tools/common/reports/bucket_json.hpp"
+#include "services/common/reports/bucket_json.hpp"
 #include "tools/status/connection_race.hpp"
 #include "tools/status/examination.hpp"
 

@@ -1,7 +1,7 @@
 #include "tools/status/connection_race.hpp"
 
 #include "schema/base/text.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <algorithm>
 #include <cstdint>

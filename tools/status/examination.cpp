@@ -3,9 +3,9 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/units.hpp"
 #include "schema/base/utf8.hpp"
-#include "tools/common/formats/printable_text.hpp"
-#include "tools/common/program/status.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/formats/printable_text.hpp"
+#include "services/common/program/status.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/status/next_command.hpp"
 
 #include <algorithm>

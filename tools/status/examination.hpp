@@ -1,7 +1,7 @@
 // The examination of each part of a cluster, and what the parts share. They run side by side, and end when the connection is closed.
 #pragma once
 
-#include "tools/common/reports/group_list.hpp"
+#include "services/common/reports/group_list.hpp"
 #include "tools/status/status_report.hpp"
 
 #include <chrono>

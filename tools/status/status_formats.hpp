@@ -1,7 +1,7 @@
 // The status report for programs. Its fields and metrics are a contract.
 #pragma once
 
-#include "tools/common/program/json.hpp"
+#include "services/common/program/json.hpp"
 #include "tools/status/status_report.hpp"
 
 #include <string>

@@ -2,7 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/utf8.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <algorithm>
 #include <cstdint>

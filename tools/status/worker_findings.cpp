@@ -1,9 +1,9 @@
 // The findings about programs that report to the cluster: mirrors, connectors and queries.
-#include "connect/command/description.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
-#include "tools/common/reports/application_conditions.hpp"
-#include "tools/common/reports/mirror_status.hpp"
+#include "services/common/reports/application_conditions.hpp"
+#include "services/common/reports/mirror_status.hpp"
+#include "services/connect/command/description.hpp"
 #include "tools/status/examination.hpp"
 
 #include <algorithm>

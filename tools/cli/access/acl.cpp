@@ -2,13 +2,13 @@
 #include "client/access_control.hpp"
 #include "schema/access/match_checks.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/reports/rule_text.hpp"
+#include "services/common/reports/state_json.hpp"
 #include "tools/cli/access/checked_change.hpp"
 #include "tools/cli/view_check.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/reports/rule_text.hpp"
-#include "tools/common/reports/state_json.hpp"
 
 namespace pessoa::cli {
 

@@ -1,6 +1,6 @@
 #include "tools/cli/access/checked_change.hpp"
 
-#include "tools/common/reports/access_doubts.hpp"
+#include "services/common/reports/access_doubts.hpp"
 
 namespace pessoa::cli {
 

@@ -4,8 +4,8 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/files.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/files.hpp"
+#include "services/common/program/values.hpp"
 
 #include <fmt/format.h>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "pessoa/cluster.hpp"
-#include "tools/common/program/console.hpp"
+#include "services/common/program/console.hpp"
 
 namespace pessoa::cli {
 

@@ -1,12 +1,12 @@
 // pessoa quota set | remove | list
 #include "client/access_control.hpp"
 #include "schema/base/units.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/state_json.hpp"
 #include "tools/cli/access/checked_change.hpp"
 #include "tools/cli/view_check.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/state_json.hpp"
 
 #include <fmt/format.h>
 

@@ -1,8 +1,8 @@
 // pessoa security secret | authority; the other verbs are in security_mode.cpp
 #include "client/access_control.hpp"
 #include "schema/access/cluster_secret.hpp"
+#include "services/common/program/connection.hpp"
 #include "tools/cli/access/security_mode.hpp"
-#include "tools/common/program/connection.hpp"
 
 namespace pessoa::cli {
 

@@ -3,10 +3,10 @@
 #include "client/access_control.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
 
 namespace pessoa::cli {
 

@@ -1,7 +1,7 @@
 // pessoa security status | enforce | relax
 #pragma once
 
-#include "tools/common/program/command.hpp"
+#include "services/common/program/command.hpp"
 
 namespace pessoa::cli {
 

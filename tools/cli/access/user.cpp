@@ -2,16 +2,16 @@
 #include "client/access_control.hpp"
 #include "schema/access/scram.hpp"
 #include "schema/internal_topics.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/files.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/rule_text.hpp"
+#include "services/common/reports/state_json.hpp"
 #include "tools/cli/access/checked_change.hpp"
 #include "tools/cli/access/login_text.hpp"
 #include "tools/cli/view_check.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/files.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/rule_text.hpp"
-#include "tools/common/reports/state_json.hpp"
 
 namespace pessoa::cli {
 

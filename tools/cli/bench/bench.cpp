@@ -3,10 +3,10 @@
 #include "schema/limits.hpp"
 #include "schema/seams/random.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/cli/records/produce_topic.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/values.hpp"
 
 #include <fmt/format.h>
 

@@ -1,10 +1,10 @@
 // Shared by the commands of `pessoa bench`: options, workers, the result and its output.
 #pragma once
 
+#include "services/common/program/command.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/interrupt.hpp"
 #include "tools/cli/bench/histogram.hpp"
-#include "tools/common/program/command.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/interrupt.hpp"
 
 #include <atomic>
 #include <chrono>

@@ -1,11 +1,11 @@
 // pessoa bench consume: reads a topic from the start as fast as possible. Latency is the time of a poll that
 // returned records.
 #include "client/scan.hpp"
+#include "services/common/reports/open_transactions.hpp"
+#include "services/common/reports/partition_choice.hpp"
 #include "tools/cli/bench/bench.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/early_end.hpp"
-#include "tools/common/reports/open_transactions.hpp"
-#include "tools/common/reports/partition_choice.hpp"
 
 #include <fmt/format.h>
 

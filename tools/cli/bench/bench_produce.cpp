@@ -2,7 +2,7 @@
 #include "tools/cli/bench/bench.hpp"
 
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <thread>
 #include <vector>

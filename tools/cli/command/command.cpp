@@ -1,6 +1,6 @@
-#include "tools/common/program/command.hpp"
+#include "services/common/program/command.hpp"
 
-#include "mirror/mirror.hpp"
+#include "services/mirror/mirror.hpp"
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/schema/schema.hpp"
 #include "tools/cli/status.hpp"

@@ -1,9 +1,9 @@
 // pessoa completion bash|zsh|fish: scripts made from the command tree itself, so that they cannot fall behind
 // it.
-#include "tools/common/program/command.hpp"
+#include "services/common/program/command.hpp"
 
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 namespace pessoa::cli {
 

@@ -1,7 +1,7 @@
 // The question before a deletion.
 #pragma once
 
-#include "tools/common/program/console.hpp"
+#include "services/common/program/console.hpp"
 
 #include <unistd.h>
 

@@ -1,7 +1,7 @@
 // A subcommand that is a program of its own, in the directory of this binary.
 #pragma once
 
-#include "tools/common/program/command.hpp"
+#include "services/common/program/command.hpp"
 
 namespace pessoa::cli {
 

@@ -1,7 +1,7 @@
 // pessoa group list | describe GROUP | members GROUP | seek GROUP --to PLACE | delete GROUP [--topic T] --yes
 #include "tools/cli/group/group.hpp"
+#include "services/common/program/table.hpp"
 #include "tools/cli/records/consume.hpp"
-#include "tools/common/program/table.hpp"
 
 #include <set>
 

@@ -2,11 +2,11 @@
 #pragma once
 
 #include "pessoa/admin.hpp"
-#include "tools/common/formats/offset_expression.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/reports/seek_plan.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/formats/offset_expression.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/reports/seek_plan.hpp"
+#include "services/common/reports/state_json.hpp"
 
 #include <optional>
 #include <string>

@@ -1,11 +1,11 @@
 // pessoa group describe GROUP: its members, offsets and lag. With -w as it changes.
 #include "schema/base/joined.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/reports/group_progress.hpp"
+#include "services/common/reports/record_counts.hpp"
 #include "tools/cli/group/group.hpp"
 #include "tools/cli/queue/queue.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/reports/group_progress.hpp"
-#include "tools/common/reports/record_counts.hpp"
 
 #include <chrono>
 #include <map>

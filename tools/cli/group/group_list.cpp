@@ -1,11 +1,11 @@
 // pessoa group list, and what `pessoa queue list` shares with it.
 #include "tools/cli/group/group_list.hpp"
 
+#include "services/common/program/table.hpp"
+#include "services/common/reports/record_counts.hpp"
 #include "tools/cli/group/group.hpp"
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/view_check.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/reports/record_counts.hpp"
 
 #include <algorithm>
 

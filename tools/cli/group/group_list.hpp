@@ -1,8 +1,8 @@
 // The code that `pessoa group list` and `pessoa queue list` share.
 #pragma once
 
-#include "tools/common/program/connection.hpp"
-#include "tools/common/reports/group_list.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/reports/group_list.hpp"
 
 #include <string>
 

@@ -1,7 +1,7 @@
 // pessoa group seek GROUP --to PLACE: lets a group without members go on somewhere else.
 #include "client/accepted_deletions.hpp"
+#include "services/common/program/table.hpp"
 #include "tools/cli/group/group.hpp"
-#include "tools/common/program/table.hpp"
 
 #include <algorithm>
 #include <map>

@@ -1,8 +1,8 @@
 #include "tools/cli/queue/empty_watch.hpp"
 
 #include "client/scan.hpp"
+#include "services/common/reports/open_transactions.hpp"
 #include "tools/cli/queue/queue.hpp"
-#include "tools/common/reports/open_transactions.hpp"
 
 #include <algorithm>
 

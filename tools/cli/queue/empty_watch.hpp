@@ -1,8 +1,8 @@
 // For `queue work`: whether a worker's topics have work left, and why an idle worker still waits.
 #pragma once
 
-#include "tools/common/program/console.hpp"
-#include "tools/common/reports/queue_report.hpp"
+#include "services/common/program/console.hpp"
+#include "services/common/reports/queue_report.hpp"
 
 namespace pessoa::cli {
 

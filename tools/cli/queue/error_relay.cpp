@@ -2,8 +2,8 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/records/queue_progress.hpp"
-#include "tools/common/formats/printable_text.hpp"
-#include "tools/common/program/console.hpp"
+#include "services/common/formats/printable_text.hpp"
+#include "services/common/program/console.hpp"
 
 #include <array>
 #include <cerrno>

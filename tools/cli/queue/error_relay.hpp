@@ -2,7 +2,7 @@
 #pragma once
 
 #include "schema/base/result.hpp"
-#include "tools/common/program/descriptor.hpp"
+#include "services/common/program/descriptor.hpp"
 
 #include <memory>
 #include <mutex>

@@ -1,8 +1,8 @@
 #include "tools/cli/queue/job_input.hpp"
 
 #include "schema/base/joined.hpp"
-#include "tools/common/formats/record_json.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/formats/record_json.hpp"
+#include "services/common/program/values.hpp"
 
 #include <cerrno>
 #include <cstring>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "pessoa/queue.hpp"
-#include "tools/common/program/console.hpp"
-#include "tools/common/program/descriptor.hpp"
+#include "services/common/program/console.hpp"
+#include "services/common/program/descriptor.hpp"
 
 namespace pessoa::cli {
 

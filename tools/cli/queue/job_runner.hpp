@@ -3,11 +3,11 @@
 // The thread of run() takes jobs and starts processes. A second one collects and ends processes, and attends to signals.
 #pragma once
 
+#include "services/common/program/repeated_rows.hpp"
+#include "services/common/schemas/record_decoding.hpp"
 #include "tools/cli/queue/error_relay.hpp"
 #include "tools/cli/queue/job_processes.hpp"
 #include "tools/cli/queue/work_signals.hpp"
-#include "tools/common/program/repeated_rows.hpp"
-#include "tools/common/schemas/record_decoding.hpp"
 
 #include <condition_variable>
 #include <mutex>

@@ -5,11 +5,11 @@
 #include "schema/base/text.hpp"
 #include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/queue_report.hpp"
 #include "tools/cli/group/group_list.hpp"
 #include "tools/cli/queue/queue_topics.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/queue_report.hpp"
 
 #include <algorithm>
 

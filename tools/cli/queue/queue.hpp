@@ -2,7 +2,7 @@
 #pragma once
 
 #include "pessoa/queue_admin.hpp"
-#include "tools/common/program/connection.hpp"
+#include "services/common/program/connection.hpp"
 
 namespace pessoa::cli {
 

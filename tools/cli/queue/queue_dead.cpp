@@ -1,10 +1,10 @@
 // pessoa queue dead NAME: the jobs that are dead now, and why.
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "services/common/formats/printable_text.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/dead_job_json.hpp"
 #include "tools/cli/queue/queue.hpp"
-#include "tools/common/formats/printable_text.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/dead_job_json.hpp"
 
 #include <memory>
 #include <utility>

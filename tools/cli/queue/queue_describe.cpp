@@ -1,10 +1,10 @@
 // pessoa queue describe NAME: its lag, workers and settings. With -w as it changes.
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/queue_report.hpp"
+#include "services/common/reports/record_counts.hpp"
 #include "tools/cli/group/group.hpp"
 #include "tools/cli/queue/queue.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/queue_report.hpp"
-#include "tools/common/reports/record_counts.hpp"
 
 #include <fmt/format.h>
 

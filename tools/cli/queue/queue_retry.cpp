@@ -2,11 +2,11 @@
 #include "pessoa/dead_jobs.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/queue_report.hpp"
 #include "tools/cli/queue/queue.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/queue_report.hpp"
 
 #include <set>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "pessoa/queue_admin.hpp"
-#include "tools/common/program/console.hpp"
+#include "services/common/program/console.hpp"
 
 #include <string>
 #include <vector>

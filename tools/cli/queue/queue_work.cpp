@@ -1,13 +1,13 @@
 // pessoa queue work NAME -- PROGRAM: runs a program once for each job.
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/schemas/record_schemas.hpp"
 #include "tools/cli/queue/empty_watch.hpp"
 #include "tools/cli/queue/job_runner.hpp"
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/queue/queue_topics.hpp"
 #include "tools/cli/records/periodic_request.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/schemas/record_schemas.hpp"
 
 namespace pessoa::cli {
 

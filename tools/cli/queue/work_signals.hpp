@@ -1,7 +1,7 @@
 // The signals of a worker: SIGCHLD, and SIGINT or SIGTERM to stop it.
 #pragma once
 
-#include "tools/common/program/descriptor.hpp"
+#include "services/common/program/descriptor.hpp"
 
 #include <chrono>
 

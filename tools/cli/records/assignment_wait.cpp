@@ -1,6 +1,6 @@
 #include "tools/cli/records/assignment_wait.hpp"
 
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,7 +1,7 @@
 #include "tools/cli/records/atomic_write.hpp"
 
 #include "schema/seams/seams_posix.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <fmt/format.h>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "pessoa/producer.hpp"
-#include "tools/common/program/connection.hpp"
+#include "services/common/program/connection.hpp"
 
 namespace pessoa::cli {
 

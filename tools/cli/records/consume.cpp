@@ -1,13 +1,13 @@
 // pessoa consume TOPIC...: prints records. Follows, unless -e, -n or an end in -o says where to stop.
 #include "tools/cli/records/consume.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/cli/records/consume_plan.hpp"
 #include "tools/cli/records/early_end.hpp"
 #include "tools/cli/records/growth_watch.hpp"
 #include "tools/cli/records/latest_records.hpp"
 #include "tools/cli/records/transaction_watch.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/program/values.hpp"
 
 #include <fmt/format.h>
 

@@ -2,11 +2,11 @@
 #pragma once
 
 #include "pessoa/consumer.hpp"
+#include "services/common/formats/offset_expression.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/reports/partition_choice.hpp"
+#include "services/common/schemas/record_schemas.hpp"
 #include "tools/cli/records/consume_printer.hpp"
-#include "tools/common/formats/offset_expression.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/reports/partition_choice.hpp"
-#include "tools/common/schemas/record_schemas.hpp"
 
 #include <optional>
 #include <string>

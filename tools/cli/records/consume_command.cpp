@@ -1,7 +1,7 @@
 // pessoa consume TOPIC...: its options, and which of them go together.
 #include "schema/topic_config.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/cli/records/consume.hpp"
-#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 

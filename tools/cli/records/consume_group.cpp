@@ -2,14 +2,14 @@
 //
 // An offset is committed only when the reader of stdout has taken its record (tools/cli/records/output_queue.hpp).
 #include "client/core/scan_plan.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/open_transactions.hpp"
+#include "services/common/reports/place_offsets.hpp"
 #include "tools/cli/records/assignment_wait.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/output_queue.hpp"
 #include "tools/cli/records/transaction_watch.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/open_transactions.hpp"
-#include "tools/common/reports/place_offsets.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -1,8 +1,8 @@
 #include "tools/cli/records/consume_plan.hpp"
 
+#include "services/common/reports/open_transactions.hpp"
+#include "services/common/reports/place_offsets.hpp"
 #include "tools/cli/records/transaction_watch.hpp"
-#include "tools/common/reports/open_transactions.hpp"
-#include "tools/common/reports/place_offsets.hpp"
 
 #include <fmt/format.h>
 

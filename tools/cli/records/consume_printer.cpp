@@ -1,7 +1,7 @@
 #include "tools/cli/records/consume_printer.hpp"
 
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <fmt/format.h>
 

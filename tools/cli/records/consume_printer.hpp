@@ -3,9 +3,9 @@
 
 #include "pessoa/error.hpp"
 #include "pessoa/record.hpp"
-#include "tools/common/formats/value_output.hpp"
-#include "tools/common/program/console.hpp"
-#include "tools/common/schemas/record_decoding.hpp"
+#include "services/common/formats/value_output.hpp"
+#include "services/common/program/console.hpp"
+#include "services/common/schemas/record_decoding.hpp"
 
 namespace pessoa::cli {
 

@@ -5,8 +5,8 @@
 // holds up the client.
 #pragma once
 
-#include "tools/common/formats/record_format.hpp"
-#include "tools/common/program/console.hpp"
+#include "services/common/formats/record_format.hpp"
+#include "services/common/program/console.hpp"
 
 #include "pessoa/producer.hpp"
 

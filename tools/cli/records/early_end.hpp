@@ -1,7 +1,7 @@
 // The warnings of a command that is to read to the end of a topic, and stops before it.
 #pragma once
 
-#include "tools/common/reports/open_transactions.hpp"
+#include "services/common/reports/open_transactions.hpp"
 
 namespace pessoa::cli {
 

@@ -2,17 +2,17 @@
 #include "schema/base/text.hpp"
 #include "schema/id_headers.hpp"
 #include "schema/limits.hpp"
+#include "services/common/formats/input_source.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/schemas/record_schemas.hpp"
+#include "services/common/schemas/text_encoder.hpp"
 #include "tools/cli/records/atomic_write.hpp"
 #include "tools/cli/records/delivery_log.hpp"
 #include "tools/cli/records/keyless_spread.hpp"
 #include "tools/cli/records/produce_topic.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/formats/input_source.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/schemas/record_schemas.hpp"
-#include "tools/common/schemas/text_encoder.hpp"
 
 #include <fmt/format.h>
 

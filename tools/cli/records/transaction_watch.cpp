@@ -1,8 +1,8 @@
 #include "tools/cli/records/transaction_watch.hpp"
 
+#include "services/common/reports/open_transactions.hpp"
+#include "services/common/reports/partition_choice.hpp"
 #include "tools/cli/records/early_end.hpp"
-#include "tools/common/reports/open_transactions.hpp"
-#include "tools/common/reports/partition_choice.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,9 +1,9 @@
 // Warns a reader that follows its topics of each transaction that holds it back for some seconds.
 #pragma once
 
+#include "services/common/program/console.hpp"
+#include "services/common/reports/open_transactions.hpp"
 #include "tools/cli/records/periodic_request.hpp"
-#include "tools/common/program/console.hpp"
-#include "tools/common/reports/open_transactions.hpp"
 
 #include <set>
 

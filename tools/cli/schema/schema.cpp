@@ -1,7 +1,7 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/crypto.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 namespace pessoa::cli {
 

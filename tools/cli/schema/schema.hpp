@@ -1,8 +1,8 @@
 // Shared by the commands of `pessoa schema`.
 #pragma once
 
-#include "registry/store/store.hpp"
-#include "tools/common/program/connection.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/registry/store/store.hpp"
 
 namespace pessoa::cli {
 

@@ -1,14 +1,14 @@
 // pessoa schema add|check SUBJECT FILE
 #include "tools/cli/schema/schema.hpp"
 
-#include "registry/formats/doubts.hpp"
-#include "registry/store/provenance_notes.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/files.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/files.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/values.hpp"
+#include "services/registry/formats/doubts.hpp"
+#include "services/registry/store/provenance_notes.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>

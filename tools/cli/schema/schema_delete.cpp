@@ -2,9 +2,9 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/joined.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/cli/command/confirmation.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/values.hpp"
 
 namespace pessoa::cli {
 

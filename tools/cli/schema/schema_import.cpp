@@ -2,12 +2,12 @@
 #include "client/scan.hpp"
 #include "tools/cli/schema/schema.hpp"
 
-#include "registry/import/import_plan.hpp"
-#include "registry/store/provenance_notes.hpp"
 #include "schema/base/joined.hpp"
+#include "services/common/program/json.hpp"
+#include "services/registry/import/import_plan.hpp"
+#include "services/registry/store/provenance_notes.hpp"
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/program/json.hpp"
 
 namespace pessoa::cli {
 

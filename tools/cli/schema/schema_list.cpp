@@ -1,11 +1,11 @@
 // pessoa schema list, and pessoa schema show SUBJECT|--id N
 #include "tools/cli/schema/schema.hpp"
 
-#include "registry/store/topic_guards.hpp"
 #include "schema/base/joined.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/registry/store/topic_guards.hpp"
 
 #include <unistd.h>
 

@@ -1,12 +1,12 @@
 // pessoa schema compatibility|mode [SUBJECT], and pessoa schema require TOPIC
 #include "tools/cli/schema/schema.hpp"
 
-#include "registry/store/topic_guards.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/values.hpp"
+#include "services/registry/store/topic_guards.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/values.hpp"
 
 namespace pessoa::cli {
 

@@ -1,8 +1,8 @@
 // pessoa schema trust TOPIC [--off]
 #include "tools/cli/schema/schema.hpp"
 
+#include "services/common/program/json.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/program/json.hpp"
 
 namespace pessoa::cli {
 

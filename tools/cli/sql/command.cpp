@@ -1,12 +1,12 @@
 #include "tools/cli/sql/command.hpp"
 
-#include "query/stream_schemas.hpp"
-#include "sql/parser/parser.hpp"
+#include "services/common/formats/input_source.hpp"
+#include "services/common/formats/text_encoding.hpp"
+#include "services/common/program/values.hpp"
+#include "services/query/stream_schemas.hpp"
+#include "services/sql/parser/parser.hpp"
 #include "tools/cli/sql/continuous.hpp"
 #include "tools/cli/sql/result_printer.hpp"
-#include "tools/common/formats/input_source.hpp"
-#include "tools/common/formats/text_encoding.hpp"
-#include "tools/common/program/values.hpp"
 
 #include <fmt/format.h>
 

@@ -2,15 +2,15 @@
 
 #include "client/rpc/feature_probe.hpp"
 #include "client/scan.hpp"
-#include "query/table_topology.hpp"
-#include "query/topology.hpp"
 #include "schema/error_reasons.hpp"
-#include "streams/core/remedies.hpp"
-#include "streams/worker/start_failure.hpp"
+#include "services/common/program/values.hpp"
+#include "services/query/table_topology.hpp"
+#include "services/query/topology.hpp"
+#include "services/streams/core/remedies.hpp"
+#include "services/streams/worker/start_failure.hpp"
 #include "tools/cli/sql/earlier_results.hpp"
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_setup.hpp"
-#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 

@@ -1,9 +1,9 @@
 // Runs a continuous query: an INSERT as a worker of its stream application, or a SELECT as a preview of that.
 #pragma once
 
-#include "query/query.hpp"
+#include "services/common/schemas/record_schemas.hpp"
+#include "services/query/query.hpp"
 #include "tools/cli/streams/worker_command.hpp"
-#include "tools/common/schemas/record_schemas.hpp"
 
 namespace pessoa::cli {
 

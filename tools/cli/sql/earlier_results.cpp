@@ -1,10 +1,10 @@
 #include "tools/cli/sql/earlier_results.hpp"
 
 #include "client/scan.hpp"
-#include "query/topic_reader.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/formats/json_members.hpp"
+#include "services/common/formats/json_members.hpp"
+#include "services/query/topic_reader.hpp"
 
 #include <algorithm>
 

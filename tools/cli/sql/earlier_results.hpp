@@ -1,8 +1,8 @@
 // Checks the table into which a new grouping query writes, as after a reset: no result replaces a row with another key.
 #pragma once
 
-#include "query/query.hpp"
-#include "tools/common/schemas/record_schemas.hpp"
+#include "services/common/schemas/record_schemas.hpp"
+#include "services/query/query.hpp"
 
 namespace pessoa::cli {
 

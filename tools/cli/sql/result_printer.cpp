@@ -2,8 +2,8 @@
 
 #include "schema/base/utf8.hpp"
 #include "schema/topic_config.hpp"
-#include "sql/execution/result_row.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
+#include "services/sql/execution/result_row.hpp"
 
 #include <fmt/format.h>
 

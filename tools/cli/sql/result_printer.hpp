@@ -1,9 +1,9 @@
 // Prints the results of a query that ends. JSON Lines leave at once, and so does CSV unless a star hides its columns.
 #pragma once
 
-#include "sql/execution/result_grid.hpp"
-#include "tools/common/formats/csv_output.hpp"
-#include "tools/common/program/console.hpp"
+#include "services/common/formats/csv_output.hpp"
+#include "services/common/program/console.hpp"
+#include "services/sql/execution/result_grid.hpp"
 
 namespace pessoa::cli {
 

@@ -1,13 +1,13 @@
 // pessoa streams list | describe APP | reset APP --yes
 #include "pessoa/streams/run.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/application_json.hpp"
+#include "services/common/reports/record_counts.hpp"
 #include "tools/cli/streams/commands.hpp"
 #include "tools/cli/streams/status_text.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/application_json.hpp"
-#include "tools/common/reports/record_counts.hpp"
 
 namespace pessoa::cli {
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "pessoa/streams/run.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/json.hpp"
 
 namespace pessoa::cli {
 

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "schema/base/result.hpp"
-#include "sql/text/time_text.hpp"
-#include "sql/text/time_zone.hpp"
-#include "tools/common/worker/record_query.hpp"
+#include "services/common/worker/record_query.hpp"
+#include "services/sql/text/time_text.hpp"
+#include "services/sql/text/time_zone.hpp"
 
 #include <functional>
 

@@ -3,13 +3,13 @@
 
 #include "pessoa/error.hpp"
 #include "pessoa/streams/topology.hpp"
-#include "query/stream_schemas.hpp"
-#include "sql/text/time_text.hpp"
-#include "sql/text/time_zone.hpp"
+#include "services/common/program/repeated_rows.hpp"
+#include "services/common/worker/absence_watch.hpp"
+#include "services/query/stream_schemas.hpp"
+#include "services/sql/text/time_text.hpp"
+#include "services/sql/text/time_zone.hpp"
 #include "tools/cli/streams/key_sample.hpp"
 #include "tools/cli/streams/totals.hpp"
-#include "tools/common/program/repeated_rows.hpp"
-#include "tools/common/worker/absence_watch.hpp"
 
 namespace pessoa::cli {
 

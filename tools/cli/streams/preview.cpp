@@ -3,11 +3,11 @@
 #include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "pessoa/streams/test_driver.hpp"
-#include "streams/core/plan.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/open_transactions.hpp"
+#include "services/streams/core/plan.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/early_end.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/open_transactions.hpp"
 
 #include <algorithm>
 #include <set>

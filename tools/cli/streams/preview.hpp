@@ -3,8 +3,8 @@
 
 #include "pessoa/client.hpp"
 #include "pessoa/streams/settings.hpp"
-#include "tools/common/program/interrupt.hpp"
-#include "tools/common/schemas/record_decoding.hpp"
+#include "services/common/program/interrupt.hpp"
+#include "services/common/schemas/record_decoding.hpp"
 
 namespace pessoa::streams {
 class topology;

@@ -2,11 +2,12 @@
 #include "pessoa/streams/run.hpp"
 #include "client/scan.hpp"
 
-#include "query/day_calendar.hpp"
 #include "schema/base/joined.hpp"
-#include "sql/text/local_days.hpp"
-#include "streams/core/remedies.hpp"
-#include "streams/worker/start_failure.hpp"
+#include "services/common/program/values.hpp"
+#include "services/query/day_calendar.hpp"
+#include "services/sql/text/local_days.hpp"
+#include "services/streams/core/remedies.hpp"
+#include "services/streams/worker/start_failure.hpp"
 #include "tools/cli/streams/commands.hpp"
 #include "tools/cli/streams/event_time.hpp"
 #include "tools/cli/streams/pipeline.hpp"
@@ -14,7 +15,6 @@
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_command.hpp"
 #include "tools/cli/streams/worker_setup.hpp"
-#include "tools/common/program/values.hpp"
 
 #include <algorithm>
 

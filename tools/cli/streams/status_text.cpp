@@ -1,8 +1,8 @@
 #include "tools/cli/streams/status_text.hpp"
 
-#include "tools/common/formats/printable_text.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/application_conditions.hpp"
+#include "services/common/formats/printable_text.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/application_conditions.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "tools/cli/streams/totals.hpp"
 
-#include "tools/common/program/json.hpp"
+#include "services/common/program/json.hpp"
 
 #include <bit>
 #include <charconv>

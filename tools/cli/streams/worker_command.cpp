@@ -1,8 +1,8 @@
 #include "tools/cli/streams/worker_command.hpp"
 
 #include "pessoa/streams/topology.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/worker/metrics_page.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/worker/metrics_page.hpp"
 
 namespace pessoa::cli {
 

@@ -3,8 +3,8 @@
 
 #include "pessoa/streams/run.hpp"
 #include "schema/host_port.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/interrupt.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/interrupt.hpp"
 
 namespace pessoa::cli {
 

@@ -1,7 +1,7 @@
 // The steps that `pessoa streams run` and `pessoa sql` take before they start a worker.
 #pragma once
 
-#include "streams/worker/topology_record.hpp"
+#include "services/streams/worker/topology_record.hpp"
 #include "tools/cli/streams/worker_command.hpp"
 
 namespace pessoa::cli {

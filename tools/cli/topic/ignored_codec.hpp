@@ -2,7 +2,7 @@
 #pragma once
 
 #include "schema/kafka_topic_config.hpp"
-#include "tools/common/program/console.hpp"
+#include "services/common/program/console.hpp"
 
 namespace pessoa::cli {
 

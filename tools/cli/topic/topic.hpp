@@ -1,9 +1,9 @@
 // Shared by the commands of `pessoa topic`.
 #pragma once
 
-#include "tools/common/program/command.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/program/command.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/reports/state_json.hpp"
 
 #include <map>
 

@@ -1,9 +1,9 @@
 // pessoa topic alter NAME
 #include "schema/records/queue_progress.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/queue_report.hpp"
 #include "tools/cli/topic/ignored_codec.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/queue_report.hpp"
 
 namespace pessoa::cli {
 

@@ -1,8 +1,8 @@
 // pessoa topic create NAME
+#include "services/common/program/json.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/cli/topic/ignored_codec.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/values.hpp"
 
 #include <fmt/format.h>
 

@@ -2,8 +2,8 @@
 #include "tools/cli/topic/topic.hpp"
 
 #include "schema/internal_topics.hpp"
+#include "services/common/reports/queue_report.hpp"
 #include "tools/cli/command/confirmation.hpp"
-#include "tools/common/reports/queue_report.hpp"
 
 #include <algorithm>
 

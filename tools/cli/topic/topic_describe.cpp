@@ -1,12 +1,12 @@
 // pessoa topic describe NAME
 #include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/state_json.hpp"
 #include "tools/cli/topic/topic.hpp"
 #include "tools/cli/view_check.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/state_json.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 // pessoa topic elect NAME [-p N] [--unclean | --from-bucket [--node N] --yes]
-#include "backup/archive_check.hpp"
-#include "backup/backup_directory.hpp"
 #include "schema/base/joined.hpp"
+#include "services/backup/archive_check.hpp"
+#include "services/backup/backup_directory.hpp"
 #include "tools/cli/operations.hpp"
 #include "tools/cli/topic/topic.hpp"
 

@@ -1,10 +1,10 @@
 // pessoa topic list
 #include "schema/internal_topics.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/reports/mirror_status.hpp"
 #include "tools/cli/topic/topic.hpp"
 #include "tools/cli/view_check.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/reports/mirror_status.hpp"
 
 namespace pessoa::cli {
 

@@ -1,7 +1,7 @@
 // pessoa topic move NAME -p N --to 4,2,3 | --cancel | --unpin
+#include "services/common/program/values.hpp"
 #include "tools/cli/operations.hpp"
 #include "tools/cli/topic/topic.hpp"
-#include "tools/common/program/values.hpp"
 
 namespace pessoa::cli {
 

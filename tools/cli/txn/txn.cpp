@@ -2,12 +2,12 @@
 #include "pessoa/admin.hpp"
 #include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/common/program/json.hpp"
+#include "services/common/program/table.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/state_json.hpp"
 #include "tools/cli/view_check.hpp"
-#include "tools/common/program/connection.hpp"
-#include "tools/common/program/json.hpp"
-#include "tools/common/program/table.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/state_json.hpp"
 
 namespace pessoa::cli {
 

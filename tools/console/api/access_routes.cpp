@@ -3,9 +3,9 @@
 #include "schema/access/scram.hpp"
 #include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/reports/access_doubts.hpp"
-#include "tools/common/reports/rule_text.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/reports/access_doubts.hpp"
+#include "services/common/reports/rule_text.hpp"
+#include "services/common/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
 
 namespace pessoa::cli::web {

@@ -1,7 +1,7 @@
 // transactions, streams and connectors.
-#include "connect/command/status.hpp"
-#include "tools/common/reports/application_json.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/reports/application_json.hpp"
+#include "services/common/reports/state_json.hpp"
+#include "services/connect/command/status.hpp"
 #include "tools/console/api/routes.hpp"
 
 namespace pessoa::cli::web {

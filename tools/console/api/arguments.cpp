@@ -3,7 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 namespace pessoa::cli::web {
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "schema/base/result.hpp"
-#include "sql/text/time_zone.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/common/program/json.hpp"
+#include "services/sql/text/time_zone.hpp"
 #include "tools/console/http/message.hpp"
 
 namespace pessoa::cli::web {

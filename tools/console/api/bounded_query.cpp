@@ -3,8 +3,8 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/json_string.hpp"
-#include "sql/execution/result_grid.hpp"
-#include "sql/parser/parser.hpp"
+#include "services/sql/execution/result_grid.hpp"
+#include "services/sql/parser/parser.hpp"
 
 #include <condition_variable>
 #include <set>

@@ -1,8 +1,8 @@
 // A SELECT within the console's limits: few at once, each with little time, memory and output.
 #pragma once
 
-#include "query/query.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/common/program/json.hpp"
+#include "services/query/query.hpp"
 
 namespace pessoa::cli::web {
 

@@ -1,10 +1,10 @@
 // cluster, health, moves, bucket, actors, events and throughput.
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/bucket_json.hpp"
-#include "tools/common/reports/event_order.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/bucket_json.hpp"
+#include "services/common/reports/event_order.hpp"
+#include "services/common/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
 
 #include <future>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "pessoa/record.hpp"
-#include "tools/common/schemas/schema_options.hpp"
+#include "services/common/schemas/schema_options.hpp"
 
 namespace pessoa::cli::web {
 

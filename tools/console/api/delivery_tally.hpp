@@ -2,7 +2,7 @@
 #pragma once
 
 #include "pessoa/record.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/common/program/json.hpp"
 
 #include <chrono>
 

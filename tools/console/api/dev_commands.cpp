@@ -1,7 +1,7 @@
 #include "tools/console/api/dev_commands.hpp"
 
 #include "client/worker/remedy.hpp"
-#include "tools/common/program/files.hpp"
+#include "services/common/program/files.hpp"
 
 #include <csignal>
 #include <fcntl.h>

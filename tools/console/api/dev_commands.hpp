@@ -1,7 +1,7 @@
 // Runs `pessoa dev` for one development cluster, as a child process and without a shell.
 #pragma once
 
-#include "tools/common/program/profile.hpp"
+#include "services/common/program/profile.hpp"
 #include "tools/console/api/sessions.hpp"
 
 namespace pessoa::cli::web {

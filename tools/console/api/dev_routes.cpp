@@ -1,5 +1,5 @@
 // dev: faults in a development cluster, and the sample load. A request names only a node id and a listed action.
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/console/api/dev_commands.hpp"
 #include "tools/console/api/routes.hpp"
 #include "tools/console/api/sample_load.hpp"

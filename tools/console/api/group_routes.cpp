@@ -1,9 +1,9 @@
 // groups, groups/G and groups/G/offsets.
 #include "schema/mirror_report.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/reports/group_progress.hpp"
-#include "tools/common/reports/seek_plan.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/reports/group_progress.hpp"
+#include "services/common/reports/seek_plan.hpp"
+#include "services/common/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
 
 namespace pessoa::cli::web {

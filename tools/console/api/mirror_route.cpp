@@ -1,6 +1,6 @@
 // GET mirrors: the report of `pessoa mirror status`.
 #include "schema/topic_config.hpp"
-#include "tools/common/reports/mirror_status.hpp"
+#include "services/common/reports/mirror_status.hpp"
 #include "tools/console/api/routes.hpp"
 
 namespace pessoa::cli::web {

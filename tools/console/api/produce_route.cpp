@@ -2,10 +2,10 @@
 #include "schema/base/joined.hpp"
 #include "schema/id_headers.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/formats/record_input.hpp"
-#include "tools/common/reports/mirror_status.hpp"
-#include "tools/common/schemas/schema_options.hpp"
-#include "tools/common/schemas/text_encoder.hpp"
+#include "services/common/formats/record_input.hpp"
+#include "services/common/reports/mirror_status.hpp"
+#include "services/common/schemas/schema_options.hpp"
+#include "services/common/schemas/text_encoder.hpp"
 #include "tools/console/api/routes.hpp"
 
 #include <latch>

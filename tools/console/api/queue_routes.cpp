@@ -1,6 +1,6 @@
 // queues, queues/Q, queues/Q/dead and queues/Q/retry.
-#include "tools/common/reports/dead_job_json.hpp"
-#include "tools/common/reports/queue_report.hpp"
+#include "services/common/reports/dead_job_json.hpp"
+#include "services/common/reports/queue_report.hpp"
 #include "tools/console/api/routes.hpp"
 
 namespace pessoa::cli::web {

@@ -1,7 +1,7 @@
 // GET topics/T/records: one page with a cursor, or a stream that follows or exports.
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
-#include "tools/common/formats/json_members.hpp"
+#include "services/common/formats/json_members.hpp"
 #include "tools/console/api/record_filter.hpp"
 #include "tools/console/api/record_output.hpp"
 #include "tools/console/api/record_scan.hpp"

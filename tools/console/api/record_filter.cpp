@@ -1,8 +1,8 @@
 #include "tools/console/api/record_filter.hpp"
 
 #include "client/worker/remedy.hpp"
-#include "sql/parser/parser.hpp"
-#include "tools/common/formats/json_members.hpp"
+#include "services/common/formats/json_members.hpp"
+#include "services/sql/parser/parser.hpp"
 #include "tools/console/api/json_escapes.hpp"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 // Chooses the records of one request: by text, and by an SQL condition.
 #pragma once
 
-#include "query/query.hpp"
-#include "sql/execution/row_reader.hpp"
+#include "services/query/query.hpp"
+#include "services/sql/execution/row_reader.hpp"
 #include "tools/console/api/decoded_record.hpp"
 
 namespace pessoa::cli::web {

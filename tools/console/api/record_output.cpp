@@ -4,9 +4,9 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/json_string.hpp"
 #include "schema/base/utf8.hpp"
-#include "tools/common/formats/csv_output.hpp"
-#include "tools/common/formats/record_json.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/formats/csv_output.hpp"
+#include "services/common/formats/record_json.hpp"
+#include "services/common/program/values.hpp"
 
 #include <algorithm>
 

@@ -4,10 +4,10 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
-#include "tools/common/program/values.hpp"
-#include "tools/common/reports/open_transactions.hpp"
-#include "tools/common/reports/partition_choice.hpp"
-#include "tools/common/reports/place_offsets.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/reports/open_transactions.hpp"
+#include "services/common/reports/partition_choice.hpp"
+#include "services/common/reports/place_offsets.hpp"
 #include "tools/console/http/message.hpp"
 
 #include <algorithm>

@@ -3,8 +3,8 @@
 
 #include "client/scan.hpp"
 #include "pessoa/consumer.hpp"
-#include "tools/common/formats/offset_expression.hpp"
-#include "tools/common/reports/open_transactions.hpp"
+#include "services/common/formats/offset_expression.hpp"
+#include "services/common/reports/open_transactions.hpp"
 
 namespace pessoa::cli::web {
 

@@ -2,7 +2,7 @@
 
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/console/embedded_file.hpp"
 #include "tools/console/http/path_pattern.hpp"
 

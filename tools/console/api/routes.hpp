@@ -1,7 +1,7 @@
 // The routes below /api/v1. Each file adds its own; tools/console/openapi.json describes them all.
 #pragma once
 
-#include "registry/record_codec.hpp"
+#include "services/registry/record_codec.hpp"
 #include "tools/console/api/arguments.hpp"
 #include "tools/console/api/sessions.hpp"
 #include "tools/console/http/guards.hpp"

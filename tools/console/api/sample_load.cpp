@@ -1,7 +1,7 @@
 #include "tools/console/api/sample_load.hpp"
 
 #include "schema/base/crypto.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/console/api/delivery_tally.hpp"
 #include "tools/console/api/record_scan.hpp"
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "pessoa/client.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/common/program/json.hpp"
 
 #include <mutex>
 #include <thread>

@@ -8,7 +8,7 @@
 #include "schema/internal_topics.hpp"
 #include "schema/tls/certificates.hpp"
 #include "schema/tls/tls_endpoint.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/reports/state_json.hpp"
 
 #include <set>
 

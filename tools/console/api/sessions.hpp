@@ -4,8 +4,8 @@
 // so the cluster decides about access. The credentials that the console was started with are never used.
 #pragma once
 
-#include "registry/store/store.hpp"
-#include "tools/common/program/connection.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/registry/store/store.hpp"
 #include "tools/console/http/message.hpp"
 
 #include <mutex>

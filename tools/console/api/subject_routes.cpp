@@ -1,6 +1,6 @@
 // subjects and subjects/S: the cluster's schemas. Changes go through `pessoa schema` and `pessoa registry`.
-#include "registry/store/store.hpp"
-#include "registry/store/topic_guards.hpp"
+#include "services/registry/store/store.hpp"
+#include "services/registry/store/topic_guards.hpp"
 #include "tools/console/api/routes.hpp"
 
 namespace pessoa::cli::web {

@@ -4,11 +4,11 @@
 #include "schema/limits.hpp"
 #include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/reports/partition_choice.hpp"
-#include "tools/common/reports/place_offsets.hpp"
-#include "tools/common/reports/record_counts.hpp"
-#include "tools/common/reports/seek_plan.hpp"
-#include "tools/common/reports/state_json.hpp"
+#include "services/common/reports/partition_choice.hpp"
+#include "services/common/reports/place_offsets.hpp"
+#include "services/common/reports/record_counts.hpp"
+#include "services/common/reports/seek_plan.hpp"
+#include "services/common/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
 
 namespace pessoa::cli::web {

@@ -1,7 +1,7 @@
 // disk and topics/T/groups: answers that are gathered from every topic, or from every group.
 #include "pessoa/queue_admin.hpp"
 #include "schema/mirror_report.hpp"
-#include "tools/common/reports/group_progress.hpp"
+#include "services/common/reports/group_progress.hpp"
 #include "tools/console/api/routes.hpp"
 
 namespace pessoa::cli::web {

@@ -3,7 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/reason_names.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/common/program/json.hpp"
 
 namespace pessoa::cli::web {
 

@@ -1,7 +1,7 @@
 // Schemas as Confluent's API shows them.
 #pragma once
 
-#include "registry/store/store.hpp"
+#include "services/registry/store/store.hpp"
 #include "tools/console/registry/arguments.hpp"
 
 namespace pessoa::cli::web::rest {

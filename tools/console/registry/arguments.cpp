@@ -1,10 +1,10 @@
 #include "tools/console/registry/arguments.hpp"
 
-#include "registry/formats/json_text.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
+#include "services/registry/formats/json_text.hpp"
 
 namespace pessoa::cli::web::rest {
 

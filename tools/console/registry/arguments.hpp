@@ -1,8 +1,8 @@
 // The parts of a request to the registry, checked. An argument that we cannot honour is refused unless it is empty.
 #pragma once
 
-#include "registry/store/rules.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/common/program/json.hpp"
+#include "services/registry/store/rules.hpp"
 #include "tools/console/http/message.hpp"
 
 #include <span>

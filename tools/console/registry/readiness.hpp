@@ -2,7 +2,7 @@
 #pragma once
 
 #include "schema/seams/io_loop.hpp"
-#include "tools/common/program/interrupt.hpp"
+#include "services/common/program/interrupt.hpp"
 #include "tools/console/api/sessions.hpp"
 
 namespace pessoa::cli::web::rest {

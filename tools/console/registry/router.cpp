@@ -2,7 +2,7 @@
 
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/console/http/path_pattern.hpp"
 #include "tools/console/registry/readiness.hpp"
 #include "tools/console/registry/routes.hpp"

@@ -1,7 +1,7 @@
 // schemas and contexts: the list of all versions, and schemas by their id.
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/console/api/arguments.hpp"
 #include "tools/console/registry/routes.hpp"
 

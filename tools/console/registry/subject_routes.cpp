@@ -1,5 +1,5 @@
 // subjects and compatibility: the versions of a subject, and whether a schema could be the next one.
-#include "registry/store/provenance_notes.hpp"
+#include "services/registry/store/provenance_notes.hpp"
 #include "tools/console/registry/routes.hpp"
 
 namespace pessoa::cli::web::rest {

@@ -2,7 +2,7 @@
 
 #include "node/settings/settings_values.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <fmt/format.h>
 

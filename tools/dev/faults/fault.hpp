@@ -3,7 +3,7 @@
 #pragma once
 
 #include "schema/base/result.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/common/program/json.hpp"
 
 #include <chrono>
 #include <optional>

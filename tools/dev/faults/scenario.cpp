@@ -4,8 +4,8 @@
 
 #include "node/settings/settings.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/files.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/files.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/dev/dev_sites.hpp"
 
 #include <fmt/format.h>

@@ -3,7 +3,7 @@
 #include "schema/base/murmur2.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 
 #include <fmt/format.h>
 #include <pessoa/admin.hpp>

@@ -1,7 +1,7 @@
 // Asks a guardian for each step when its time has come, and prints what struck. Has a thread of its own.
 #pragma once
 
-#include "tools/common/program/console.hpp"
+#include "services/common/program/console.hpp"
 #include "tools/dev/faults/scenario.hpp"
 
 #include <condition_variable>

@@ -1,7 +1,7 @@
 #include "tools/dev/guardian/control_socket.hpp"
 
 #include "schema/reason_names.hpp"
-#include "tools/common/program/files.hpp"
+#include "services/common/program/files.hpp"
 
 #include <cerrno>
 #include <cstring>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "schema/base/result.hpp"
-#include "tools/common/program/descriptor.hpp"
-#include "tools/common/program/json.hpp"
+#include "services/common/program/descriptor.hpp"
+#include "services/common/program/json.hpp"
 
 #include <functional>
 

@@ -1,6 +1,6 @@
 #include "tools/dev/guardian/guardian.hpp"
 
-#include "tools/common/program/values.hpp"
+#include "services/common/program/values.hpp"
 #include "tools/dev/cluster_lock.hpp"
 #include "tools/dev/dev_bucket.hpp"
 #include "tools/dev/guardian/control_socket.hpp"

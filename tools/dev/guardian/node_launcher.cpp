@@ -1,7 +1,7 @@
 #include "tools/dev/guardian/node_launcher.hpp"
 
 #include "schema/base/joined.hpp"
-#include "tools/common/program/files.hpp"
+#include "services/common/program/files.hpp"
 #include "tools/dev/dev_sites.hpp"
 
 #include <cerrno>

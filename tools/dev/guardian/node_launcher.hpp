@@ -1,7 +1,7 @@
 // The nodes that a guardian starts: their processes, and with --faults their proxies and controls. Not thread-safe.
 #pragma once
 
-#include "tools/common/program/descriptor.hpp"
+#include "services/common/program/descriptor.hpp"
 #include "tools/dev/faults/node_controls.hpp"
 #include "tools/dev/guardian/proxy.hpp"
 

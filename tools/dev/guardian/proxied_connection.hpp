@@ -3,7 +3,7 @@
 // A cut direction delivers neither bytes nor its end until it is healed, as a network that loses packets would. Never blocks.
 #pragma once
 
-#include "tools/common/program/descriptor.hpp"
+#include "services/common/program/descriptor.hpp"
 #include "tools/dev/guardian/traffic_rules.hpp"
 
 #include <array>

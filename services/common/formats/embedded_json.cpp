@@ -1,0 +1,33 @@
+#include "services/common/formats/embedded_json.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace pessoa::cli {
+
+namespace {
+
+bool looks_like_binary(std::string_view value) {
+  // The name may be written with escapes.
+  if (value.find("base64") == std::string_view::npos && value.find("\\u00") == std::string_view::npos)
+    return false;
+  auto parsed = nlohmann::json::parse(value, nullptr, false);
+  return parsed.is_object() && parsed.size() == 1 && parsed.contains("base64");
+}
+
+} // namespace
+
+bool append_embedded_json(std::string& out, std::string_view value) {
+  constexpr std::string_view first_characters = "{[-0123456789tf";
+  auto begin = value.find_first_not_of(" \t\r\n");
+  if (begin == std::string_view::npos || first_characters.find(value[begin]) == std::string_view::npos)
+    return false;
+  // The parser takes a zero byte for the end of its input.
+  if (value.find('\0') != std::string_view::npos || !nlohmann::json::accept(value)
+      || looks_like_binary(value))
+    return false;
+  for (char c : value)
+    out.push_back(c == '\n' || c == '\r' ? ' ' : c);
+  return true;
+}
+
+} // namespace pessoa::cli

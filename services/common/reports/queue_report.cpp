@@ -1,0 +1,111 @@
+#include "services/common/reports/queue_report.hpp"
+
+#include "schema/base/result.hpp"
+#include "services/common/reports/record_counts.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+json offset_or_null(int64_t offset) { return offset < 0 ? json(nullptr) : json(offset); }
+
+json queue_numbers_as_json(const queue_lag& lag, const client::queue_counts& counts) {
+  return {{"lag", lag.records ? json(*lag.records) : json(nullptr)},
+          {"lagExact", lag.is_exact},
+          {"ready", counts.ready},
+          {"delayed", counts.delayed},
+          {"held", counts.held},
+          {"dying", counts.dying},
+          {"dead", counts.dead},
+          {"expired", counts.expired}};
+}
+
+} // namespace
+
+queue_lag queue_report::lag() const {
+  int64_t records = 0;
+  bool is_exact = true;
+  for (const auto& [at, each] : lags) {
+    if (!each.records) return {};
+    records += *each.records;
+    is_exact = is_exact && each.is_exact;
+  }
+  return {records, is_exact};
+}
+
+client::result<queue_report> measure_queue(const client::cluster& cluster, std::string_view name) {
+  queue_report out;
+  PESSOA_TRY(out.queue, client::queue_admin{cluster}.describe(name));
+  client::partition_ranges unread;
+  for (const auto& each : out.queue.partitions)
+    if (each.lag()) unread[each.at] = {each.next, std::max(each.next, each.high_watermark)};
+  std::map<std::string, std::string> reading;
+  if (const auto level = out.queue.config.find("share.isolation.level"); level != out.queue.config.end())
+    reading["isolation.level"] = level->second;
+  const auto counts = count_records(cluster, unread, reading);
+  for (const auto& each : out.queue.partitions) {
+    auto& lag = out.lags[each.at];
+    if (const auto count = counts.find(each.at); count != counts.end())
+      lag = {each.counts.unfinished() + count->second.records, count->second.is_exact};
+  }
+  return out;
+}
+
+std::vector<client::queue_description> describe_reachable_queues(const client::cluster& cluster) {
+  auto impatient = cluster.settings();
+  if (!impatient.set("default.api.timeout.ms", "3000")) return {};
+  const auto connected = client::cluster::connect(impatient);
+  if (!connected) return {};
+  const client::queue_admin admin{*connected};
+  const auto names = admin.list();
+  if (!names) return {};
+  std::vector<client::queue_description> out;
+  for (const auto& name : *names) {
+    auto queue = admin.describe(name);
+    if (queue) out.push_back(std::move(*queue));
+    if (!queue && queue.error().code == ec::timed_out) break;
+  }
+  return out;
+}
+
+json queue_as_json(const queue_report& report) {
+  const auto& queue = report.queue;
+  json partitions = json::array();
+  for (const auto& each : queue.partitions) {
+    json row{{"topic", each.at.topic},
+             {"partition", each.at.partition},
+             {"start", offset_or_null(each.start)},
+             {"next", offset_or_null(each.next)},
+             {"logStart", offset_or_null(each.log_start)},
+             {"logEnd", offset_or_null(each.high_watermark)}};
+    row.update(queue_numbers_as_json(report.lags.at(each.at), each.counts));
+    partitions.push_back(std::move(row));
+  }
+  json out{{"name", queue.name},
+           {"topics", queue.topics()},
+           {"hiddenTopics", queue.hidden_topics},
+           {"workers", queue.workers}};
+  out.update(queue_numbers_as_json(report.lag(), queue.counts()));
+  out["config"] = queue.config;
+  out["chosenConfig"] = queue.chosen_config;
+  out["partitions"] = std::move(partitions);
+  return out;
+}
+
+json retry_as_json(const client::retry_report& report) {
+  json expired = json::array();
+  for (const auto& each : report.expired)
+    expired.push_back({{"letter", each.letter},
+                       {"topic", each.at.topic},
+                       {"partition", each.at.partition},
+                       {"offset", each.offset}});
+  json out{{"letterTopic", report.letter_topic},
+           {"retried", report.retried},
+           {"expired", std::move(expired)},
+           {"foreign", report.foreign},
+           {"left", report.left}};
+  if (report.deleted > 0) out["deleted"] = report.deleted;
+  return out;
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,198 @@
+#include "services/common/reports/state_json.hpp"
+
+#include "schema/access/scram.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+json text_or_null(const std::string& text) { return text.empty() || text == "off" ? json{} : json(text); }
+
+} // namespace
+
+json cluster_as_json(const client::cluster_info& info) {
+  json nodes = json::array();
+  for (const auto& n : info.nodes)
+    nodes.push_back({{"id", n.id},
+                     {"state", n.state},
+                     {"rpc", text_or_null(n.rpc)},
+                     {"kafka", text_or_null(n.kafka)},
+                     {"rack", text_or_null(n.rack)},
+                     {"voter", n.voter},
+                     {"leaders", n.leaders},
+                     {"replicas", n.replicas},
+                     {"marks", n.marks}});
+  return {{"clusterId", info.cluster_id},
+          {"controller", info.controller},
+          {"nodes", nodes},
+          {"stale", info.controller < 0}};
+}
+
+json health_as_json(const client::cluster_health& h) {
+  return {{"healthy", h.healthy},
+          {"reasons", h.reasons},
+          {"nodesDown", h.nodes_down},
+          {"leaderless", h.leaderless},
+          {"underReplicated", h.under_replicated},
+          {"belowWanted", h.below_wanted},
+          {"notes", h.notes}};
+}
+
+json actor_as_json(int32_t node, const client::actor_info& actor) {
+  json out{{"node", node}, {"role", actor.role}, {"depth", actor.depth}};
+  if (actor.partition) {
+    out["topic"] = actor.partition->topic;
+    out["partition"] = actor.partition->partition;
+  }
+  if (actor.epoch) out["epoch"] = *actor.epoch;
+  if (actor.other_node) out["otherNode"] = *actor.other_node;
+  if (actor.role == "member" || actor.role == "dispatcher") out["group"] = actor.group;
+  if (actor.role == "member") out["count"] = actor.count;
+  return out;
+}
+
+json event_as_json(const client::node_event& e) {
+  auto or_null = [](int32_t number) { return number < 0 ? json{} : json(number); };
+  return {{"time", e.time_ms},
+          {"index", e.index},
+          {"recordedBy", e.recorded_by},
+          {"kind", e.kind},
+          {"node", e.node},
+          {"topic", e.topic.empty() ? json{} : json(e.topic)},
+          {"partition", or_null(e.partition)},
+          {"epoch", or_null(e.epoch)},
+          {"records", e.records},
+          {"text", e.text}};
+}
+
+json moves_as_json(const client::move_report& report) {
+  auto bytes = [](int64_t count) { return count < 0 ? json{} : json(count); };
+  auto text = [](const std::string& words) { return words.empty() ? json{} : json(words); };
+  json moves = json::array(), removals = json::array();
+  for (const auto& move : report.moves)
+    moves.push_back({{"topic", move.at.topic},
+                     {"partition", move.at.partition},
+                     {"replicas", move.replicas},
+                     {"target", move.target},
+                     {"reason", move.reason},
+                     {"waitsFor", text(move.waits_for)},
+                     {"bytesCopied", bytes(move.bytes_copied)},
+                     {"bytesLeft", bytes(move.bytes_left)}});
+  for (const auto& removal : report.removals)
+    removals.push_back(
+        {{"node", removal.node}, {"replicas", removal.replicas}, {"waitsFor", text(removal.waits_for)}});
+  return {
+      {"settled", report.settled()}, {"paused", report.paused}, {"bytesPerSecond", report.bytes_per_second},
+      {"total", report.total},       {"moves", moves},          {"removals", removals}};
+}
+
+size_t replicas_of(const client::topic_info& topic) {
+  size_t most = 0;
+  for (auto& partition : topic.partitions)
+    most = std::max(most, partition.replicas.size());
+  return most;
+}
+
+json mirror_mark_as_json(bool is_restoring) { return {{"promoted", !is_restoring}}; }
+
+json topic_summary_as_json(const client::topic_info& topic) {
+  json out{{"name", topic.name},
+           {"id", topic.id},
+           {"partitions", topic.partitions.size()},
+           {"replicas", replicas_of(topic)}};
+  if (topic.mirror) out["mirror"] = mirror_mark_as_json(topic.restoring);
+  return out;
+}
+
+std::map<std::string, std::string> shown_config(const client::topic_description& found) {
+  auto config = found.topic.config;
+  if (found.chosen_config)
+    if (const auto codec = found.chosen_config->find("compression.type"); codec != found.chosen_config->end())
+      config[codec->first] = codec->second;
+  return config;
+}
+
+json topic_as_json(const client::topic_description& found) {
+  json partitions = json::array();
+  for (auto& p : found.partitions) {
+    partitions.push_back({{"index", p.partition.index},
+                          {"leader", p.partition.leader},
+                          {"epoch", p.partition.epoch},
+                          {"replicas", p.partition.replicas},
+                          {"isr", p.partition.isr},
+                          {"pinned", p.partition.pinned},
+                          {"logStart", p.log_start},
+                          {"highWatermark", p.high_watermark},
+                          {"logEnd", p.log_end}});
+    if (p.local_start > p.log_start) partitions.back()["localStart"] = p.local_start;
+  }
+  json config = json::object();
+  for (auto& entry : shown_config(found))
+    config[entry.first] = entry.second;
+  json origins = json::array();
+  for (const auto& [id, cut, ends, stable_ends] : found.topic.origins)
+    origins.push_back({{"id", id}, {"cut", cut}, {"ends", ends}, {"stableEnds", stable_ends}});
+  json out{{"name", found.topic.name},
+           {"id", found.topic.id},
+           {"origins", origins},
+           {"config", config},
+           {"wantedReplicas", found.topic.wanted_replicas},
+           {"partitions", partitions}};
+  if (found.topic.mirror) out["mirror"] = mirror_mark_as_json(found.topic.restoring);
+  return out;
+}
+
+json transaction_as_json(const client::transaction_info& transaction) {
+  return {{"id", transaction.id},
+          {"state", transaction.state},
+          {"producerId", transaction.producer_id},
+          {"producerEpoch", transaction.producer_epoch},
+          {"timeoutMs", transaction.timeout.count()},
+          {"started", transaction.started_ms ? json(*transaction.started_ms) : json{}}};
+}
+
+json rule_as_json(const access_rule& rule) {
+  return {{"principal", rule.principal},
+          {"permission", rule.deny ? "deny" : "allow"},
+          {"operation", name_of(rule.operation)},
+          {"resource", name_of(rule.kind)},
+          {"name", rule.name},
+          {"prefixed", rule.prefixed},
+          {"host", rule.host}};
+}
+
+json quota_as_json(const quota_change& quota) {
+  const auto typed = [](const std::optional<std::string>& name) {
+    return !name ? json() : json(name->empty() ? "*" : *name);
+  };
+  return {{"user", typed(quota.key.user)},
+          {"clientId", typed(quota.key.client_id)},
+          {"quota", name_of(quota.key.kind)},
+          {"rate", quota.rate}};
+}
+
+json user_as_json(const user_change& user) {
+  std::vector<std::string> mechanisms;
+  for (const auto digest : scram_digests)
+    if (user.verifiers.at(static_cast<size_t>(digest)).value_or(scram_verifier{}).iterations > 0)
+      mechanisms.emplace_back(scram_mechanism(digest));
+  return {{"name", user.name}, {"admin", user.admin == true}, {"mechanisms", mechanisms}};
+}
+
+json members_as_json(const client::group_description& group) {
+  json members = json::array();
+  for (auto& member : group.members) {
+    json parts = json::array();
+    for (auto& part : member.assignment)
+      parts.push_back({{"topic", part.topic}, {"partition", part.partition}});
+    members.push_back(
+        {{"id", member.id}, {"clientId", member.client_id}, {"host", member.host}, {"assignment", parts}});
+  }
+  return members;
+}
+
+json group_summary_as_json(const client::group_info& group) {
+  return {{"id", group.id}, {"state", group.state}, {"protocolType", group.protocol_type}};
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,231 @@
+// pessoa connect check FILE: every problem that `run` would meet, and the statements that mend them.
+#include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
+#include "schema/schema_guard.hpp"
+#include "services/connect/command/description.hpp"
+#include "services/connect/command/verbs.hpp"
+#include "services/connect/runtime/restored_topics.hpp"
+#include "services/connect/runtime/setup.hpp"
+#include "services/connect/runtime/table_topics.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+void add_problem(check_report& report, const result<void>& outcome) {
+  if (!outcome) report.problems.push_back(outcome.error());
+}
+
+void print_report(cli::console& term, const check_report& report, const config_file& config) {
+  std::set<std::string> printed;
+  for (const auto& problem : report.problems) {
+    if (!printed.insert(problem.message).second) continue;
+    term.line("  problem: " + problem.message);
+    if (!problem.hint.empty()) term.line("    " + config.with_path(problem.hint));
+  }
+  for (const auto& note : report.notes)
+    if (printed.insert(note).second) term.line("  note: " + config.with_path(note));
+  if (!report.statements.empty()) term.line("  run in the database, as a superuser or the owner:");
+  for (const auto& statement : report.statements)
+    if (printed.insert(statement).second) term.line("    " + statement + ';');
+  if (report.problems.empty()) term.line("  ok");
+}
+
+// Sources are checked first, and tell the sinks of the file what they would write.
+class checker {
+public:
+  // `cluster` is null if it cannot be reached.
+  checker(const config_file& config, const client::cluster* cluster) : config_(config), cluster_(cluster) {
+    for (const auto& each : config.connectors)
+      if (each->on_bad_record == bad_record_policy::dead_letter)
+        writers_[dead_letter_topic_of(each->name)] = {each->name};
+  }
+
+  // False for a problem.
+  bool check(cli::console& term, const definition& of) {
+    const auto instance = make_connector(
+        with_positions(of, [this](const std::string& name) { return expected_positions(name); }));
+    term.line(of.name + " (" + of.type + "): " + instance->guarantee());
+    term.flush();
+    check_report in_cluster;
+    check_context context;
+    stored_state committed;
+    if (cluster_ != nullptr) {
+      const auto known = describe_connector(*cluster_, of.name);
+      if (known) add_problem(in_cluster, check_former_runs(of, *known));
+      if (!known && known.error().code != ec::not_found) add_problem(in_cluster, known.error());
+      add_problem(in_cluster, check_replicas(of));
+      if (of.is_source()) add_problem(in_cluster, read_positions(of, committed, context));
+      for (const auto& topic : of.topics)
+        add_problem(in_cluster, find_partitions(of, topic, known ? known->group : client::group_description{},
+                                                context, in_cluster));
+    }
+    const auto found =
+        without_exceptions([&]() -> result<check_report> { return instance->check_all(context); });
+    auto report = found ? *found : check_report{.problems = {found.error()}};
+    if (of.is_source()) check_outputs(of, dynamic_cast<const source&>(*instance), committed, report);
+    if (cluster_ != nullptr) check_schemas(of, *instance, committed, report);
+    report.problems.insert(report.problems.end(), in_cluster.problems.begin(), in_cluster.problems.end());
+    report.notes.insert(report.notes.end(), in_cluster.notes.begin(), in_cluster.notes.end());
+    print_report(term, report, config_);
+    return report.problems.empty();
+  }
+
+private:
+  struct writer {
+    std::string name;
+    bool takes_snapshots = false;
+  };
+
+  [[nodiscard]] result<void> check_former_runs(const definition& of, const description& known) const {
+    PESSOA_TRY(const auto state_topic, cluster_->topic(state_topic_of(of.name)));
+    PESSOA_CHECK(check_state_topic(state_topic, known.state, of));
+    return known.group.members.empty() ? result<void>{} : check_same_settings(known.state, of);
+  }
+
+  [[nodiscard]] result<void> check_replicas(const definition& of) const {
+    if (!of.replicas || cluster_->topic(state_topic_of(of.name))) return {};
+    PESSOA_TRY(const auto info, cluster_->info());
+    if (static_cast<size_t>(*of.replicas) <= info.nodes.size()) return {};
+    return blocked(joined("replicas is ", *of.replicas, ", and the number of nodes is ", info.nodes.size()),
+                   "lower replicas, or add nodes");
+  }
+
+  // -- sources ---
+
+  result<void> read_positions(const definition& of, stored_state& committed, check_context& context) const {
+    PESSOA_TRY(committed, read_committed_state(*cluster_, of.name));
+    context.committed = committed.positions;
+    return {};
+  }
+
+  void check_outputs(const definition& of, const source& instance, const stored_state& committed,
+                     check_report& report) {
+    if (instance.takes_snapshots() && config_.keyed_by_value.contains(of.name))
+      report.notes.emplace_back(
+          "the key expression reads value, which a deletion lacks, so deletions are bad records or "
+          "get a wrong key; compute it from key, as in key->>'id'");
+    expected_[of.name] = report.positions;
+    if (report.problems.empty()) complete_sources_.insert(of.name);
+    knows_all_topics_ = knows_all_topics_ && !report.topics.empty();
+    for (const auto& topic : report.topics) {
+      const auto [other, is_first] = writers_.try_emplace(topic, writer{of.name, instance.takes_snapshots()});
+      if (!is_first && other->second.name != of.name
+          && (instance.takes_snapshots() || other->second.takes_snapshots))
+        report.problems.push_back(
+            blocked(joined("connector ", other->second.name, " writes topic ", topic,
+                           " too, and a snapshot's tombstones would delete the other's keys"),
+                    "give each source topics of its own"));
+      if (cluster_ != nullptr) add_problem(report, check_restore(of, topic, committed, report.notes));
+    }
+  }
+
+  result<void> check_restore(const definition& of, const std::string& name, const stored_state& committed,
+                             notes& warnings) const {
+    const auto topic = cluster_->topic(name);
+    if (!topic) return topic.error().code == ec::unknown_topic ? result<void>{} : topic.error();
+    const auto written = committed.written_ids.find(name);
+    const auto written_id = written == committed.written_ids.end() ? "" : written->second;
+    const auto found = cluster_->topic(state_topic_of(of.name));
+    const auto state_topic = found ? *found : client::topic_info{};
+    if (written_id == topic->id && !has_restored_ids(committed, state_topic)) return {};
+    PESSOA_TRY(const auto warning,
+               check_written_topic(of.name, {state_topic, written_id, !committed.positions.empty()}, *topic));
+    if (warning) warnings.push_back(*warning);
+    return {};
+  }
+
+  // -- schemas ---
+
+  void check_schemas(const definition& of, const connector& instance, const stored_state& committed,
+                     check_report& report) const {
+    const auto conversion = of.make_conversion ? of.make_conversion(*cluster_) : nullptr;
+    for (const auto& topic : of.topics) {
+      const auto found = conversion ? conversion->check_input(topic) : notes{};
+      if (!found) return report.problems.push_back(found.error());
+      report.notes.insert(report.notes.end(), found->begin(), found->end());
+    }
+    if (!of.is_source()) return;
+    const bool has_tables = dynamic_cast<const source&>(instance).takes_snapshots();
+    for (const auto& topic : report.topics)
+      add_problem(report, check_output_schemas(conversion.get(), topic, has_tables, committed, report.notes));
+  }
+
+  result<void> check_output_schemas(record_conversion* conversion, const std::string& name, bool has_tables,
+                                    const stored_state& committed, notes& warnings) const {
+    PESSOA_TRY(const auto key_id,
+               conversion != nullptr ? conversion->prepare_output(name) : result<int32_t>{0});
+    const auto topic = cluster_->topic(name);
+    if (!topic) return {}; // check_restore() reports why
+    for (const auto& [setting, value] : topic->config)
+      if (conversion == nullptr && !value.empty()
+          && (setting == key_guard_setting || setting == value_guard_setting))
+        warnings.push_back(joined("topic ", name, " refuses records without a schema id (", setting,
+                                  "), and the connector does not encode"));
+    const auto written = committed.written_ids.find(name);
+    if (!has_tables || written == committed.written_ids.end()) return {};
+    position_changes unused;
+    return table_topics{committed.positions}.note_key_schema(
+        name, key_id, written->second == topic->id || topic->restore_source != 0, unused);
+  }
+
+  // -- sinks ---
+
+  [[nodiscard]] result<positions> expected_positions(const std::string& name) const {
+    const auto found = expected_.find(name);
+    auto out = found == expected_.end() ? positions{} : found->second;
+    if (cluster_ == nullptr || complete_sources_.contains(name)) return out;
+    PESSOA_TRY(auto committed, read_committed_state(*cluster_, name));
+    out.merge(committed.positions);
+    return out;
+  }
+
+  result<void> find_partitions(const definition& of, const std::string& name,
+                               const client::group_description& group, check_context& context,
+                               check_report& report) const {
+    const auto topic = cluster_->topic(name);
+    if (!topic && topic.error().code == ec::unknown_topic) {
+      if (knows_all_topics_ && !writers_.contains(name)) return missing_input(name);
+      report.notes.push_back("topic " + name
+                             + " does not exist yet; the sink waits until a source has created it");
+      return {};
+    }
+    PESSOA_CHECK(topic);
+    PESSOA_TRY(const auto logs, client::admin{*cluster_}.describe_topic(name));
+    for (const auto& log : logs.partitions) {
+      const client::topic_partition at{name, log.partition.index};
+      const auto stored = std::ranges::find(group.offsets, at, &client::group_offset::at);
+      const auto next =
+          stored == group.offsets.end() || stored->committed < 0 ? log.log_start : stored->committed;
+      context.partitions.push_back({as_sinks_know(*topic), at.partition, next > log.log_start ? next : 0});
+      if (!log.error && next < log.log_start)
+        report.problems.push_back(blocked(joined("topic ", name, ", partition ", at.partition, ", offset ",
+                                                 next, " is gone, and was never written"),
+                                          "to begin again at the oldest record: " + reset_command(of.name)));
+    }
+    return {};
+  }
+
+  const config_file& config_;
+  const client::cluster* cluster_;
+  std::map<std::string, writer> writers_;     // by topic
+  std::map<std::string, positions> expected_; // by source
+  std::set<std::string> complete_sources_;    // whose expected positions replace the stored ones
+  bool knows_all_topics_ = true;
+};
+
+} // namespace
+
+int check_connectors(cli::console& term, const command_options& o, const config_file& config) {
+  const auto cluster = connect_as_configured(config, o.connection, term);
+  checker all{config, cluster ? &*cluster : nullptr};
+  bool all_ok = true;
+  for (const auto& each : config.connectors)
+    all_ok = all.check(term, *each) && all_ok;
+  if (!cluster) return cli::fail(term, cluster.error());
+  return all_ok ? cli::exit_ok : cli::exit_failed;
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,86 @@
+// pessoa connect run|check|list|status|snapshot|acknowledge|reset
+#include "services/connect/command/verbs.hpp"
+
+#include <csignal>
+#include <unistd.h>
+
+namespace pessoa::connect {
+
+namespace {
+
+void add_verbs(cli::command root, cli::invocation& inv, const registry& types,
+               const conversion_reader& read_conversion) {
+  root.require_subcommand();
+  const auto o = std::make_shared<command_options>();
+  const auto path = std::make_shared<std::string>();
+  const auto add_with_file = [&](const char* name, const char* about,
+                                 int (*action)(cli::console&, const command_options&, const config_file&)) {
+    auto verb = root.add_subcommand(name, about);
+    verb.add_text("FILE", *path, "The TOML file with the connectors").required();
+    cli::add_connection(verb, o->connection);
+    verb.callback([&inv, &types, &read_conversion, o, path, action] {
+      inv.run = [&term = inv.term, &types, &read_conversion, o, path, action] {
+        const auto config = load_config(*path, types, read_conversion);
+        if (!config) return term.refuse(cli::exit_usage, config.error().message, config.error().hint);
+        for (const auto& warning : config->warnings)
+          term.warn(warning);
+        return action(term, *o, *config);
+      };
+    });
+    return verb;
+  };
+
+  const auto run = add_with_file(
+      "run", "Run connectors until Ctrl-C; processes with the same file share the work", run_connectors);
+  run.add_flag("-e,--exit-at-end", o->ends,
+               "End when the sources, and then the sinks, have caught up; fail when one is blocked");
+  run.add_parsed("--http-listen", o->http_address, parse_host_port, "HOST:PORT for Prometheus");
+
+  add_with_file("check", "Test settings, connections and rights, and change nothing", check_connectors);
+
+  const auto list = root.add_subcommand("list", "All connectors, with the states of their tasks");
+  cli::add_connection(list, o->connection);
+  cli::add_output(list, o->as_json);
+  list.callback([&inv, o] { inv.run = [&term = inv.term, o] { return list_connectors(term, *o); }; });
+
+  const auto status = root.add_subcommand("status", "The tasks of connectors: owner, lag and last error");
+  status.add_text("NAME", o->name, "One connector (all)");
+  cli::add_connection(status, o->connection);
+  cli::add_output(status, o->as_json);
+  status.callback([&inv, o] { inv.run = [&term = inv.term, o] { return show_status(term, *o); }; });
+
+  const auto snapshot = add_with_file(
+      "snapshot", "Make a source send the rows that its topics lack, and tombstones for those that are gone",
+      request_snapshot);
+  snapshot.add_text("NAME", o->name, "The source").required();
+  snapshot.add_texts("--table", o->tables, "One of its tables; may be repeated (all)");
+  snapshot.add_flag("--all-rows", o->all_rows, "Also send the rows that a topic has already");
+
+  const auto acknowledge = add_with_file(
+      "acknowledge", "Let a source go on without the records that its topics have lost", acknowledge_loss);
+  acknowledge.add_text("NAME", o->name, "The source").required();
+
+  const auto reset = add_with_file(
+      "reset", "Forget the positions of a connector without workers, and drop its slot", reset_connector);
+  reset.add_text("NAME", o->name, "The connector").required();
+  reset.add_flag("--yes", o->yes, "Do not ask");
+}
+
+} // namespace
+
+int run_command(int argc, const char* const* argv, const registry& types) {
+  return run_command(argc, argv, types, {});
+}
+
+int run_command(int argc, const char* const* argv, const registry& types,
+                const conversion_reader& read_conversion) {
+  std::signal(SIGPIPE, SIG_IGN);
+  cli::console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, cli::process_environment()};
+  const std::string_view path = argv[0];
+  return cli::run_program(
+      std::string{path.substr(path.rfind('/') + 1)}, "Move records between topics and other systems",
+      [&](cli::command root, cli::invocation& inv) { add_verbs(root, inv, types, read_conversion); },
+      {argv + 1, argv + argc}, term);
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,360 @@
+#define TOML_EXCEPTIONS 0
+#define TOML_ENABLE_FORMATTERS 0
+#include "services/connect/command/config_file.hpp"
+
+#include "schema/base/crc32c.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
+#include "schema/base/text.hpp"
+#include "schema/topic_config.hpp"
+#include "services/common/formats/text_encoding.hpp"
+#include "services/common/program/files.hpp"
+#include "services/common/program/values.hpp"
+#include "services/common/worker/expression_tokens.hpp"
+#include "services/connect/command/expressions.hpp"
+#include "services/connect/command/repeat_setting.hpp"
+#include "services/connect/runtime/stored_state.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <toml++/toml.h>
+
+namespace pessoa::connect {
+
+namespace {
+
+constexpr size_t memory_bytes_min = 1 << 20, file_bytes_max = 4 << 20;
+
+using entries = std::map<std::string, settings::entry>;
+
+error mistake_at(const std::string& path, const toml::source_region& at, const std::string& what,
+                 std::string remedy) {
+  return blocked(joined(path, " line ", at.begin.line, ": ", what), std::move(remedy));
+}
+
+class text_source final : public cli::byte_source {
+public:
+  explicit text_source(std::string_view text) : rest_(text) {}
+  pessoa::result<size_t> read(char* into, size_t size) override {
+    const auto count = rest_.copy(into, size);
+    rest_.remove_prefix(count);
+    return count;
+  }
+
+private:
+  std::string_view rest_;
+};
+
+// From UTF-8 or UTF-16, with or without a byte-order mark.
+result<std::string> read_text(const std::string& path) {
+  std::error_code unknown;
+  if (const auto size = std::filesystem::file_size(path, unknown); !unknown && size > file_bytes_max)
+    return blocked(path + " is too large to be a file of connectors",
+                   "give the TOML file; examples/connect has some");
+  const auto raw = cli::read_file(path);
+  if (!raw) return blocked(raw.error().message, "give a TOML file that this user can read");
+  text_source bytes{*raw};
+  cli::utf8_source decoded{bytes};
+  std::string text(2 * raw->size() + 1, '\0');
+  for (size_t size = 0;;) {
+    const auto count = decoded.read(text.data() + size, text.size() - size);
+    if (!count) return blocked(path + ": " + count.error().message, "save it as UTF-8");
+    size += *count;
+    if (*count > 0) continue;
+    text.resize(size);
+    break;
+  }
+  if (!is_utf8(text)) return blocked(path + " is not UTF-8: " + cli::name_encoding(text), "save it as UTF-8");
+  return text;
+}
+
+std::optional<secret> secret_in(const toml::table& table, const std::string& path) {
+  if (table.size() != 1) return std::nullopt;
+  if (const auto* name = table.get_as<std::string>("env"))
+    return secret{secret::place::variable, name->get()};
+  if (const auto* name = table.get_as<std::string>("file"))
+    return secret{secret::place::file, std::filesystem::absolute(path).parent_path() / name->get()};
+  return std::nullopt;
+}
+
+void flatten(const toml::table& table, const std::string& prefix, const std::string& path, entries& into) {
+  for (const auto& [key, node] : table) {
+    settings::entry made{{}, node.source().begin.line};
+    const auto name = prefix + std::string{key.str()};
+    const auto* nested = node.as_table();
+    const auto hidden = nested != nullptr ? secret_in(*nested, path) : std::nullopt;
+    if (nested != nullptr && !hidden) {
+      flatten(*nested, name + '.', path, into);
+      continue;
+    }
+    if (hidden) made.value = *hidden;
+    if (const auto* text = node.as_string()) made.value = text->get();
+    if (const auto* number = node.as_integer()) made.value = number->get();
+    if (const auto* flag = node.as_boolean()) made.value = flag->get();
+    if (const auto* list = node.as_array();
+        list != nullptr && (list->empty() || list->is_homogeneous(toml::node_type::string))) {
+      auto& texts = made.value.emplace<std::vector<std::string>>();
+      for (const auto& each : *list)
+        texts.push_back(each.as_string()->get());
+    }
+    into[name] = std::move(made);
+  }
+}
+
+// None: a secret.
+std::optional<std::string> plain_text(const settings::entry& given) {
+  if (const auto* text = std::get_if<std::string>(&given.value)) return *text;
+  if (const auto* number = std::get_if<int64_t>(&given.value)) return std::to_string(*number);
+  if (const auto* flag = std::get_if<bool>(&given.value)) return *flag ? "true" : "false";
+  if (const auto* list = std::get_if<std::vector<std::string>>(&given.value)) return cli::join(*list, "\n");
+  return std::nullopt;
+}
+
+// Workers may differ in how they reach the other system, and in their tuning.
+std::map<std::string, uint32_t> routing_digest(const entries& given) {
+  std::set<std::string> local{"url",        "user",          "access_key", "ca_file",  "headers",
+                              "addressing", "on_bad_record", "truncate",   "interval", "object_size",
+                              "object_age", "partitions",    "replicas"};
+  // Other types may have settings of these names, whose checksums are stored.
+  if (const auto type = given.find("type"); type != given.end() && plain_text(type->second) == "s3")
+    local.insert({"credentials_from", "profile", "encryption", "kms_key"});
+  std::map<std::string, uint32_t> digest;
+  for (const auto& [key, each] : given)
+    if (const auto text = plain_text(each); text && !local.contains(key.substr(0, key.find('.'))))
+      digest[key] = crc32c(as_bytes(*text));
+  return digest;
+}
+
+std::optional<int32_t> optional_count(settings& given, const std::string& key, int64_t max) {
+  return given.has(key) ? std::optional{static_cast<int32_t>(given.number(key, 1, 1, max))} : std::nullopt;
+}
+
+// The maker gets a copy of the settings for each object. `first`: the object that has checked them.
+template <class Connector>
+result<std::function<std::unique_ptr<Connector>()>>
+find_maker(const std::map<std::string, std::function<std::unique_ptr<Connector>(settings&)>>& types,
+           settings& given, std::unique_ptr<Connector>& first) {
+  std::vector<std::string> names;
+  names.reserve(types.size());
+  for (const auto& [name, make] : types)
+    names.push_back(name);
+  const auto type = types.find(given.text("type", ""));
+  if (type == types.end()) {
+    for (const auto& [key, each] : given.entries())
+      static_cast<void>(given.has(key));
+    given.refuse("type", names.empty() ? "has no known value in this program"
+                                       : "must be one of " + cli::join(names, ", "));
+    return given.verdict().error();
+  }
+  first = type->second(given);
+  return std::function<std::unique_ptr<Connector>()>{[make = type->second, given] {
+    auto copy = given;
+    return make(copy);
+  }};
+}
+
+// Whether a key's later record may replace its earlier one.
+bool keeps_rows(const definition& of) {
+  return of.type.ends_with(" postgres") || of.type == "sink elasticsearch";
+}
+
+bool only_appends(const definition& of) { return of.type.ends_with(" file") || of.type == "sink s3"; }
+
+void warn_of_stale_rows(const definition& of, settings& given, config_file& out) {
+  if (!given.has("where") || given.flag("delete_unmatched")
+      || !cli::find_column_uses(given.text("where")).reads_value)
+    return;
+  const auto warning = joined(of.name,
+                              ": where reads value, so a row that changes and stops matching is not deleted, "
+                              "and keeps its last values; ",
+                              only_appends(of) || given.has("key") ? "" : "set delete_unmatched = true, or ",
+                              "filter only by members that never change");
+  if (keeps_rows(of))
+    out.warnings.push_back(warning);
+  else
+    out.table_warnings[of.name] = warning;
+}
+
+result<definition> define(settings given, const std::string& section, const registry& types,
+                          const conversion_reader& read_conversion, std::vector<std::string>& warnings) {
+  definition out{given.name(), section + ' ' + given.text("type", ""), routing_digest(given.entries())};
+  if (section == "source") {
+    std::unique_ptr<source> first;
+    PESSOA_TRY(out.make_source, find_maker(types.sources, given, first));
+    out.tasks = first->tasks();
+    out.partitions = optional_count(given, "partitions", 10'000);
+  } else {
+    std::unique_ptr<sink> first;
+    PESSOA_TRY(out.make_sink, find_maker(types.sinks, given, first));
+    out.topics = given.texts("topics");
+  }
+  for (const auto& topic : out.topics) {
+    if (const auto valid = check_topic_name(topic); !valid)
+      given.refuse("topics", "has a wrong name: " + valid.error().message);
+    if (topic == state_topic_of(out.name) || topic == dead_letter_topic_of(out.name))
+      given.refuse("topics", "has a topic that this connector writes");
+  }
+  out.replicas = optional_count(given, "replicas", 100);
+  const auto policy = given.choice("on_bad_record", {"stop", "skip", "dead-letter"});
+  out.on_bad_record = policy == "stop"   ? bad_record_policy::stop
+                      : policy == "skip" ? bad_record_policy::skip
+                                         : bad_record_policy::dead_letter;
+  out.transform = read_expressions(given, warnings);
+  if (given.flag("delete_unmatched") && only_appends(out))
+    given.refuse("delete_unmatched", "needs a connector that deletes by key, and this one only appends");
+  if (!out.is_source()) out.make_repeat_filter = read_repeat_setting(given);
+  if (read_conversion) {
+    out.make_conversion = read_conversion(given, out.is_source());
+    std::erase_if(out.digest, [](const auto& entry) { return entry.first.starts_with("registry."); });
+  }
+  PESSOA_CHECK(given.verdict());
+  return out;
+}
+
+// The type becomes part of the connector's stored state, so all its spellings must end as one.
+template <class Makers>
+void respell_type(entries& given, const Makers& known) {
+  const auto entry = given.find("type");
+  auto* type = entry == given.end() ? nullptr : std::get_if<std::string>(&entry->second.value);
+  if (type == nullptr || known.contains(*type)) return;
+  auto usual = lower_case(*type);
+  if (usual == "postgresql") usual = "postgres";
+  if (known.contains(usual)) *type = usual;
+}
+
+result<void> add_connectors(const std::string& path, const std::string& section, const toml::node& node,
+                            const registry& types, const conversion_reader& read_conversion,
+                            config_file& out) {
+  const auto remedy = "begin each connector with [" + section + ".NAME]";
+  if (!node.is_table())
+    return mistake_at(path, node.source(), section + " is not a table of connectors", remedy);
+  for (const auto& [key, body] : *node.as_table()) {
+    const std::string name{key.str()};
+    if (!body.is_table())
+      return mistake_at(path, body.source(), pessoa::quoted(name) + " belongs to no connector", remedy);
+    if (!is_connector_name(name))
+      return mistake_at(path, body.source(), pessoa::quoted(name) + " cannot be a connector's name",
+                        joined("use up to ", connector_name_bytes_max, " letters, digits, '_' and '-'"));
+    if (std::ranges::any_of(out.connectors, [&](const auto& other) { return other->name == name; }))
+      return mistake_at(path, body.source(), "a source is called " + name + " too",
+                        "give each connector a name of its own");
+    entries given;
+    flatten(*body.as_table(), "", path, given);
+    if (section == "source")
+      respell_type(given, types.sources);
+    else
+      respell_type(given, types.sinks);
+    settings own{path, section, name, std::move(given)};
+    PESSOA_TRY(auto made, define(own, section, types, read_conversion, out.warnings));
+    if (own.has("key") && cli::find_column_uses(own.text("key")).reads_value) out.keyed_by_value.insert(name);
+    warn_of_stale_rows(made, own, out);
+    out.connectors.push_back(std::make_shared<definition>(std::move(made)));
+  }
+  return {};
+}
+
+result<void> add_worker_setting(const std::string& path, const std::string& key, const toml::node& node,
+                                config_file& out) {
+  const auto text = node.value<std::string>();
+  const auto* plain = node.as_integer();
+  if (const auto amount =
+          cli::parse_amount(plain != nullptr ? std::to_string(plain->get()) : text.value_or(""), "a size");
+      key == "memory" && amount && *amount >= memory_bytes_min) {
+    out.memory_bytes = *amount;
+  } else if (key == "memory" && text && !amount) {
+    return mistake_at(path, node.source(), "memory: " + amount.error().message, R"(write memory = "64MiB")");
+  } else if (key == "bootstrap" && text) {
+    out.bootstrap = text;
+  } else if (key == "client" && node.is_table()) {
+    entries given;
+    flatten(*node.as_table(), "", path, given);
+    for (const auto& [name, each] : given) {
+      const auto* hidden = std::get_if<secret>(&each.value);
+      PESSOA_TRY(const auto value,
+                 hidden != nullptr ? hidden->reveal() : result<std::string>{plain_text(each).value_or("")});
+      out.client_settings[name] = value;
+      if (const auto set = client::settings{}.set(name, value); !set)
+        return blocked(joined(path, " line ", each.line, ": ", set.error().message),
+                       "docs/reference/client-settings.md lists the client's settings");
+    }
+  } else {
+    return mistake_at(
+        path, node.source(), pessoa::quoted(key) + " is unknown, or has a wrong value",
+        R"(a file has [source.NAME], [sink.NAME] and [client]; above them, bootstrap = "HOST:PORT" and memory = "64MiB" (1MiB or more))");
+  }
+  return {};
+}
+
+} // namespace
+
+std::string config_file::with_path(std::string text) const {
+  constexpr std::string_view placeholder = "FILE";
+  if (path.empty()) return text;
+  const auto word = shell_word(path);
+  for (const auto* verb : {"reset", "snapshot", "acknowledge"}) {
+    const auto command = joined("pessoa connect ", verb, ' '), wanted = joined(command, placeholder, ' ');
+    for (auto at = text.find(wanted); at != std::string::npos; at = text.find(wanted, at + 1)) {
+      const auto name_at = at + wanted.size();
+      const auto name = text.substr(name_at, text.find_first_of(" ;,'\n", name_at) - name_at);
+      if (std::ranges::count(connectors, name, &definition::name) > 0)
+        text.replace(at + command.size(), placeholder.size(), word);
+    }
+  }
+  return text;
+}
+
+error config_file::with_path(error why) const {
+  why.hint = with_path(std::move(why.hint));
+  return why;
+}
+
+result<config_file> load_config(const std::string& path, const registry& types,
+                                const conversion_reader& read_conversion) {
+  PESSOA_TRY(const auto text, read_text(path));
+  const auto parsed = toml::parse(text);
+  if (!parsed)
+    return mistake_at(path, parsed.error().source(), "not TOML: " + std::string{parsed.error().description()},
+                      "strings need straight quotes; those with backslashes need 'single' ones");
+  config_file out;
+  std::error_code failure;
+  if (!path.starts_with("/dev/") && std::filesystem::is_regular_file(path, failure))
+    out.path = std::filesystem::absolute(path, failure).string();
+  for (const auto& [key, node] : parsed.table())
+    if (key != "source" && key != "sink")
+      PESSOA_CHECK(add_worker_setting(path, std::string{key.str()}, node, out));
+  for (const auto* section : {"source", "sink"})
+    if (const auto* node = parsed.table().get(section))
+      PESSOA_CHECK(add_connectors(path, section, *node, types, read_conversion, out));
+  if (out.connectors.empty())
+    return blocked(path + " has no connector",
+                   "add a [source.NAME] or a [sink.NAME]; docs/connect.md has recipes");
+  return out;
+}
+
+result<client::cluster> connect_as_configured(const config_file& config, cli::connection_options flags,
+                                              cli::console& term) {
+  if (!flags.bootstrap && !flags.profile) flags.bootstrap = config.bootstrap;
+  PESSOA_TRY(const auto where, cli::resolve(flags, term));
+  auto given = cli::settings_for(where);
+  // Readers wait so long for the transaction of a dead worker that nobody replaces.
+  PESSOA_CHECK(given.set("transaction.timeout.ms", "10000"));
+  PESSOA_CHECK(given.set_all(config.client_settings));
+  return client::cluster::connect(given);
+}
+
+definition with_positions(definition of, const position_reader& read) {
+  if (of.is_source()) return of;
+  of.make_sink = [make = of.make_sink, read] {
+    auto made = make();
+    made->use_positions(read);
+    return made;
+  };
+  return of;
+}
+
+std::unique_ptr<connector> make_connector(const definition& of) {
+  if (of.is_source()) return of.make_source();
+  return of.make_sink();
+}
+
+} // namespace pessoa::connect

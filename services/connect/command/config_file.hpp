@@ -1,0 +1,43 @@
+// The TOML file of a worker: its connectors, checked as far as that needs no connection.
+#pragma once
+
+#include "pessoa/connect.hpp"
+#include "services/common/program/connection.hpp"
+#include "services/connect/runtime/definition.hpp"
+
+namespace pessoa::connect {
+
+struct config_file {
+  std::vector<std::shared_ptr<const definition>> connectors; // sources first
+  std::optional<std::string> bootstrap;
+  size_t memory_bytes = 64 << 20;
+  std::map<std::string, std::string> client_settings;
+  std::set<std::string> keyed_by_value; // connectors whose `key` expression reads `value`
+  std::vector<std::string> warnings;
+  std::map<std::string, std::string>
+      table_warnings; // by sink; for one that turns out to read a compacted topic
+  std::string path;   // absolute; empty if it cannot be read again
+
+  // Connectors write FILE into the commands that they advise. This puts the path there, for those that the file has.
+  [[nodiscard]] std::string with_path(std::string text) const;
+  [[nodiscard]] error with_path(error why) const;
+};
+
+// Reads the settings for schemas. A program that has none leaves their names to its connectors.
+using conversion_reader = std::function<conversion_maker(settings& given, bool is_source)>;
+
+// Errors, with the line: invalid_config; those of reading the file.
+result<config_file> load_config(const std::string& path, const registry& types,
+                                const conversion_reader& read_conversion);
+
+// Flags win over the file's `bootstrap`, and that over the environment.
+result<client::cluster> connect_as_configured(const config_file& config, cli::connection_options flags,
+                                              cli::console& term);
+
+// The same connector; if it is a sink, its objects get `read` when they are made.
+definition with_positions(definition of, const position_reader& read);
+
+// An object for check() or reset().
+std::unique_ptr<connector> make_connector(const definition& of);
+
+} // namespace pessoa::connect

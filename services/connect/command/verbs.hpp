@@ -1,0 +1,29 @@
+// The verbs of `pessoa connect`. Each returns the exit status.
+#pragma once
+
+#include "schema/host_port.hpp"
+#include "services/connect/command/config_file.hpp"
+
+namespace pessoa::connect {
+
+struct command_options {
+  cli::connection_options connection;
+  std::string name; // of a connector
+  std::vector<std::string> tables;
+  std::optional<host_port> http_address;
+  bool ends = false, yes = false, as_json = false, all_rows = false;
+};
+
+// run_command() for a program that knows schemas.
+int run_command(int argc, const char* const* argv, const registry& types,
+                const conversion_reader& read_conversion);
+
+int run_connectors(cli::console& term, const command_options& o, const config_file& config);
+int check_connectors(cli::console& term, const command_options& o, const config_file& config);
+int reset_connector(cli::console& term, const command_options& o, const config_file& config);
+int request_snapshot(cli::console& term, const command_options& o, const config_file& config);
+int acknowledge_loss(cli::console& term, const command_options& o, const config_file& config);
+int list_connectors(cli::console& term, const command_options& o);
+int show_status(cli::console& term, const command_options& o);
+
+} // namespace pessoa::connect

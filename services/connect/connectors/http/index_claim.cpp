@@ -1,0 +1,187 @@
+#include "services/connect/connectors/http/index_claim.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
+#include "services/connect/connectors/findings.hpp"
+#include "services/connect/runtime/definition.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+// Earlier releases compare the claim as a whole, so all else stands beside it.
+constexpr const char* claim_member = "pessoa";
+constexpr const char* sink_member = "pessoa_sink";
+constexpr const char* no_keys_remedy = R"(; if no record needs its key as an id, set key = "NULL")";
+
+cli::json claim_of(const client::topic_info& topic) {
+  return {{"topic", topic.name}, {"id", topic.id}, {"partitions", topic.partitions.size()}};
+}
+
+cli::json meta_of(const search_index& index) {
+  const auto& meta = index.at("/mappings/_meta");
+  return meta.is_object() ? meta : cli::json::object();
+}
+
+// After a rollover, only the older indexes of an alias have it.
+std::optional<std::string> find_short_ids(const search_index& index, const std::string& topic) {
+  const auto path = joined("/mappings/_meta/", sink_member, "/shortIds/", topic);
+  if (const auto& own = index.at(path); own.is_string()) return own.get<std::string>();
+  for (const auto& member : index.members)
+    if (const auto& found = member_at(member, path); found.is_string()) return found.get<std::string>();
+  return std::nullopt;
+}
+
+bool is_or_was(const client::topic_info& topic, const std::string& id) {
+  return !id.empty()
+         && (id == topic.id || std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0);
+}
+
+const std::string& first_id_of(const client::topic_info& topic) {
+  return topic.origins.empty() ? topic.id : topic.origins.back().id;
+}
+
+} // namespace
+
+std::string index_claim::id_without_key(const sink_partition& of, int64_t offset) const {
+  const auto& topic_id = of.topic_id_at(offset);
+  return joined(of.topic.name, '-', topic_id == short_ids_for_ ? "" : topic_id + '-', of.index, '-', offset);
+}
+
+error index_claim::deleted() const {
+  return blocked("index " + name_ + " does not exist, but the sink has already passed records",
+                 "to index all records, stop the workers and run " + reset_command(connector_)
+                     + "; to go on without the earlier ones, create the index");
+}
+
+result<search_index> index_claim::find_or_create() {
+  PESSOA_TRY(auto found, client_.find(name_));
+  if (found) return std::move(*found);
+  if (resumes_) return deleted();
+  PESSOA_CHECK(client_.create(name_));
+  PESSOA_TRY(found, client_.find(name_));
+  if (found) return std::move(*found);
+  return unavailable("index " + name_ + " was created, and cannot be found");
+}
+
+// Returns the _meta with the topic in it. A sink that resumes in an index without it was run by an earlier release.
+result<cli::json> index_claim::register_topic(search_index& index, const client::topic_info& topic,
+                                              notes& warnings) {
+  auto short_ids = find_short_ids(index, topic.name);
+  std::optional<bool> is_foreign;
+  if (!short_ids && short_ids_for_ && (index.is_alias() || index.at("/settings/index/uuid") == uuid_))
+    short_ids = short_ids_for_;
+  if (!short_ids) {
+    const auto counted = client_.has_documents(name_);
+    if (!counted && counted.error().code != ec::denied) return counted.error();
+    const bool has_documents = !counted || *counted;
+    // Another worker registers before it writes a document.
+    PESSOA_TRY(index, find_or_create());
+    short_ids = find_short_ids(index, topic.name);
+    if (!short_ids) {
+      const auto before = meta_of(index);
+      const bool is_claimed = before.contains(claim_member);
+      const bool has_run = resumes_ || is_or_was(topic, text_at(before, joined('/', claim_member, "/id")));
+      short_ids = has_run && has_documents && !short_ids_for_ ? first_id_of(topic) : "";
+      if (has_run || !before.contains(sink_member)) is_foreign = has_documents && !has_run && !is_claimed;
+      if (resumes_ && !is_claimed && (!has_documents || short_ids_for_))
+        warnings.push_back("index " + name_ + " is new, and lacks the records of topic " + topic.name
+                           + " that the sink has passed; to index all, stop the workers and run "
+                           + reset_command(connector_));
+    }
+  }
+  auto meta = meta_of(index);
+  auto& own = meta[sink_member];
+  if (!own.is_object() || !member_at(own, "/shortIds").is_object())
+    own = {{"foreign", false}, {"shortIds", cli::json::object()}};
+  if (is_foreign) own["foreign"] = *is_foreign;
+  own["shortIds"][topic.name] = *short_ids;
+  return meta;
+}
+
+// Versions of one key compare only within one partition of one topic, and within one index.
+result<void> index_claim::check_keys(const search_index& index, const cli::json& meta,
+                                     const client::topic_info& topic) {
+  const auto wanted = claim_of(topic);
+  const auto claim = meta.value(claim_member, cli::json{});
+  if (index.is_alias() && (claim.is_null() || index.members.size() > 1))
+    return blocked(
+        name_ + " is an alias, so updates and deletions of records with keys could miss their documents",
+        std::string{"give the name of an index"} + no_keys_remedy);
+  if (claim.is_null()) {
+    if (member_at(meta, joined('/', sink_member, "/foreign")) != true) return {};
+    PESSOA_TRY(const bool has_documents, client_.has_documents(name_));
+    if (!has_documents) return {};
+    return blocked(
+        "index " + name_
+            + " has documents that the sink has not written, whose versions could keep records with keys out",
+        std::string{"choose a new index"} + no_keys_remedy);
+  }
+  if (const auto id = text_at(claim, "/id"); id != topic.id && is_or_was(topic, id))
+    return blocked("index " + name_ + " has the keys of topic " + topic.name
+                       + " from before its restore, and may be ahead of it: it stores no offsets",
+                   "if the sink has not run since the backup, remove \"pessoa\" from the _meta of the "
+                   "index's mapping; otherwise choose a new index, and run pessoa connect reset");
+  if (nlohmann::json(claim) == nlohmann::json(wanted)) return {};
+  return blocked("index " + name_ + " has the keys of " + cli::print(claim)
+                     + ", whose offsets do not compare with those of " + cli::print(wanted),
+                 "give each topic an index of its own; after a topic was recreated or has got more "
+                 "partitions, choose a new one, and run pessoa connect reset");
+}
+
+// Earlier releases needed no right but to write for records without keys. Such a sink goes on with the ids that it has used.
+result<void> index_claim::prepare(const client::topic_info& topic, bool has_keys, notes& warnings) {
+  const auto tolerate = [&](const error& why, const std::string& short_ids) -> result<void> {
+    if (why.code != ec::denied || has_keys || !resumes_) return why;
+    warnings.push_back(why.message + "; without that right, the sink blocks when its topic is created again");
+    if (!short_ids_for_) short_ids_for_ = short_ids;
+    return {};
+  };
+  auto index = find_or_create();
+  if (!index) return tolerate(index.error(), first_id_of(topic));
+  PESSOA_TRY(auto meta, register_topic(*index, topic, warnings));
+  target_ = index->target;
+  uuid_ = text_at(index->at("/settings/index"), "/uuid");
+  has_pipeline_ = !index->pipelines().empty();
+  if (has_keys) {
+    PESSOA_CHECK(check_keys(*index, meta, topic));
+    meta[claim_member] = claim_of(topic);
+  }
+  const auto short_ids = text_at(meta, joined('/', sink_member, "/shortIds/", topic.name));
+  if (nlohmann::json(meta) != nlohmann::json(meta_of(*index)))
+    if (const auto stored = client_.store_meta(*index, meta); !stored)
+      return tolerate(stored.error(), short_ids);
+  short_ids_for_ = short_ids;
+  return {};
+}
+
+void index_claim::check(const client::topic_info& topic, bool may_have_keys, check_report& report) {
+  auto found = client_.find(name_);
+  if (!found && found.error().code == ec::denied && resumes_) return add_note(report, found.error().message);
+  if (!add_problem(report, found)) return;
+  auto& index = *found;
+  if (!index && resumes_) add_problem(report, result<void>{deleted()});
+  if (!index && !resumes_) add_note(report, "index " + name_ + " does not exist, and will be created");
+  if (!index) return;
+  client_.check(*index, report);
+  if (index->at("/settings/index/verified_before_close") == "true") return;
+  notes warnings;
+  const auto meta = register_topic(*index, topic, warnings);
+  for (const auto& warning : warnings)
+    add_note(report, warning);
+  if (!add_problem(report, meta) || !may_have_keys) return;
+  // A sink that has run without claiming the index has seen no key so far.
+  const auto keys = check_keys(*index, *meta, topic);
+  const bool is_claimed =
+      std::any_of(index->members.begin(), index->members.end(), [](const cli::json& member) {
+        return member_at(member, "/mappings/_meta").contains(claim_member);
+      });
+  if (!keys && resumes_ && !is_claimed)
+    add_note(report, "a record with a key would block the sink: " + keys.error().message);
+  else
+    add_problem(report, keys);
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,19 @@
+// The column types of a source's table in the sink's database.
+#pragma once
+
+#include "services/connect/connectors/postgres/table_description.hpp"
+#include "services/connect/connectors/postgres/target_table.hpp"
+
+namespace pessoa::connect {
+
+// Replaces each type by this server's name for it, or by the fallback if it has no such type. The results may stand in a statement.
+// Not within a transaction.
+result<table_description> with_local_types(pg_connection& server, table_description described);
+
+// Whether the target stores each value of the source's column unchanged, or else refuses it.
+bool keeps_values(const target_table::column& target, const table_description::column& source);
+
+// Whether both are integers or both are strings, and the target has room for every value of the source's column.
+bool is_wide_enough(const target_table::column& target, const table_description::column& source);
+
+} // namespace pessoa::connect

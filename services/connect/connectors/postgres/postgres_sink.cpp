@@ -1,0 +1,503 @@
+// Upserts and deletions. Each transaction first moves the partition's row of pessoa_offsets, which fences a worker that is late.
+#include "client/scan.hpp"
+#include "client/worker/remedy.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
+#include "schema/row_headers.hpp"
+#include "services/common/program/values.hpp"
+#include "services/connect/connectors/built_in.hpp"
+#include "services/connect/connectors/postgres/capture_rules.hpp"
+#include "services/connect/connectors/postgres/column_types.hpp"
+#include "services/connect/connectors/postgres/offsets_table.hpp"
+#include "services/connect/connectors/postgres/pgoutput.hpp"
+#include "services/connect/connectors/postgres/row_writer.hpp"
+#include "services/connect/runtime/appending_sink.hpp"
+#include "services/connect/runtime/stored_state.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+// A source creates a topic shortly before it commits the description.
+constexpr std::chrono::seconds description_wait{3};
+// Of looking at a table that others change at the same time.
+constexpr int rounds_max = 5;
+
+using captured_row::header_of;
+
+bool is_from_snapshot(const client::received& record) { return header_of(record, "op") == "snapshot"; }
+
+// A snapshot does not repeat tombstones, so they have no successor.
+std::set<size_t> superseded_records(const sink_batch& batch, const table_description& source) {
+  std::set<size_t> out;
+  for (size_t i = 0; i < batch.records.size(); ++i)
+    if (const auto position = pgoutput::parse_lsn(header_of(batch.records[i], "lsn"));
+        batch.records[i].value && position && *position < source.superseded_before)
+      out.insert(i);
+  return out;
+}
+
+bool has_tombstones(const sink_batch& batch) {
+  return std::ranges::any_of(batch.records, [](const client::received& record) { return !record.value; });
+}
+
+// All problems of a table in one error.
+error as_one_error(const check_report& report) {
+  std::vector<std::string> messages, remedies;
+  for (const auto& problem : report.problems) {
+    messages.push_back(problem.message);
+    if (!problem.hint.empty()) remedies.push_back(problem.hint);
+  }
+  if (!report.statements.empty()) remedies.push_back("run: " + cli::join(report.statements, "; "));
+  return blocked(cli::join(messages, "; "), cli::join(remedies, "; "));
+}
+
+class postgres_sink final : public appending_sink {
+public:
+  explicit postgres_sink(settings& given)
+      : name_(given.name()), login_(given), topics_(given.texts("topics")),
+        source_(given.text("source", "")), rules_{given.flag("create"), given.flag("allow_rounding")},
+        stops_(given.text("on_bad_record", "stop") == "stop"),
+        warns_of_rounding_(source_.empty() && !given.has("allow_rounding")),
+        decoded_(read_decoded_parts(given)) {
+    if (rules_.creates && source_.empty())
+      given.refuse("create", "needs source, the connector that describes the tables");
+    if (given.has("source") && !is_connector_name(source_))
+      given.refuse("source", "must be the NAME of a [source.NAME]");
+    if (given.has("source") && given.has("value"))
+      given.refuse("value", "cannot be combined with source, which describes the unchanged records");
+    if (!given.has("table") && !source_.empty()) return;
+    pattern_ = given.text("table");
+    for (const auto& topic : topics_)
+      if (const auto table = table_for_topic(*pattern_, topic); !table)
+        given.refuse("table", table.error().message);
+  }
+
+  [[nodiscard]] std::string guarantee() const override { return "exactly once"; }
+  void use_positions(const position_reader& read) override { read_positions_ = read; }
+  sink_events take_events() override { return std::exchange(events_, {}); }
+
+  check_report check_all(const check_context& context) override {
+    if (const auto connected = connect(); !connected) return {.problems = {connected.error()}};
+    check_report all;
+    for (const auto& topic : topics_)
+      if (const auto checked = check_topic(topic, context, all); !checked)
+        all.problems.push_back(checked.error());
+    return all;
+  }
+
+  result<notes> reset() override {
+    PESSOA_CHECK(connect());
+    PESSOA_TRY(const auto schemas, find_schemas());
+    notes done;
+    for (const auto& schema : schemas) {
+      offsets_table offsets{*server_, schema, name_};
+      PESSOA_CHECK(offsets.forget());
+      done.push_back("its rows of " + offsets.name() + " are gone; the tables keep their rows");
+    }
+    return done;
+  }
+
+  result<std::optional<int64_t>> open(const sink_partition& partition) override {
+    return or_disconnect(read_offset(partition));
+  }
+  result<rejections> write(const sink_batch& batch) override { return or_disconnect(store(batch)); }
+  result<bool> appends(const sink_partition& partition) override {
+    auto& to = targets_[partition.topic.name];
+    PESSOA_CHECK(connect());
+    PESSOA_CHECK(or_disconnect(prepare(partition, to)));
+    return !to.table.has_key();
+  }
+  result<std::string> how_to_empty(const sink_partition& partition) override {
+    PESSOA_TRY(const bool ignores_keys, appends(partition));
+    if (ignores_keys) return std::string{};
+    return joined("empty its table with 'TRUNCATE ", targets_[partition.topic.name].table.name, "'",
+                  topics_.size() > 1 ? " and its other tables likewise" : "");
+  }
+
+private:
+  using clock = pg_connection::clock;
+
+  struct target {
+    std::string stored_description;
+    std::optional<table_description> source; // with local types
+    target_table table;
+    bool is_ready = false, has_rounded = false;
+    // By partition: lower offsets existed when the description was read, and when a refusal had the catalogue read.
+    std::map<int32_t, int64_t> described_until, surveyed_until;
+    topic_findings findings;
+    std::optional<clock::time_point> undescribed_since;
+  };
+
+  template <class T>
+  result<T> or_disconnect(result<T> outcome) {
+    if (!outcome) server_.reset();
+    return outcome;
+  }
+
+  // A paused worker must not keep its successor waiting for its locks.
+  result<void> connect() {
+    if (server_) return {};
+    PESSOA_TRY(auto server, pg_connection::open(login_, false));
+    PESSOA_CHECK(server.query("SET idle_in_transaction_session_timeout = '10s'; SET "
+                              "default_transaction_isolation = 'read committed'; SET jit = off"));
+    server_ = std::make_unique<pg_connection>(std::move(server));
+    return {};
+  }
+
+  offsets_table offsets_of(const target& to) { return {*server_, to.table.place.schema, name_}; }
+
+  // -- the table of a topic ---
+
+  // Error: not_found, if the source has stored none.
+  result<std::string> read_description(const std::string& topic) {
+    PESSOA_TRY(auto stored, read_positions_(source_));
+    const auto found = stored.find(table_description::position_key(topic));
+    if (found != stored.end()) return std::move(found->second);
+    return client::with_remedy(ec::not_found,
+                               "connector " + source_ + " has not described the table of topic " + topic,
+                               "source must name the PostgreSQL source that writes the topic, and that "
+                               "source must be able to run, and have no value or key expression");
+  }
+
+  result<bool> is_description_current(const std::string& topic, const target& to) {
+    if (source_.empty()) return true;
+    const auto stored = read_description(topic);
+    if (!stored && stored.error().code != ec::not_found) return stored.error();
+    return stored && *stored == to.stored_description;
+  }
+
+  result<void> describe(const std::string& topic, target& to) {
+    if (source_.empty()) return {};
+    PESSOA_TRY(auto stored, read_description(topic));
+    const auto described = table_description::decode(stored);
+    if (!described)
+      return blocked("connector " + source_ + " has stored a description of topic " + topic
+                         + " that this release cannot read",
+                     "run the source and the sink with the same release");
+    PESSOA_TRY(to.source, with_local_types(*server_, *described));
+    to.stored_description = std::move(stored);
+    return {};
+  }
+
+  result<void> locate(const std::string& topic, target& to) {
+    PESSOA_TRY(const auto place,
+               pattern_ ? table_for_topic(*pattern_, topic) : table_name{to.source->schema, to.source->name});
+    PESSOA_TRY(to.table, target_table::find(*server_, place));
+    return {};
+  }
+
+  // Changes nothing. `partitions` are some of the topic's.
+  result<table_plan> survey(const std::string& topic, target& to,
+                            const std::vector<sink_partition>& partitions) {
+    PESSOA_CHECK(describe(topic, to));
+    PESSOA_CHECK(locate(topic, to));
+    for (const auto& [other, each] : targets_)
+      if (to.source && other != topic && each.table.name == to.table.name)
+        return blocked(joined("the keys of topics ", std::min(topic, other), " and ", std::max(topic, other),
+                              " would meet in ", to.table.name),
+                       "put {topic} into table, or leave table out");
+    auto plan = plan_table(to.table, to.source, rules_);
+    auto offsets = offsets_of(to);
+    PESSOA_TRY(const bool has_offsets, offsets.check(to.table, rules_, plan));
+    for (const auto& partition : partitions)
+      if (const auto fits = has_offsets ? offsets.check_restore(partition) : result<void>{}; !fits)
+        plan.report.problems.push_back(fits.error());
+    if (to.source && !to.table.exists() && !partitions.empty())
+      PESSOA_CHECK(check_never_written(to, partitions.front().topic, has_offsets));
+    return plan;
+  }
+
+  // A new table would lack the rows that the sink has written before, also if the source's table had another schema then.
+  result<void> check_never_written(const target& to, const client::topic_info& topic, bool has_offsets) {
+    std::set<std::string> schemas;
+    if (!pattern_) {
+      PESSOA_TRY(schemas, schemas_with_offsets(*server_));
+    }
+    if (has_offsets) schemas.insert(to.table.place.schema);
+    bool has_written = false;
+    for (auto schema = schemas.begin(); schema != schemas.end() && !has_written; ++schema) {
+      PESSOA_TRY(has_written, offsets_table(*server_, *schema, name_).has_written(topic));
+    }
+    if (!has_written) return {};
+    PESSOA_TRY(const auto now, target_table::find(*server_, to.table.place));
+    if (now.exists()) return unavailable("another worker has just created " + to.table.name);
+    return blocked("there is no table " + to.table.name + ", although the sink has written records of topic "
+                       + topic.name,
+                   "restore, rename or move the table, or copy all records again: " + reset_command(name_));
+  }
+
+  result<void> check_topic(const std::string& topic, const check_context& context, check_report& all) {
+    std::vector<sink_partition> partitions;
+    for (const auto& each : context.partitions)
+      if (each.topic.name == topic) partitions.push_back(each);
+    PESSOA_TRY(const auto plan, survey(topic, targets_[topic], partitions));
+    const auto append = [](auto& list, const auto& more) {
+      list.insert(list.end(), more.begin(), more.end());
+    };
+    append(all.problems, plan.report.problems);
+    append(all.notes, plan.report.notes);
+    append(all.statements, plan.report.statements);
+    for (const auto& change : plan.changes)
+      all.notes.push_back("the sink will run " + change.statement + advice_after(change.statement));
+    return {};
+  }
+
+  // The sink cannot tell whether a snapshot will follow.
+  [[nodiscard]] std::string advice_after(const std::string& statements) const {
+    if (statements.find(" ADD COLUMN ") == std::string::npos) return {};
+    return "; a new column is NULL in the rows that are already copied, so if the source has values there "
+           "and "
+           "takes no snapshot by itself, fill it with: "
+           + snapshot_command(source_) + " --all-rows";
+  }
+
+  // Without the setting table, the source's tables may have had any schema that has offsets.
+  result<std::set<std::string>> find_schemas() {
+    std::set<std::string> schemas;
+    if (!pattern_) {
+      PESSOA_TRY(schemas, schemas_with_offsets(*server_));
+    }
+    for (const auto& topic : topics_) {
+      target to;
+      if (!pattern_) {
+        const auto described = describe(topic, to);
+        if (!described && described.error().code == ec::not_found) continue;
+        PESSOA_CHECK(described);
+      }
+      PESSOA_CHECK(locate(topic, to));
+      schemas.insert(to.table.place.schema);
+    }
+    return schemas;
+  }
+
+  static error while_undescribed(target& to, const error& why) {
+    if (!to.undescribed_since) to.undescribed_since = clock::now();
+    return clock::now() < *to.undescribed_since + description_wait ? unavailable(why.message)
+                                                                   : blocked(why.message, why.hint);
+  }
+
+  // Reads the description and the catalogue, and with create makes the table fit.
+  result<void> prepare(const sink_partition& partition, target& to) {
+    const auto& topic = partition.topic.name;
+    to.is_ready = false;
+    std::vector<table_change> applied;
+    for (int round = 0; round < rounds_max; ++round) {
+      const auto plan = survey(topic, to, {partition});
+      if (!plan)
+        return plan.error().code == ec::not_found ? while_undescribed(to, plan.error()) : plan.error();
+      to.undescribed_since.reset();
+      if (!plan->report.problems.empty()) return as_one_error(plan->report);
+      to.is_ready = plan->changes.empty();
+      if (to.is_ready) {
+        warn_of_former_columns(to);
+        return {};
+      }
+      if (plan->changes == applied)
+        return blocked(applied.front().statement + " has had no effect",
+                       "change the table yourself, and leave create out");
+      // Another worker may have followed a newer description before the catalogue was read.
+      PESSOA_TRY(const bool is_current, is_description_current(topic, to));
+      if (!is_current) continue;
+      PESSOA_TRY(const auto done, apply_changes(*server_, to.table, plan->changes));
+      if (done.empty()) continue;
+      applied = plan->changes;
+      report_changes(partition, to, done);
+    }
+    return unavailable(to.table.name + " keeps changing");
+  }
+
+  void warn_of_former_columns(const target& to) {
+    for (const auto& column : to.table.columns)
+      if (to.source && to.source->former_columns.contains(column.name))
+        events_.warnings.push_back(joined("the source's table no longer has the column ",
+                                          quote_identifier(column.name), ", and ", to.table.name,
+                                          " keeps its old values; if nobody needs them, run: ALTER TABLE ",
+                                          to.table.name, " DROP COLUMN ", quote_identifier(column.name)));
+  }
+
+  void report_changes(const sink_partition& partition, const target& to,
+                      const std::vector<std::string>& done) {
+    events_.counts["table_changes"] += static_cast<int64_t>(done.size());
+    if (const auto statements = cli::join(done, "; "); to.table.exists())
+      events_.warnings.push_back(joined("the columns of ", to.table.name,
+                                        " differed from the source's, so the sink has run: ", statements,
+                                        advice_after(statements)));
+    else if (partition.group_offset > 0)
+      events_.warnings.push_back(
+          joined("the new table ", to.table.name, " gets partition ", partition.index, " from offset ",
+                 partition.group_offset,
+                 " on; if the topic has older records, copy them with: ", reset_command(name_)));
+  }
+
+  result<std::optional<int64_t>> read_offset(const sink_partition& partition) {
+    PESSOA_CHECK(connect());
+    auto& to = targets_[partition.topic.name];
+    to.described_until.erase(partition.index);
+    to.surveyed_until.erase(partition.index);
+    PESSOA_CHECK(prepare(partition, to));
+    PESSOA_TRY(const auto stored, offsets_of(to).open(partition));
+    return std::optional{stored};
+  }
+
+  // -- writing ---
+
+  // With a description, the plan has compared the types.
+  [[nodiscard]] rounding_check rounding_check_for(const target& to) const {
+    if (warns_of_rounding_) return to.has_rounded ? rounding_check::none : rounding_check::rows;
+    return to.source || rules_.allows_rounding ? rounding_check::none : rounding_check::rows_and_deletions;
+  }
+
+  // A source commits a description no later than the first record that needs it.
+  result<void> follow_description(target& to, const sink_batch& batch) {
+    auto& until = to.described_until[batch.of.index];
+    if (to.is_ready && !batch.records.empty() && batch.next > until) {
+      PESSOA_TRY(to.is_ready, is_description_current(batch.of.topic.name, to));
+    }
+    if (!to.is_ready) PESSOA_CHECK(prepare(batch.of, to));
+    if (!batch.records.empty()) until = std::max(until, batch.next);
+    return {};
+  }
+
+  result<rejections> store(const sink_batch& batch) {
+    PESSOA_CHECK(connect());
+    auto& to = targets_[batch.of.topic.name];
+    PESSOA_CHECK(follow_description(to, batch));
+    to.findings.is_compacted = client::is_compacted(batch.of.topic);
+    auto outcome = transact(to, batch, {});
+    // A new right, policy or trigger does not change the table's version.
+    if (const bool has_failed =
+            outcome ? !outcome->records.empty() : outcome.error().code != ec::disconnected;
+        has_failed && batch.next > to.surveyed_until[batch.of.index]) {
+      to.surveyed_until[batch.of.index] = batch.next;
+      if (!outcome) PESSOA_CHECK(server_->query("ROLLBACK"));
+      PESSOA_CHECK(prepare(batch.of, to));
+      outcome = transact(to, batch, {});
+    }
+    if (outcome && outcome->is == refusal::cause::rounding && warns_of_rounding_) {
+      events_.warnings.push_back(
+          to.table.name + " rounds values: " + outcome->records.front().reason
+          + "; set allow_rounding to true to accept that, or to false to make such records bad");
+      to.has_rounded = true;
+      outcome = transact(to, batch, {});
+    }
+    if (outcome && !outcome->records.empty() && to.source)
+      outcome = transact_without_outdated(to, batch, *outcome);
+    PESSOA_CHECK(outcome);
+    warn_of_findings(batch.of.topic.name, to);
+    return outcome->records.empty() ? rejections{} : answer(to, batch, *outcome);
+  }
+
+  void warn_of_findings(const std::string& topic, const target& to) {
+    if (const auto& column = to.findings.reshaped_key; !column.empty())
+      events_.warnings.push_back(
+          joined("a record of topic ", topic, " has another ", quote_identifier(column),
+                 " in its key than in its value, so its tombstone can miss its row in ", to.table.name,
+                 " or delete another; give both the same value, as by grouping by the selected expression"));
+    if (const auto& columns = to.findings.further_key; !columns.empty())
+      events_.warnings.push_back(
+          joined("a key of topic ", topic, " has another ", columns, " than its row in ", to.table.name,
+                 "; if two keys share that row, the tombstone of one deletes it for both, so add ", columns,
+                 " to the primary key"));
+    if (const auto& column = to.findings.kept_column; !column.empty())
+      events_.warnings.push_back(
+          joined("a record of the compacted topic ", topic, " lacks the field ", quote_identifier(column),
+                 ", so its row in ", to.table.name,
+                 " keeps the earlier value; unless another program fills that column, send null for it"));
+  }
+
+  result<void> begin(target& to, const sink_batch& batch) {
+    for (int round = 0;; ++round) {
+      PESSOA_CHECK(server_->query("BEGIN"));
+      PESSOA_TRY(const bool is_unchanged, batch.records.empty() ? true : to.table.lock(*server_));
+      if (is_unchanged) break;
+      if (round == rounds_max) return unavailable(to.table.name + " keeps changing");
+      PESSOA_CHECK(server_->query("ROLLBACK"));
+      PESSOA_CHECK(prepare(batch.of, to));
+    }
+    return offsets_of(to).advance(batch);
+  }
+
+  result<refusal> transact(target& to, const sink_batch& batch, const std::set<size_t>& left_out) {
+    PESSOA_CHECK(begin(to, batch));
+    row_writer writer{*server_, to.table, to.source, rounding_check_for(to), decoded_, to.findings};
+    return writer.store(batch.records, left_out);
+  }
+
+  result<refusal> transact_without_outdated(target& to, const sink_batch& batch, const refusal& before) {
+    const auto superseded = superseded_records(batch, *to.source);
+    if (superseded.empty() && !has_tombstones(batch)) return before;
+    PESSOA_CHECK(begin(to, batch));
+    row_writer writer{*server_, to.table, to.source, rounding_check::none, decoded_, to.findings};
+    PESSOA_TRY(const auto left_out, writer.find_dispensable(batch.records, superseded));
+    if (left_out.empty()) return before;
+    PESSOA_TRY(auto outcome, transact(to, batch, left_out));
+    const auto outdated =
+        std::ranges::count_if(left_out, [&](size_t index) { return superseded.contains(index); });
+    if (!outcome.records.empty() || outdated == 0) return outcome;
+    for (const auto* name : {"outdated_records", "records_filtered"})
+      events_.counts[name] += outdated;
+    events_.warnings.push_back(joined("records of topic ", batch.of.topic.name, " that ", to.table.name,
+                                      " refuses are left out where a later snapshot replaces them"));
+    return outcome;
+  }
+
+  // For a refusal that is the table's fault; otherwise empty.
+  static std::string remedy_in_table(const target& to, const sink_batch& batch, const refusal& why) {
+    if (why.is == refusal::cause::missing_partition)
+      return "create a partition of " + to.table.name + " for the row";
+    if (why.is == refusal::cause::other_rows && (to.source || is_from_snapshot(batch.records.front())))
+      return "drop that constraint or index, unless another topic or partition is about to satisfy it: a "
+             "copy does not get its rows in "
+             "the order of the source's changes";
+    if (why.is == refusal::cause::other_key)
+      return joined("add ", why.column, " to the primary key of ", to.table.name,
+                    ", or leave that out of the records' keys, as with max() instead of GROUP BY in a query");
+    if (why.is != refusal::cause::missing_value) return {};
+    for (const auto& column : to.table.columns)
+      if (column.is_required && !to.findings.seen_fields.contains(column.name)
+          && (why.column.empty() ? column.type != column.base_type : why.column == column.name))
+        return "no record has had the field " + quote_identifier(column.name)
+               + (to.source ? ": let that column be NULL"
+                            : ": give that column a default, or let it be NULL");
+    return {};
+  }
+
+  // An error is retried, and a bad record is not. So the sink reports an error where a change of the table can help, once the
+  // records before it are stored.
+  result<rejections> answer(const target& to, const sink_batch& batch, const refusal& why) const {
+    if (batch.records.empty()) return why.records;
+    const auto remedy = remedy_in_table(to, batch, why);
+    if (remedy.empty() && !stops_) return why.records;
+    const auto& [index, reason] = why.records.front();
+    if (batch.records.size() > 1 && index != 0) return rejections{{std::nullopt, reason}};
+    const auto origin = joined("topic ", batch.of.topic.name, ", partition ", batch.of.index, ", offset ",
+                               batch.records.front().offset);
+    if (!remedy.empty()) return blocked(joined(to.table.name, " cannot take ", origin, ": ", reason), remedy);
+    return client::with_remedy(
+        ec::invalid_record, joined("bad record at ", origin, ": ", reason),
+        R"(change the table so that it takes the record, or set on_bad_record to "dead-letter" or "skip")");
+  }
+
+  std::string name_;
+  pg_login login_;
+  std::vector<std::string> topics_;
+  std::string source_;
+  table_rules rules_;
+  bool stops_, warns_of_rounding_;
+  record_parts decoded_;
+  std::optional<std::string> pattern_; // none: the source's schema and name
+  position_reader read_positions_;
+
+  std::unique_ptr<pg_connection> server_;
+  std::map<std::string, target> targets_; // by topic
+  sink_events events_;
+};
+
+} // namespace
+
+std::unique_ptr<sink> make_postgres_sink(settings& given) { return std::make_unique<postgres_sink>(given); }
+
+} // namespace pessoa::connect

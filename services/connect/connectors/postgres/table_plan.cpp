@@ -1,0 +1,236 @@
+#include "services/connect/connectors/postgres/table_plan.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
+#include "schema/base/utf8.hpp"
+#include "services/common/program/values.hpp"
+#include "services/connect/connectors/postgres/column_types.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+std::string column_list(std::vector<std::string> names) {
+  for (auto& name : names)
+    name = quote_identifier(name);
+  return '(' + cli::join(names, ", ") + ')';
+}
+
+std::string create_table(const target_table& table, const table_description& source) {
+  std::vector<std::string> parts;
+  for (const auto& column : source.columns)
+    parts.push_back(joined(quote_identifier(column.name), ' ', column.type));
+  if (!source.key.empty()) parts.push_back("PRIMARY KEY " + column_list(source.key));
+  return joined("CREATE TABLE ", table.name, " (", cli::join(parts, ", "), ')');
+}
+
+std::string grant_changes(const target_table& table) {
+  return joined("GRANT SELECT, INSERT, UPDATE, DELETE ON ", table.name, " TO ", table.user);
+}
+
+// Leaves room for the suffix within the 63 bytes of a name.
+std::string unused_name(const target_table& table, std::string stem) {
+  stem.resize(whole_characters(stem, 52).size());
+  for (int number = 1;; ++number)
+    if (auto name = joined(stem, "_old", number); table.column_named(name) == nullptr) return name;
+}
+
+void plan_schema(const target_table& table, const table_rules& rules, table_plan& plan) {
+  const auto create = "CREATE SCHEMA IF NOT EXISTS " + table.schema;
+  const auto grant = joined("GRANT USAGE ON SCHEMA ", table.schema, " TO ", table.user);
+  if (table.schema_exists) {
+    if (!table.may_use_schema) plan.require("the user may not use schema " + table.schema, {grant});
+  } else if (!rules.creates) {
+    plan.require("there is no schema " + table.schema, {create, grant});
+  } else if (!table.may_create) {
+    plan.require("the user may not create schema " + table.schema, {create + " AUTHORIZATION " + table.user});
+  } else {
+    plan.changes.push_back({create});
+  }
+}
+
+void plan_missing_table(const target_table& table, const std::optional<table_description>& source,
+                        const table_rules& rules, table_plan& plan) {
+  const auto problem = "there is no table " + table.name;
+  if (!source) {
+    plan.report.problems.push_back(
+        blocked(problem, "create it, with a column for each field of the records; for the topic of a "
+                         "PostgreSQL source, set source and create instead"));
+  } else if (!rules.creates) {
+    plan.require(problem + ", and create is not set", {create_table(table, *source), grant_changes(table)});
+  } else {
+    if (table.schema_exists && !table.may_create)
+      plan.require("the user may not create tables in schema " + table.schema,
+                   {joined("GRANT CREATE ON SCHEMA ", table.schema, " TO ", table.user)});
+    plan.changes.push_back({create_table(table, *source)});
+  }
+}
+
+void plan_access(const target_table& table, table_plan& plan) {
+  auto& problems = plan.report.problems;
+  if (!table.may_insert || (table.has_key() && !table.may_change))
+    plan.require("the user may not change " + table.name, {grant_changes(table)});
+  if (table.policies_refuse_inserts)
+    problems.push_back(blocked("row security lets the user write no row to " + table.name,
+                               "create a policy for " + table.user + ", or give that role BYPASSRLS"));
+  if (table.rule_replaces_inserts)
+    problems.push_back(blocked(table.name + " has a rule that replaces inserts or prevents upserts",
+                               "drop the rule, or use a trigger"));
+  if (table.key_is_deferrable)
+    problems.push_back(blocked("the primary key of " + table.name + " is deferrable, which prevents upserts",
+                               "give it a plain primary key"));
+}
+
+void plan_column(const target_table& table, const table_description::column& wanted, const table_rules& rules,
+                 table_plan& plan) {
+  const auto name = quote_identifier(wanted.name), alter = "ALTER TABLE " + table.name;
+  const auto add = joined(alter, " ADD COLUMN ", name, ' ', wanted.type);
+  const auto* found = table.column_named(wanted.name);
+  if (found == nullptr) {
+    if (rules.creates) plan.changes.push_back({add});
+    if (!rules.creates) plan.require(table.name + " has no column " + name, {add});
+    return;
+  }
+  if (found->is_generated || found->type == wanted.type || found->type == wanted.fallback) return;
+  if (rules.creates ? is_wide_enough(*found, wanted) : rules.allows_rounding || keeps_values(*found, wanted))
+    return;
+  if (!found->views.empty())
+    plan.report.problems.push_back(
+        blocked(joined("column ", name, " of ", table.name, " cannot get type ", wanted.type,
+                       " while a view or a rule uses it: ", found->views),
+                "drop that view or rule, and create it again when the type has changed"));
+  const auto retype =
+      joined(alter, " ALTER COLUMN ", name, " TYPE ", wanted.type, " USING ", name, "::", wanted.type);
+  if (rules.creates) {
+    auto& change = plan.changes.emplace_back(table_change{retype});
+    if (std::ranges::count(table.key, table.index_of.at(wanted.name)) == 0)
+      change.otherwise = {
+          joined(alter, " RENAME COLUMN ", name, " TO ", quote_identifier(unused_name(table, wanted.name))),
+          add};
+  } else {
+    plan.require(joined("column ", name, " of ", table.name, " has type ", found->type,
+                        ", which can change the source's values of type ", wanted.type),
+                 {retype});
+  }
+}
+
+void plan_key(const target_table& table, const table_description& source, table_plan& plan) {
+  std::vector<std::string> key;
+  for (const auto index : table.key)
+    key.push_back(table.columns[index].name);
+  if (std::ranges::is_permutation(key, source.key)) return;
+  const auto wanted = column_list(source.key);
+  if (key.empty()) {
+    plan.require(table.name + " has no primary key, and the source's is " + wanted,
+                 {joined("ALTER TABLE ", table.name, " ADD PRIMARY KEY ", wanted)});
+    if (!table.may_change) plan.report.statements.push_back(grant_changes(table));
+    return;
+  }
+  plan.report.problems.push_back(blocked(
+      joined("the primary key of ", table.name, " is ", column_list(key), ", and the source's is ", wanted),
+      "give the table the source's primary key"));
+}
+
+void plan_columns(const target_table& table, const table_description& source, const table_rules& rules,
+                  table_plan& plan) {
+  std::set<std::string> described;
+  for (const auto& wanted : source.columns) {
+    plan_column(table, wanted, rules, plan);
+    described.insert(wanted.name);
+  }
+  plan_key(table, source, plan);
+  for (const auto& column : table.columns)
+    if (const auto name = quote_identifier(column.name);
+        column.is_required && !table.has_triggers && !described.contains(column.name))
+      plan.require(joined("column ", name, " of ", table.name,
+                          " is NOT NULL without a default, and the source lacks it"),
+                   {joined("ALTER TABLE ", table.name, " ALTER COLUMN ", name, " DROP NOT NULL",
+                           column.type == column.base_type
+                               ? ""
+                               : joined(", ALTER COLUMN ", name, " TYPE ", column.base_type))});
+  if (!plan.changes.empty() && !table.may_alter)
+    plan.require("the user may not alter " + table.name + ", whose columns differ from the source's",
+                 {joined("ALTER TABLE ", table.name, " OWNER TO ", table.user)});
+  if (table.constrains_across_rows)
+    plan.report.notes.push_back(
+        table.name
+        + " has a foreign key, an exclusion constraint or a second unique index, which can block "
+          "the sink: rows do not arrive in the order of the source's changes");
+}
+
+// No cast, or a value, a domain or a default that does not fit.
+bool is_failed_conversion(const std::string& state) {
+  return state.starts_with("22") || state.starts_with("23") || state == "42846" || state == "42804";
+}
+
+result<void> apply_change(pg_connection& server, const table_change& change, std::vector<std::string>& done) {
+  PESSOA_CHECK(server.query("SAVEPOINT change"));
+  const auto outcome = server.query(change.statement);
+  if (outcome) {
+    done.push_back(change.statement);
+    return {};
+  }
+  const auto state = server.error_state();
+  if (!change.otherwise.empty() && is_failed_conversion(state)) {
+    PESSOA_CHECK(server.query("ROLLBACK TO change"));
+    for (const auto& statement : change.otherwise)
+      PESSOA_CHECK(apply_change(server, {statement}, done));
+    return {};
+  }
+  const auto message = change.statement + " has failed: " + outcome.error().message;
+  if (state == "57014") return blocked(message, "run that statement yourself");
+  const bool lost_race =
+      change.statement.starts_with("CREATE") && (state == "23505" || state == "42P06" || state == "42P07");
+  return lost_race || outcome.error().code == ec::disconnected ? unavailable(message)
+                                                               : blocked(message, outcome.error().hint);
+}
+
+} // namespace
+
+void table_plan::require(std::string problem, const std::vector<std::string>& statements) {
+  report.problems.push_back(blocked(std::move(problem), ""));
+  report.statements.insert(report.statements.end(), statements.begin(), statements.end());
+}
+
+table_plan plan_table(const target_table& table, const std::optional<table_description>& source,
+                      const table_rules& rules) {
+  table_plan plan;
+  plan_schema(table, rules, plan);
+  if (!table.exists()) {
+    plan_missing_table(table, source, rules, plan);
+  } else if (!table.is_table) {
+    plan.report.problems.push_back(
+        blocked("there is no table " + table.name + ": that is a view or another kind of relation",
+                "name an ordinary or a partitioned table"));
+  } else if (source && source->origin == table.origin) {
+    plan.report.problems.push_back(
+        blocked(table.name + " is the source's own table, whose rows the sink would overwrite",
+                "set url to another database, or table to another table"));
+  } else {
+    plan_access(table, plan);
+    if (source) plan_columns(table, *source, rules, plan);
+    if (!source && !table.has_key())
+      plan.report.notes.push_back(
+          table.name + " has no primary key: records are appended, and tombstones are bad records");
+  }
+  return plan;
+}
+
+// A statement that waits for a lock makes all readers of the table wait too. The time limit is below that of pg_connection.
+result<std::vector<std::string>> apply_changes(pg_connection& server, const target_table& table,
+                                               const std::vector<table_change>& changes) {
+  PESSOA_CHECK(server.query("BEGIN; SET LOCAL lock_timeout = '1s'; SET LOCAL statement_timeout = '50s'"));
+  PESSOA_CHECK(
+      server.query("SELECT pg_advisory_xact_lock(hashtext('pessoa-connect'), hashtext($1))", {table.name}));
+  PESSOA_TRY(const auto now, target_table::find(server, table.place));
+  std::vector<std::string> done;
+  if (now.version == table.version)
+    for (const auto& change : changes)
+      PESSOA_CHECK(apply_change(server, change, done));
+  PESSOA_CHECK(server.query("COMMIT"));
+  return done;
+}
+
+} // namespace pessoa::connect

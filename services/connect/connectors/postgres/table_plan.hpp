@@ -1,0 +1,36 @@
+// The changes that a target table needs before a sink can write to it: those that the sink makes, and those left to a person.
+#pragma once
+
+#include "services/connect/connectors/postgres/table_description.hpp"
+#include "services/connect/connectors/postgres/target_table.hpp"
+
+namespace pessoa::connect {
+
+struct table_rules {
+  bool creates = false, allows_rounding = false;
+};
+
+struct table_change {
+  std::string statement;
+  // If the column's values cannot be converted: these keep it under another name, and add an empty one.
+  std::vector<std::string> otherwise = {};
+  friend bool operator==(const table_change&, const table_change&) = default;
+};
+
+struct table_plan {
+  check_report report; // its problems block the sink
+  std::vector<table_change> changes;
+
+  // Adds a problem that these statements mend.
+  void require(std::string problem, const std::vector<std::string>& statements);
+};
+
+// `source`, if the table has one, has local types.
+table_plan plan_table(const target_table& table, const std::optional<table_description>& source,
+                      const table_rules& rules);
+
+// In one transaction. Returns the statements that it has run: none if the table is no longer as it was found.
+result<std::vector<std::string>> apply_changes(pg_connection& server, const target_table& table,
+                                               const std::vector<table_change>& changes);
+
+} // namespace pessoa::connect

@@ -1,0 +1,118 @@
+#include "services/connect/connectors/postgres/target_table.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
+#include "services/connect/connectors/postgres/table_description.hpp"
+
+namespace pessoa::connect {
+
+namespace {
+
+constexpr const char* version_of_table = R"(c.oid || concat(' ', c.xmin,
+  ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum),
+  ARRAY(SELECT oid FROM pg_constraint WHERE conrelid = c.oid ORDER BY oid),
+  ARRAY(SELECT xmin FROM pg_rewrite WHERE ev_class = c.oid ORDER BY oid)))";
+
+// Always one row. to_regclass() would fail for a schema that the user may not use.
+std::string target_query() {
+  return joined("SELECT c.oid, ", version_of_table, ", wanted.schema, current_user, ", table_origin_sql, R"(,
+    n.oid IS NOT NULL, has_schema_privilege(n.oid, 'USAGE'),
+    coalesce(has_schema_privilege(n.oid, 'CREATE'), has_database_privilege(current_database(), 'CREATE')),
+    c.relkind IN ('r', 'p'), pg_has_role(c.relowner, 'USAGE'), has_table_privilege(c.oid, 'INSERT'),
+    has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE'),
+    EXISTS (SELECT FROM pg_rewrite WHERE ev_class = c.oid AND ev_enabled IN ('O', 'A') AND ev_type IN ('2', '3')
+            AND (k.indrelid IS NOT NULL OR (ev_type = '3' AND is_instead AND ev_qual::text = '<>'))),
+    row_security_active(c.oid) AND NOT (SELECT coalesce(bool_or(polcmd IN ('*', 'a')) AND (k.indrelid IS NULL OR bool_or(polcmd IN ('*', 'r'))), false)
+                                        FROM )",
+                own_policies, R"( AND polpermissive),
+    NOT k.indimmediate, EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal),
+    c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
+    EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique AND NOT indisprimary)
+      OR EXISTS (SELECT FROM pg_constraint WHERE c.oid IN (conrelid, confrelid) AND contype IN ('f', 'x'))
+  FROM (SELECT coalesce(nullif($1::text, ''),
+                        (SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+                         WHERE pg_class.oid = to_regclass(quote_ident($2::text))),
+                        current_schema()::text, 'public')::name AS schema) AS wanted
+  LEFT JOIN pg_namespace n ON n.nspname = wanted.schema
+  LEFT JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = $2::text::name
+  LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary)");
+}
+
+constexpr const char* target_columns_query = R"(
+  SELECT attname, format_type(atttypid, atttypmod), format_type(base.id, base.modifier),
+         (WITH RECURSIVE elements(id, modifier, brackets) AS (
+            SELECT base.id, base.modifier, ''::text
+            UNION ALL SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, CASE typtype WHEN 'd' THEN typtypmod ELSE modifier END,
+                             CASE typtype WHEN 'd' THEN brackets ELSE brackets || '[]' END
+                      FROM elements JOIN pg_type t ON t.oid = id WHERE typtype = 'd' OR typcategory = 'A')
+          SELECT typname::text || brackets FROM elements JOIN pg_type t ON t.oid = id
+          WHERE brackets IN ('', '[]')
+            AND (id = ANY ('{float4,float8,money,name,date,time,timetz,timestamp,timestamptz,interval}'::regtype[])
+                 OR (modifier >= 0 AND id = ANY ('{numeric,varchar}'::regtype[])))),
+         base.is_enum, attgenerated <> '', attidentity = 'a',
+         (attnotnull OR base.is_not_null) AND NOT atthasdef AND attidentity = '' AND own.typdefault IS NULL,
+         EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisprimary AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])),
+         base.id <> ALL ('{int2,int4,int8,uuid,text,varchar,bytea,bool,date,timestamp,timestamptz}'::regtype[])
+           OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic),
+         (SELECT string_agg(DISTINCT ev_class::regclass::text, ', ') FROM pg_depend JOIN pg_rewrite r ON r.oid = objid
+          WHERE classid = 'pg_rewrite'::regclass AND refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum),
+         (WITH RECURSIVE types(id) AS (
+            SELECT base.id
+            UNION SELECT unnest(ARRAY[t.typbasetype, t.typelem] || ARRAY(SELECT a.atttypid FROM pg_attribute a WHERE a.attrelid = t.typrelid)
+                                || ARRAY(SELECT rngsubtype FROM pg_range WHERE rngtypid = t.oid))
+                  FROM types JOIN pg_type t ON t.oid = types.id)
+          SELECT (-1234567.891)::money::text FROM types WHERE types.id = 'money'::regtype),
+         atthasdef OR attidentity <> '' OR own.typdefault IS NOT NULL
+  FROM pg_attribute JOIN pg_type own ON own.oid = atttypid, LATERAL (
+    WITH RECURSIVE chain(id, modifier, is_not_null) AS (
+      SELECT atttypid, atttypmod, false
+      UNION ALL SELECT typbasetype, typtypmod, is_not_null OR typnotnull FROM chain JOIN pg_type ON oid = id WHERE typtype = 'd')
+    SELECT chain.*, typtype = 'e' OR EXISTS (SELECT FROM pg_enum WHERE enumtypid = t.typelem) AS is_enum
+    FROM chain JOIN pg_type t ON t.oid = id WHERE typtype <> 'd') AS base
+  WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
+
+} // namespace
+
+result<target_table> target_table::find(pg_connection& server, const table_name& wanted) {
+  PESSOA_TRY(const auto found, server.query(target_query(), {wanted.schema, wanted.name}));
+  target_table out;
+  out.version = found.text(0, 1);
+  out.place = {found.text(0, 2), wanted.name};
+  out.schema = quote_identifier(out.place.schema);
+  out.name = out.schema + '.' + quote_identifier(wanted.name);
+  out.user = quote_identifier(found.view(0, 3));
+  out.origin = found.text(0, 4);
+  int next = 5;
+  for (auto* flag :
+       {&out.schema_exists, &out.may_use_schema, &out.may_create, &out.is_table, &out.may_alter,
+        &out.may_insert, &out.may_change, &out.rule_replaces_inserts, &out.policies_refuse_inserts,
+        &out.key_is_deferrable, &out.has_triggers, &out.has_child_tables, &out.constrains_across_rows})
+    *flag = found.flag(0, next++);
+  PESSOA_ASSERT(next == found.columns(), next);
+  if (!out.exists()) return out;
+  PESSOA_TRY(const auto columns, server.query(target_columns_query, {found.text(0, 0)}));
+  for (int i = 0; i < columns.size(); ++i) {
+    if (columns.flag(i, 8)) out.key.push_back(out.columns.size());
+    out.index_of[columns.text(i, 0)] = out.columns.size();
+    out.columns.push_back({columns.text(i, 0), columns.text(i, 1), columns.text(i, 2), columns.text(i, 3),
+                           columns.flag(i, 4), columns.flag(i, 5), columns.flag(i, 6), columns.flag(i, 7),
+                           columns.flag(i, 9), columns.text(i, 10), columns.text(i, 11),
+                           columns.flag(i, 12)});
+  }
+  return out;
+}
+
+result<bool> target_table::lock(pg_connection& server) const {
+  PESSOA_CHECK(server.query("LOCK TABLE ONLY " + name + " IN ROW EXCLUSIVE MODE"));
+  PESSOA_TRY(const auto now, server.query(joined("SELECT ", version_of_table,
+                                                 " FROM pg_class c WHERE c.oid = to_regclass($1)"),
+                                          {name}));
+  return now.size() == 1 && now.view(0, 0) == version;
+}
+
+const target_table::column* target_table::column_named(const std::string& wanted) const {
+  const auto found = index_of.find(wanted);
+  return found == index_of.end() ? nullptr : &columns[found->second];
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,51 @@
+// The table of a PostgreSQL sink, as the catalogue has it, and the user's rights there. The table and its schema may be missing.
+#pragma once
+
+#include "services/connect/connectors/postgres/pg_connection.hpp"
+#include "services/connect/connectors/postgres/table_pattern.hpp"
+
+namespace pessoa::connect {
+
+struct target_table {
+  struct column {
+    std::string name, type;
+    std::string base_type;     // of a domain; else the same
+    std::string rounding_type; // if the type can round its input: its name in pg_type, and [] for an array
+    bool is_enum = false, is_generated = false, is_always_identity = false;
+    bool is_required = false;      // NOT NULL, without a default
+    bool has_spellings = false;    // equal values can have different texts, as 1 and 1.0
+    std::string views = {};        // the views that use it, or the tables of such rules
+    std::string money_format = {}; // as in table_facts
+    bool has_default = false;
+  };
+
+  static result<target_table> find(pg_connection& server, const table_name& wanted);
+
+  // Within a transaction: keeps the table from being altered. False if that has happened since it was found.
+  result<bool> lock(pg_connection& server) const;
+
+  [[nodiscard]] bool exists() const { return !version.empty(); }
+  [[nodiscard]] bool has_key() const { return !key.empty(); }
+  [[nodiscard]] const column* column_named(const std::string& wanted) const;
+
+  table_name place;
+  std::string schema, name, user; // quoted; the name is qualified
+  std::string version;            // differs after a change of its columns, constraints or rules
+  std::string origin;             // see table_origin_sql
+  std::vector<column> columns;
+  std::map<std::string, size_t> index_of;
+  std::vector<size_t> key;
+
+  bool schema_exists = false, may_use_schema = false;
+  bool may_create = false; // a table in the schema, or else the schema
+  bool is_table = false, may_alter = false, may_insert = false, may_change = false;
+  bool rule_replaces_inserts = false, policies_refuse_inserts = false, key_is_deferrable = false;
+  bool has_triggers = false, has_child_tables = false; // children by inheritance, not partitions
+  bool constrains_across_rows = false; // by another unique index, an exclusion or a foreign key
+};
+
+// SQL: the policies of the table `c` that apply to the user.
+inline constexpr const char* own_policies = R"(pg_policy WHERE polrelid = c.oid
+  AND EXISTS (SELECT FROM unnest(polroles) AS r WHERE CASE WHEN r = 0 THEN true ELSE pg_has_role(r, 'USAGE') END))";
+
+} // namespace pessoa::connect

@@ -1,0 +1,104 @@
+// A chain of objects in S3: PUT with If-None-Match, and the next offset as metadata.
+#include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
+#include "services/connect/connectors/built_in.hpp"
+#include "services/connect/connectors/chain_sink.hpp"
+#include "services/connect/connectors/s3/s3_client.hpp"
+
+namespace pessoa::connect {
+
+namespace {
+
+constexpr size_t key_bytes_max = 1024;
+constexpr size_t read_range_bytes = 8 << 20;
+
+s3_client::headers read_encryption(settings& given) {
+  const auto kind = given.choice("encryption", {"none", "AES256", "aws:kms", "aws:kms:dsse"});
+  const auto key = given.text("kms_key", "");
+  if (!key.empty() && !kind.starts_with("aws:kms")) given.refuse("kms_key", "needs encryption = \"aws:kms\"");
+  return s3_encryption_headers(kind == "none" ? "" : kind, key);
+}
+
+class bucket_store final : public object_store {
+public:
+  explicit bucket_store(settings& given)
+      : client_(given), prefix_(given.text("prefix", "")), encryption_(read_encryption(given)) {
+    if (!prefix_.empty() && !prefix_.ends_with('/')) prefix_ += '/';
+    if (prefix_.starts_with('/')) given.refuse("prefix", "cannot begin with a slash");
+  }
+
+  bool check(size_t name_bytes_max, check_report& report) override {
+    if (prefix_.size() + name_bytes_max > key_bytes_max)
+      report.problems.push_back(
+          blocked("the keys of objects would have more than " + std::to_string(key_bytes_max) + " bytes",
+                  "choose a shorter prefix"));
+    if (!client_.check(prefix_, report)) return false;
+    report.notes.emplace_back(
+        "the bucket can be listed; the right to write, and conditional writes, are tested when the "
+        "sink starts");
+    return true;
+  }
+
+  result<bool> create(const std::string& name, std::string_view content, int64_t next_offset) override {
+    const s3_client::headers headers{
+        {"Content-Type", name.ends_with(".zst") ? "application/zstd" : "application/x-ndjson"},
+        {"If-None-Match", "*"},
+        {next_offset_header, std::to_string(next_offset)}};
+    PESSOA_TRY(const auto answer, put(name, headers, content));
+    if (answer.succeeded() || answer.status == 412) return answer.succeeded();
+    return client_.failure("write", prefix_ + name, answer);
+  }
+
+  result<void> replace(const std::string& name, std::string_view content) override {
+    PESSOA_TRY(const auto answer, put(name, {{"Content-Type", "application/json"}}, content));
+    return answer.succeeded() ? result<void>{} : client_.failure("write", prefix_ + name, answer);
+  }
+
+  result<std::optional<std::string>> read(const std::string& name) override {
+    for (std::string content;;) {
+      const auto range = joined("bytes=", content.size(), '-', content.size() + read_range_bytes - 1);
+      PESSOA_TRY(const auto answer, client_.send("GET", prefix_ + name, {{"Range", range}}));
+      if (answer.status == 404) return std::optional<std::string>{};
+      if (answer.status == 416) return std::optional{std::move(content)}; // the range begins at the end
+      if (!answer.succeeded()) return client_.failure("read", prefix_ + name, answer);
+      if (answer.status != 206) return std::optional{answer.body}; // the server ignores ranges
+      content += answer.body;
+      if (answer.body.size() < read_range_bytes) return std::optional{std::move(content)};
+    }
+  }
+
+  result<void> list(const std::string& directory,
+                    const std::function<void(std::string_view)>& visit) override {
+    std::string token;
+    do {
+      PESSOA_TRY(const auto page, client_.list_page(prefix_ + directory, token));
+      for (const auto& object : page)
+        visit(std::string_view{object.key}.substr(prefix_.size() + directory.size()));
+    } while (!token.empty());
+    return {};
+  }
+
+  result<std::optional<int64_t>> next_offset(const std::string& name) override {
+    return client_.next_offset(prefix_ + name);
+  }
+
+  notes take_warnings() override { return client_.take_warnings(); }
+
+private:
+  result<http_response> put(const std::string& name, s3_client::headers headers, std::string_view content) {
+    headers.insert(headers.end(), encryption_.begin(), encryption_.end());
+    return client_.put(prefix_ + name, headers, content);
+  }
+
+  s3_client client_;
+  std::string prefix_;
+  s3_client::headers encryption_;
+};
+
+} // namespace
+
+std::unique_ptr<sink> make_s3_sink(settings& given) {
+  return make_chain_sink(given, std::make_unique<bucket_store>(given));
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,239 @@
+#include "services/connect/connectors/schema_conversion.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
+#include "services/common/formats/json_members.hpp"
+#include "services/common/schemas/remote_registry.hpp"
+#include "services/common/schemas/schema_options.hpp"
+#include "services/common/schemas/text_encoder.hpp"
+#include "services/connect/connectors/http/http_client.hpp"
+
+#include <cstdio>
+
+namespace pessoa::connect {
+
+namespace {
+
+namespace schemas = pessoa::registry;
+
+// The setting, if it is true or false.
+const bool* find_flag(settings& given, const std::string& key) {
+  return given.has(key) ? std::get_if<bool>(&given.entries().at(key).value) : nullptr;
+}
+
+bool is_text_setting(settings& given, const std::string& key) {
+  return given.has(key) && std::holds_alternative<std::string>(given.entries().at(key).value);
+}
+
+// None: off. Empty: the topic's own subject.
+std::optional<std::string> read_subject(settings& given, const std::string& key) {
+  if (is_text_setting(given, key)) return given.text(key);
+  const auto* flag = find_flag(given, key);
+  if (given.has(key) && flag == nullptr) given.refuse(key, "must be true, or the name of a subject");
+  return flag != nullptr && *flag ? std::optional{std::string{}} : std::nullopt;
+}
+
+struct other_registry {
+  cli::remote_registry where;
+  std::optional<secret> password;
+};
+
+std::optional<other_registry> read_other_registry(settings& given) {
+  if (given.has("registry")) given.refuse("registry", R"(must be a table, such as { url = "https://HOST" })");
+  if (given.keys_in("registry").empty()) return std::nullopt;
+  other_registry out{{.url = given.text("registry.url"),
+                      .user = given.text("registry.user", ""),
+                      .ca_file = given.path("registry.ca_file")},
+                     given.secret("registry.password")};
+  if (const auto valid = check_url(out.where.url); !valid)
+    given.refuse("registry.url", valid.error().message);
+  if (const auto made = cli::make_remote_source(out.where); !made)
+    given.refuse("registry.url", "is wrong: " + made.error().message);
+  if (out.password) given.require("registry.user");
+  if (given.has("registry.user")) given.require("registry.password");
+  return out;
+}
+
+struct conversion_settings {
+  record_parts decoded;
+  std::optional<std::string> key_subject, value_subject;
+  std::string message;
+  std::optional<other_registry> other;
+  std::string connector;
+  bool has_literal_times = false;
+};
+
+class schema_conversion final : public record_conversion {
+public:
+  schema_conversion(conversion_settings of, client::cluster cluster)
+      : of_(std::move(of)), cluster_(std::move(cluster)) {}
+
+  result<key_and_value> decode(const client::received& record) override {
+    PESSOA_TRY(auto key, decode_part(record, true));
+    PESSOA_TRY(auto value, decode_part(record, false));
+    // Destinations take a key for a name, such as a document's id.
+    if (key && key->starts_with('"') && key != record.key) key = cli::json_text(*key);
+    return key_and_value{std::move(key), std::move(value)};
+  }
+
+  // Records name their schemas by id, so a missing subject proves no fault.
+  result<notes> check_input(const std::string& topic) override {
+    PESSOA_CHECK(open());
+    const auto subject = topic + (of_.decoded.values ? "-value" : "-key");
+    const auto found = source_->latest(subject);
+    if (found) return notes{};
+    if (found.error().code == ec::not_found)
+      return notes{joined("there is no subject ", subject, "; a record whose schema id is unknown is bad")};
+    return schemas::is_bad_record(found.error()) ? blocked(found.error().message, found.error().hint)
+                                                 : unreadable(found.error());
+  }
+
+  result<int32_t> prepare_output(const std::string& topic) override {
+    PESSOA_TRY(const auto* by, encoders_of(topic));
+    return by->keys ? by->keys->id() : 0;
+  }
+
+  result<std::optional<std::string>> encode_key(const source_record& written) override {
+    PESSOA_TRY(const auto* by, encoders_of(written.topic));
+    if (!written_topics_.contains(written.topic)) {
+      PESSOA_CHECK(open());
+      if (const auto done = cli::prepare_writing(*by, *source_, written.topic, warning_printer()); !done)
+        return unreadable(done.error());
+      written_topics_.insert(written.topic);
+    }
+    return encode_part(written.record.key, by->keys, true);
+  }
+
+  result<std::optional<std::string>> encode_value(const source_record& written) override {
+    PESSOA_TRY(const auto* by, encoders_of(written.topic));
+    return encode_part(written.record.value, by->values, false);
+  }
+
+private:
+  using optional_encoder = std::optional<schemas::record_encoder>;
+  using encoders = cli::topic_encoders;
+
+  // A conversion has no access to the connector's log, which is standard error.
+  [[nodiscard]] schemas::warning_handler warning_printer() const {
+    return [name = of_.connector](const std::string& text) {
+      (void)std::fputs(joined(name, ": warning: ", text, '\n').c_str(), stderr);
+    };
+  }
+
+  result<void> open() {
+    if (source_) return {};
+    if (of_.other) {
+      auto where = of_.other->where;
+      if (const auto& password = of_.other->password) {
+        PESSOA_TRY(where.password, password->reveal());
+      }
+      PESSOA_TRY(auto other, cli::make_remote_source(where));
+      source_ = schemas::make_checked_source(std::move(other), cluster_, remedy_wording::connector);
+    } else {
+      source_ = schemas::make_store_source(cluster_, remedy_wording::connector);
+    }
+    decoder_ = std::make_unique<schemas::record_decoder>(source_, warning_printer());
+    return {};
+  }
+
+  // The next attempt reads the password again.
+  error unreadable(const error& why) {
+    if (why.code == ec::wrong_cluster) return blocked(why.message, why.hint);
+    if (of_.other) source_.reset();
+    const auto message = "the schemas cannot be read: " + why.message;
+    if (schemas::is_outage(why)) return unavailable(message);
+    return blocked(message, of_.other ? "check the connector's setting registry" : why.hint);
+  }
+
+  result<std::optional<std::string>> decode_part(const client::received& record, bool is_key) {
+    const auto& bytes = is_key ? record.key : record.value;
+    if (!bytes || !(is_key ? of_.decoded.keys : of_.decoded.values)) return std::optional<std::string>{bytes};
+    PESSOA_CHECK(open());
+    std::string json;
+    const auto decoded = decoder_->decode(schemas::record_part::of(record, is_key), json);
+    if (decoded) return std::optional{*decoded ? std::move(json) : std::string{*bytes}};
+    if (!schemas::is_bad_record(decoded.error())) return unreadable(decoded.error());
+    return {ec::invalid_record,
+            joined("its ", is_key ? "key" : "value", " cannot be decoded: ", decoded.error().message)};
+  }
+
+  result<optional_encoder> make_encoder(const std::optional<std::string>& chosen, const std::string& usual,
+                                        const std::string& message) {
+    if (!chosen) return optional_encoder{};
+    const auto& subject = chosen->empty() ? usual : *chosen;
+    PESSOA_CHECK(open());
+    auto made = schemas::record_encoder::make(*source_, subject, message, of_.has_literal_times,
+                                              remedy_wording::connector);
+    if (made) return optional_encoder{std::move(*made)};
+    const auto& why = made.error();
+    if (why.code == ec::not_found)
+      return blocked("there is no subject " + pessoa::quoted(subject, 300) + " to encode with",
+                     of_.other ? "register a schema for it"
+                               : "register a schema for it: pessoa schema add SUBJECT FILE");
+    if (why.code == ec::invalid_argument) return blocked(why.message, "change the setting message");
+    if (schemas::is_bad_record(why)) return blocked(why.message, "register another version");
+    return unreadable(why);
+  }
+
+  result<const encoders*> encoders_of(const std::string& topic) {
+    if (const auto found = encoders_.find(topic); found != encoders_.end()) return &found->second;
+    PESSOA_TRY(auto values, make_encoder(of_.value_subject, topic + "-value", of_.message));
+    PESSOA_TRY(auto keys, make_encoder(of_.key_subject, topic + "-key", {}));
+    encoders made{std::move(keys), std::move(values)};
+    if (const auto found = cluster_.topic(topic); found || found.error().code != ec::unknown_topic)
+      made.spare_earlier_worker(warning_printer());
+    return &encoders_.emplace(topic, std::move(made)).first->second;
+  }
+
+  static result<std::optional<std::string>> encode_part(const std::optional<std::string>& json,
+                                                        const optional_encoder& by, bool is_key) {
+    if (!json || !by) return json;
+    std::string bytes;
+    if (const auto encoded = is_key ? cli::encode_key(*by, *json, bytes) : by->encode(*json, bytes); !encoded)
+      return {ec::invalid_record,
+              joined("its ", is_key ? "key" : "value", " cannot be encoded: ", encoded.error().message)};
+    return std::optional{std::move(bytes)};
+  }
+
+  conversion_settings of_;
+  client::cluster cluster_;
+  std::shared_ptr<schemas::schema_source> source_;
+  std::unique_ptr<schemas::record_decoder> decoder_;
+  std::map<std::string, encoders> encoders_; // by topic
+  std::set<std::string> written_topics_;
+};
+
+} // namespace
+
+record_parts read_decoded_parts(settings& given) {
+  if (!given.has("decode")) return {};
+  if (const auto* flag = find_flag(given, "decode")) return {*flag, *flag};
+  const auto chosen = is_text_setting(given, "decode") ? given.text("decode", "") : "";
+  if (chosen != "keys" && chosen != "values") given.refuse("decode", R"(must be true, "keys" or "values")");
+  return {chosen == "keys", chosen == "values"};
+}
+
+record_parts read_encoded_parts(settings& given) {
+  return {read_subject(given, "encode_keys").has_value(), read_subject(given, "encode").has_value()};
+}
+
+conversion_maker read_conversion(settings& given, bool is_source) {
+  conversion_settings of{.other = read_other_registry(given), .connector = given.name()};
+  if (is_source) {
+    of.key_subject = read_subject(given, "encode_keys");
+    of.value_subject = read_subject(given, "encode");
+    of.message = given.text("message", "");
+    if (given.has("message") && !of.value_subject) given.refuse("message", "needs encode");
+    of.has_literal_times = given.flag("literal_times");
+    if (of.has_literal_times && !of.key_subject && !of.value_subject)
+      given.refuse("literal_times", "needs encode or encode_keys");
+  } else {
+    of.decoded = read_decoded_parts(given);
+  }
+  if (of.decoded.keys || of.decoded.values || of.key_subject || of.value_subject)
+    return [of](const client::cluster& cluster) { return std::make_shared<schema_conversion>(of, cluster); };
+  if (of.other) given.refuse("registry", is_source ? "needs encode or encode_keys" : "needs decode");
+  return {};
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,16 @@
+// The program behind `pessoa connect`.
+#include "services/connect/command/verbs.hpp"
+#include "services/connect/connectors/built_in.hpp"
+#include "services/connect/connectors/schema_conversion.hpp"
+
+int main(int argc, char** argv) {
+  using namespace pessoa::connect;
+  const registry types{
+      .sources = {{"file", make_file_source}, {"postgres", make_postgres_source}, {"s3", make_s3_source}},
+      .sinks = {{"elasticsearch", make_elasticsearch_sink},
+                {"file", make_file_sink},
+                {"http", make_http_sink},
+                {"postgres", make_postgres_sink},
+                {"s3", make_s3_sink}}};
+  return run_command(argc, argv, types, read_conversion);
+}

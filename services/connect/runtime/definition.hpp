@@ -1,0 +1,48 @@
+// One connector as the runtime sees it, however it was configured.
+#pragma once
+
+#include "services/connect/runtime/record_conversion.hpp"
+
+namespace pessoa::connect {
+
+enum class bad_record_policy : uint8_t { stop, skip, dead_letter };
+
+// None: the record is filtered out. The error invalid_record makes it a bad record. Runs on the connector's thread.
+using record_transform = std::function<result<std::optional<key_and_value>>(const client::received&)>;
+
+using record_predicate = std::function<result<bool>(const client::received&)>;
+// For a row that a snapshot has sent again. False: the sink skips it. Runs on the connector's thread.
+// `is_appended` tells which records the sink would append; it is empty for a sink that does not append.
+using repeat_filter =
+    std::function<result<bool>(const client::received&, const record_predicate& is_appended)>;
+using repeat_filter_maker = std::function<repeat_filter(const client::cluster&)>;
+
+struct definition {
+  std::string name;
+  std::string type;                       // "source postgres"
+  std::map<std::string, uint32_t> digest; // a checksum of each setting that decides where records go
+  std::function<std::unique_ptr<source>()> make_source; // one of these two
+  std::function<std::unique_ptr<sink>()> make_sink;
+  int32_t tasks = 1;               // of a source
+  std::vector<std::string> topics; // of a sink
+  record_transform transform;      // may be empty
+  bad_record_policy on_bad_record = bad_record_policy::stop;
+  std::optional<int32_t> partitions, replicas;        // of topics that it creates
+  conversion_maker make_conversion = {};              // may be empty
+  std::shared_ptr<record_conversion> conversion = {}; // from that, once the cluster is known
+  repeat_filter_maker make_repeat_filter = {};        // may be empty
+  repeat_filter passes_repeat = {};                   // from that
+
+  [[nodiscard]] bool is_source() const { return make_source != nullptr; }
+};
+
+// Also the name of its group.
+inline std::string state_topic_of(const std::string& connector) { return "connect." + connector; }
+inline std::string dead_letter_topic_of(const std::string& connector) {
+  return state_topic_of(connector) + ".dead";
+}
+inline std::string reset_command(const std::string& connector) {
+  return "pessoa connect reset FILE " + connector + " --yes";
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,125 @@
+#include "services/connect/runtime/restored_topics.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
+#include "services/connect/runtime/definition.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+// A partition that was added after the cut has no records of the origin.
+int64_t end_in(const std::vector<int64_t>& ends, int32_t partition) {
+  const auto index = static_cast<size_t>(partition);
+  return index < ends.size() ? ends[index] : 0;
+}
+
+bool is_from_bucket(const client::topic_info& topic) {
+  return !topic.origins.empty() && topic.origins.front().id == topic.id;
+}
+
+} // namespace
+
+bool is_unpromoted(const client::topic_info& topic) {
+  return topic.mirror && topic.restoring && !topic.origins.empty();
+}
+
+const std::string& sink_partition::topic_id_at(int64_t offset) const {
+  if (is_unpromoted(topic)) return topic.origins.front().id;
+  const auto* first = &topic.id;
+  for (const auto& origin : topic.origins)
+    if (offset < end_in(origin.ends, index)) first = &origin.id;
+  return *first;
+}
+
+int64_t next_id_change(const sink_partition& partition, int64_t from) {
+  auto next = INT64_MAX;
+  for (const auto& origin : partition.topic.origins)
+    if (const auto end = end_in(origin.ends, partition.index); end > from) next = std::min(next, end);
+  return next;
+}
+
+// Beyond the stable end the sink has passed a transaction that the restore lacks, and that its producer will repeat.
+result<std::optional<int64_t>> find_former_offset(
+    const sink_partition& partition,
+    const std::function<result<std::optional<int64_t>>(const std::string& topic_id)>& stored_for,
+    const std::function<std::string(const std::string& topic_id, int64_t offset)>& remedy) {
+  for (const auto& origin : partition.topic.origins) {
+    PESSOA_TRY(const auto stored, stored_for(origin.id));
+    if (!stored) continue;
+    if (is_unpromoted(partition.topic))
+      return blocked("the destination has records from the source of the mirror " + partition.topic.name
+                         + ", which is not promoted yet",
+                     "run the sink on the source until 'pessoa mirror promote'");
+    const auto end = end_in(origin.stable_ends, partition.index);
+    if (*stored <= end) return stored;
+    const auto* copy = partition.topic.mirror             ? "mirror"
+                       : partition.topic.id == origin.cut ? "bucket"
+                                                          : "backup";
+    return blocked(joined("the destination is ahead of the restored cluster: it has topic ",
+                          partition.topic.name, ", partition ", partition.index, " up to offset ", *stored,
+                          ", and the ", copy, " up to ", end),
+                   remedy(origin.id, end));
+  }
+  return std::optional<int64_t>{};
+}
+
+client::topic_info as_sinks_know(client::topic_info topic) {
+  auto* later_id = &topic.id;
+  for (auto& origin : topic.origins) {
+    if (*later_id == origin.id) *later_id = origin.cut;
+    later_id = &origin.id;
+  }
+  return topic;
+}
+
+bool has_restored_ids(const stored_state& stored, const client::topic_info& positions) {
+  return !positions.origins.empty()
+         && stored.written_offset < end_in(positions.origins.front().ends, stored.written_partition);
+}
+
+result<std::optional<std::string>> check_written_topic(const std::string& connector,
+                                                       const source_history& history,
+                                                       const client::topic_info& written) {
+  using warning = std::optional<std::string>;
+  const auto& [positions, written_id, has_positions] = history;
+  if (written_id == written.id && !is_from_bucket(written))
+    return warning{"the positions were restored without topic " + written.name
+                   + ", so the connector may repeat what that has"};
+  if (written.restore_source == 0) {
+    if (written_id.empty()) return warning{};
+    return warning{"topic " + written.name
+                   + " is not the one that the connector has written so far: it gets only the records "
+                     "behind the stored positions"};
+  }
+  if (!has_positions)
+    return warning{"topic " + written.name
+                   + " was restored, and the connector has no positions: it begins at the start, and "
+                     "may repeat what the topic has"};
+  const bool both_have_cuts = !positions.origins.empty() && !written.origins.empty();
+  const bool is_known = !written_id.empty();
+  const bool differs =
+      both_have_cuts
+          ? positions.origins.front().cut != written.origins.front().cut
+                || (is_known
+                    && std::ranges::count(written.origins, written_id, &client::topic_origin::id) == 0)
+          : is_known && positions.restore_source == 0;
+  if (!differs) return warning{};
+  if (written.mirror || positions.mirror)
+    return blocked("topics " + positions.name + " and " + written.name
+                       + " were not promoted by one 'pessoa mirror promote' without --force, so records "
+                         "could be lost or doubled",
+                   "start over with: " + reset_command(connector));
+  if (is_from_bucket(written))
+    return blocked("topic " + written.name + " was restored from a bucket, and " + positions.name
+                       + " from a backup of another moment, so records would be lost or doubled",
+                   "start over with: " + reset_command(connector));
+  return blocked("topics " + positions.name + " and " + written.name
+                     + " were not restored to the same moment, so records would be lost or doubled",
+                 "delete both and restore them from one backup, or start over with: "
+                     + reset_command(connector));
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,48 @@
+// A source's task: each transaction has records, the positions behind them, and a group offset that proves ownership.
+//
+//   fence -> find the end of the positions -> read them -> open the source -> read, commit, read, commit, ...
+#pragma once
+
+#include "services/connect/runtime/task.hpp"
+
+namespace pessoa::connect {
+
+class source_runner final : public task {
+public:
+  source_runner(context& shared, int32_t number) : task(shared, std::to_string(number)), number_(number) {}
+
+private:
+  struct session;
+  struct read_batch {
+    source_batch batch;
+    uint64_t filtered = 0;
+    std::map<std::string, int32_t> key_ids; // by topic: see record_conversion::prepare_output()
+  };
+
+  routine<void> serve() override;
+  routine<bool> serve_session();
+  routine<void> open(session& at);
+  routine<positions> read_positions(session& at, int64_t end);
+  routine<void> check_unchanged_topic(session& at, std::string name, std::string written_id);
+  routine<void> handle_losses(session& at, stored_state& stored);
+  routine<void> check_output(session& at);
+  routine<int64_t> find_end(session& at);
+  pending<read_batch> read(const session& at);
+  routine<void> take(session& at, read_batch& read);
+  routine<void> replace_index(session& at, const index_step& step);
+  routine<void> advance_index(session& at);
+  routine<void> start_sweep(session& at, const sweep_step& step);
+  routine<void> advance_sweep(session& at);
+  routine<void> ensure_topic_for(session& at, const source_batch& batch, const std::string& name);
+  routine<void> append_all(session& at, source_batch& batch);
+  result<bool> append(session& at, const source_batch& batch, const source_record& next);
+  routine<void> commit(session& at);
+  void confirm(const session& at, position_changes stored);
+  [[nodiscard]] client::transaction_offsets ownership(int64_t offset) const;
+
+  int32_t number_;
+  std::set<std::string> warned_;
+  std::vector<client::header_ref> headers_;
+};
+
+} // namespace pessoa::connect

@@ -1,0 +1,72 @@
+// The records of the topic connect.NAME: settings, the status of tasks, and positions. docs/internals/formats/connect.md
+#pragma once
+
+#include "client/worker/write_receipt.hpp"
+#include "services/connect/runtime/definition.hpp"
+
+namespace pessoa::connect {
+
+struct task_status {
+  std::string state = "starting"; // "running", "retrying" or "blocked"
+  bool caught_up = false;
+  std::string error, remedy; // the last ones, also after a recovery
+  int64_t error_ms = 0;      // since 1970
+  std::map<std::string, int64_t> gauges;
+
+  friend bool operator==(const task_status&, const task_status&) = default;
+};
+
+// The status of what a worker does before it has tasks.
+inline constexpr const char* setup_task = "setup";
+
+// The key of the worker's own request for a snapshot, followed by the name of a topic that has lost records.
+inline constexpr std::string_view loss_prefix = "request/lost/";
+
+// The key of a sink's mark for missed deletions, followed by a topic's id and a partition. It is stored like a position.
+inline constexpr std::string_view deletion_mark_prefix = "began/";
+
+// Of one task of a source, to one topic.
+struct last_writes {
+  std::string topic_id;
+  std::map<int32_t, client::write_receipt> receipts; // by partition
+};
+
+struct stored_state {
+  struct reported {
+    task_status status;
+    int64_t offset = -1;
+  };
+  std::string type; // empty: no worker has started yet
+  std::map<std::string, uint32_t> digest;
+  std::vector<std::string> topics;
+  std::map<std::string, reported> tasks;
+  connect::positions positions;
+  std::map<std::string, std::string> written_ids; // by name: the topics that the positions belong to
+  int32_t written_partition = 0;                  // of the record with these ids
+  int64_t written_offset = -1;
+  int64_t last_offset = -1;
+  std::map<std::pair<int32_t, std::string>, last_writes> outputs; // by task and topic
+
+  // Errors: invalid_config; unsupported_version, for a record of a newer release.
+  result<void> apply(const client::received& record);
+  // The keys of the settings that differ, joined with commas.
+  [[nodiscard]] std::string differences(const definition& from) const;
+};
+
+// A connector's name is part of its topic's.
+inline constexpr size_t connector_name_bytes_max = 48;
+bool is_connector_name(std::string_view name);
+
+client::record settings_record(const definition& of);
+client::record status_record(const std::string& task, const task_status& status);
+client::record position_record(int32_t task, const std::string& key, const std::optional<std::string>& value);
+client::record written_record(int32_t task, const definition& of,
+                              const std::map<std::string, std::string>& ids);
+client::record output_record(int32_t task, const definition& of, const std::string& topic,
+                             const last_writes& writes);
+client::record output_tombstone(int32_t task, const std::string& topic);
+bool is_request_record(const client::received& record);
+// A task writes it to learn the end of its partition.
+client::record opening_record(int32_t task);
+
+} // namespace pessoa::connect

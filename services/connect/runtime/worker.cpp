@@ -1,0 +1,278 @@
+#include "services/connect/runtime/worker.hpp"
+
+#include "schema/base/joined.hpp"
+#include "services/connect/runtime/setup.hpp"
+#include "services/connect/runtime/source_runner.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr duration stop_time_max = 10s, status_pause = 250ms, source_status_interval = 5s,
+                   end_check_pause = 50ms, topic_pause_max = 500ms;
+
+client::client_config config_for_connector(const worker_options& options) {
+  auto config = options.client;
+  config.group = state_topic_of(options.of->name);
+  config.read_committed = true;
+  config.reset = client::offset_reset::none;
+  config.fetch_ahead_bytes_max = options.memory_bytes / 8;
+  config.transactional_id.clear();
+  config.acks = client::ack_level::all;
+  config.idempotent = true;
+  config.linger = 5ms;
+  config.batch_bytes = 256 << 10;
+  config.request_bytes_max = record_bytes_max;
+  config.buffer_bytes = record_bytes_max + (64 << 10);
+  return config;
+}
+
+} // namespace
+
+worker::worker(const std::shared_ptr<client::engine>& core, call_queue& calls, const worker_options& options)
+    : cluster_(core, config_for_connector(options)),
+      group_(core, std::make_shared<client::group_engine>(core, cluster_.config(), cluster_.waker())),
+      context_{options, cluster_, *group_.shared(), calls}, setup_(context_, "setup"), life_(live()),
+      publishing_(keep_publishing()) {
+  if (options.of->is_source()) return;
+  sink_->destination = options.of->make_sink();
+  sink_->limits = sink_->destination->limits();
+}
+
+worker::~worker() {
+  tasks_.clear();
+  context_.release(std::move(sink_->destination));
+}
+
+std::optional<result<void>> worker::step() {
+  cluster_.begin_step();
+  group_->polled();
+  if (cluster_.closed()) fail({ec::shutting_down, "the cluster's connection was closed"});
+  const bool gives_up = stop_by_ && (!joined_ || cluster_.closed() || cluster_.now() >= *stop_by_);
+  if (!gives_up && !life_.poll()) {
+    publishing_.poll();
+    return std::nullopt;
+  }
+  if (gives_up && !tasks_.empty())
+    context_.options.log("stopped before the last batch was answered: the next owner finds out");
+  if (failure_) return *failure_;
+  return gives_up ? result<void>{} : life_.take();
+}
+
+void worker::stop() {
+  if (!stop_by_) stop_by_ = cluster_.now() + stop_time_max;
+  for (auto& [at, running] : tasks_)
+    running->close();
+  cluster_.step_within(duration::zero());
+}
+
+void worker::fail(const error& why) {
+  if (!failure_) failure_ = why;
+  stop();
+}
+
+routine<void> worker::live() {
+  PESSOA_AWAIT_CHECK(set_up());
+  // A bundle is assigned without offsets, and so without a wait for the former owner's open transaction.
+  cluster_.core()->loop().post([group = group_.shared(), of = context_.options.of] {
+    of->is_source() ? group->subscribe_bundles({{state_topic_of(of->name)}}) : group->subscribe(of->topics);
+  });
+  joined_ = true;
+  for (auto watching = watch();;) {
+    if (const auto why = group_->failure()) fail(*why);
+    poll_tasks();
+    if (!stop_by_ && watching.poll()) {
+      const auto verdict = watching.take();
+      verdict ? stop() : fail(verdict.error());
+    }
+    if (stop_by_ && tasks_.empty()) break;
+    follow_group();
+    if (const auto trouble = cluster_.take_trouble()) context_.options.log("waiting: " + *trouble);
+    PESSOA_AWAIT_CHECK(cluster_.yield());
+  }
+  // If this fails, the session's end frees the tasks.
+  PESSOA_AWAIT([[maybe_unused]] const auto left,
+               cluster_.call<bool>([group = group_.shared()](client::engine&) { return group->leave({}); }));
+  co_return result<void>{};
+}
+
+routine<void> worker::set_up() {
+  for (;;) {
+    PESSOA_AWAIT(const auto stored, register_connector(context_));
+    if (!stored
+        && (stored.error().code == ec::invalid_config || stored.error().code == ec::unsupported_version))
+      co_return stored.error();
+    std::optional<error> failure;
+    if (stored) {
+      state_end_at_start_ = stored->last_offset;
+      sink_->marks = stored->positions;
+      PESSOA_AWAIT(auto ends, find_input_ends(context_));
+      if (ends) sink_->ends = std::move(*ends);
+      if (!ends) failure = ends.error();
+    } else {
+      failure = stored.error();
+    }
+    if (!failure) break;
+    const auto pause = setup_.failed(*failure);
+    if (setup_.blockage() && context_.options.ends_when_caught_up) co_return *failure;
+    // A source may create the topic at any moment.
+    const bool awaits_topic = failure->code == ec::unknown_topic;
+    PESSOA_AWAIT_CHECK(cluster_.sleep(awaits_topic ? std::min(pause, topic_pause_max) : pause));
+  }
+  setup_.succeeded();
+  co_return result<void>{};
+}
+
+// -- the group ---
+
+void worker::follow_group() {
+  std::ranges::move(group_->take_changes(), std::back_inserter(changes_));
+  const auto is_closing = [](const auto& entry) { return entry.second->closing(); };
+  if (std::ranges::any_of(changes_, &client::group_change::lost)) std::erase_if(tasks_, is_closing);
+  for (; !changes_.empty() && !stop_by_; changes_.pop_front()) {
+    const auto& change = changes_.front();
+    for (const auto& at : change.given_up) {
+      if (change.lost) tasks_.erase(at);
+      if (const auto found = tasks_.find(at); found != tasks_.end() && !found->second->closing()) {
+        found->second->close();
+        cluster_.step_within(duration::zero());
+      }
+    }
+    if (std::ranges::any_of(tasks_, is_closing)) return;
+    cluster_.step_within(duration::zero());
+    if (!change.given_up.empty()) group_->confirm(change, {});
+    for (const auto& position : change.taken_up) {
+      const auto& at = position.at;
+      if (tasks_.contains(at)) continue;
+      if (!context_.of().is_source())
+        tasks_[at] = std::make_unique<sink_runner>(context_, sink_, at);
+      else if (at.partition < context_.of().tasks)
+        tasks_[at] = std::make_unique<source_runner>(context_, at.partition);
+    }
+    std::erase_if(published_, [](const auto& entry) { return entry.first != setup_task; });
+    context_.options.log(
+        tasks_.empty() ? "this worker stands by"
+                       : joined("this worker has ", tasks_.size(), tasks_.size() == 1 ? " task" : " tasks"));
+  }
+}
+
+void worker::poll_tasks() {
+  if (std::erase_if(tasks_, [](const auto& entry) { return entry.second->poll(); }) > 0)
+    cluster_.step_within(duration::zero());
+}
+
+// -- ending by itself ---
+
+// Ends when the worker should. The settings are compared again, because workers that start together all find the group empty.
+routine<void> worker::watch() {
+  while (!group_->joined())
+    PESSOA_AWAIT_CHECK(cluster_.yield());
+  PESSOA_AWAIT(const auto stored, read_state(context_));
+  if (stored) PESSOA_CO_CHECK(check_same_settings(*stored, context_.of()));
+  while (!context_.options.ends_when_caught_up)
+    PESSOA_AWAIT_CHECK(cluster_.yield());
+  for (auto transactions = client::watch_open_transactions(cluster_, sink_->ends);;) {
+    transactions.poll();
+    for (const auto& [at, each] : tasks_)
+      if (const auto why = each->progress().blockage()) {
+        PESSOA_AWAIT([[maybe_unused]] const auto told, publish());
+        co_return *why;
+      }
+    PESSOA_AWAIT(const auto done, all_caught_up());
+    if (done && *done) {
+      PESSOA_AWAIT([[maybe_unused]] const auto told, publish());
+      co_return result<void>{};
+    }
+    PESSOA_AWAIT_CHECK(cluster_.sleep(end_check_pause));
+  }
+}
+
+// The tasks of other workers count too: their owner may have been killed.
+routine<bool> worker::all_caught_up() {
+  const auto& of = context_.of();
+  if (!of.is_source()) {
+    // Before the offsets are read, because a task that opens can set its offset back.
+    const auto is_running = [](const auto& entry) {
+      return entry.second->progress().status.state == "running";
+    };
+    if (!std::ranges::all_of(tasks_, is_running)) co_return false;
+    const auto task_count = tasks_.size();
+    std::vector<client::topic_partition> inputs;
+    for (const auto& [at, end] : sink_->ends)
+      inputs.push_back(at);
+    PESSOA_AWAIT_TRY(const auto offsets, cluster_.call<std::vector<client::group_position>>(
+                                             [group = cluster_.config().group, inputs](client::engine& core) {
+                                               return stable_offsets(core, group, inputs);
+                                             }));
+    const auto is_done = [this](const auto& stored) { return stored.offset >= sink_->ends.at(stored.at); };
+    co_return static_cast<size_t>(std::ranges::count_if(offsets, is_done)) == inputs.size()
+        && tasks_.size() == task_count&& std::ranges::all_of(tasks_, is_running);
+  }
+  std::set<std::string> done;
+  for (const auto& [at, each] : tasks_) {
+    if (!each->progress().status.caught_up) co_return false;
+    done.insert(each->name());
+  }
+  if (done.size() < static_cast<size_t>(of.tasks)) {
+    PESSOA_AWAIT_TRY(const auto stored, read_state(context_));
+    for (const auto& [name, reported] : stored.tasks)
+      if (reported.status.caught_up && reported.offset > state_end_at_start_) done.insert(name);
+    if (done.size() < static_cast<size_t>(of.tasks)) PESSOA_AWAIT_CHECK(cluster_.sleep(status_pause));
+  }
+  co_return done.size() == static_cast<size_t>(of.tasks);
+}
+
+// -- status ---
+
+routine<void> worker::keep_publishing() {
+  for (;;) {
+    PESSOA_AWAIT([[maybe_unused]] const auto told, publish());
+    PESSOA_AWAIT_CHECK(cluster_.sleep(status_pause));
+  }
+}
+
+// A status is written when its state or error changes. Those of sources also carry gauges, and are repeated.
+routine<void> worker::publish() {
+  if (context_.state_topic.info.name.empty()) co_return result<void>{};
+  std::vector<client::record> records;
+  const auto add = [&](const std::string& name, const task_status& status, bool repeats) {
+    const auto before = published_.find(name);
+    if (status.state == "starting") return;
+    if (before != published_.end()) {
+      const auto& [last, at] = before->second;
+      const bool finishes = context_.options.ends_when_caught_up && last.caught_up != status.caught_up;
+      if (last.state == status.state && last.error_ms == status.error_ms && !finishes
+          && !(repeats && cluster_.now() >= at + source_status_interval))
+        return;
+    }
+    published_[name] = {status, cluster_.now()};
+    records.push_back(status_record(name, status));
+  };
+  add(setup_task, setup_.status, false);
+  for (const auto& [at, each] : tasks_)
+    add(each->name(), each->progress().status, context_.of().is_source());
+  PESSOA_AWAIT(const auto written, context_.writer.write(context_.state_topic.info.name, std::move(records)));
+  if (!written) published_.clear();
+  co_return written;
+}
+
+metrics worker::current_metrics() const {
+  auto out = context_.totals;
+  out.tasks = tasks_.size();
+  const auto add = [&out](const task_status& status) {
+    out.blocked_tasks += status.state == "blocked" ? 1 : 0;
+    out.retrying_tasks += status.state == "retrying" ? 1 : 0;
+    for (const auto& [name, value] : status.gauges)
+      out.gauges[name] += value;
+  };
+  add(setup_.status);
+  for (const auto& [at, each] : tasks_)
+    add(each->progress().status);
+  return out;
+}
+
+} // namespace pessoa::connect

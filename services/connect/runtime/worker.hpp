@@ -1,0 +1,61 @@
+// One connector in one process: a member of the connector's group that runs the tasks it is given.
+//
+// step() waits neither for the network nor for the connector. Time, threads and network come from outside, so the simulator runs it
+// unchanged.
+#pragma once
+
+#include "services/connect/runtime/sink_runner.hpp"
+
+namespace pessoa::connect {
+
+class worker {
+public:
+  // `calls` outlives it.
+  worker(const std::shared_ptr<client::engine>& core, call_queue& calls, const worker_options& options);
+  worker(const worker&) = delete;
+  worker& operator=(const worker&) = delete;
+  ~worker();
+
+  // Returns the outcome when the worker has ended: after stop(), or when its settings do not fit; with -e also when it has
+  // caught up or is blocked.
+  std::optional<result<void>> step();
+  // Blocks until the next step has something to do.
+  void wait() { cluster_.wait(); }
+  // It commits, leaves the group and ends, within ten seconds.
+  void stop();
+
+  [[nodiscard]] std::function<void()> waker() const { return cluster_.waker(); }
+  [[nodiscard]] metrics current_metrics() const;
+
+private:
+  struct published {
+    task_status status;
+    instant at;
+  };
+
+  routine<void> live();
+  routine<void> set_up();
+  void fail(const error& why);
+  void follow_group();
+  void poll_tasks();
+  routine<void> watch();
+  routine<bool> all_caught_up();
+  routine<void> keep_publishing();
+  routine<void> publish();
+
+  client::cluster_access cluster_;
+  client::attached<client::group_engine> group_;
+  context context_;
+  attempts setup_;
+  std::shared_ptr<sink_share> sink_ = std::make_shared<sink_share>();
+  std::deque<client::group_change> changes_; // the first waits for the tasks that it closes
+  std::map<client::topic_partition, std::unique_ptr<task>> tasks_;
+  std::map<std::string, published> published_;
+  int64_t state_end_at_start_ = -1;
+  bool joined_ = false;
+  std::optional<instant> stop_by_;
+  std::optional<error> failure_;
+  routine<void> life_, publishing_;
+};
+
+} // namespace pessoa::connect

@@ -1,0 +1,34 @@
+// A second reader of one source, for questions about all its records that come up while a query is among them. It reads only
+// as far as each answer needs, and goes on from there for the next.
+#pragma once
+
+#include "services/query/query.hpp"
+#include "services/query/topic_reader.hpp"
+#include "services/sql/execution/member_survey.hpp"
+
+namespace pessoa::cli {
+
+// Functions throw sql::query_failure.
+class look_ahead {
+public:
+  // `reader` has its ends. `query` and `memory` outlive this. `check` is called while it works or waits, and may throw.
+  look_ahead(topic_reader reader, const planned_query& query, size_t source, sql::memory_budget& memory,
+             std::function<void()> check);
+
+  // It may stop after `records_min` records of the source.
+  sql::member_content content_of(const sql::field& member, uint64_t records_min);
+  bool has_member(size_t slot);
+  // As far as it has read.
+  [[nodiscard]] const std::set<size_t>& scales_of(size_t slot) const { return survey_.scales_of(slot); }
+
+private:
+  void read_until(const std::function<bool()>& is_answered);
+
+  topic_reader reader_;
+  std::function<void()> check_;
+  record_decoding decoding_;
+  sql::member_survey survey_;
+  uint64_t records_ = 0;
+};
+
+} // namespace pessoa::cli

@@ -1,0 +1,50 @@
+// Plans a statement for a cluster's topics, and runs a query that ends. The command and the console share it.
+#pragma once
+
+#include "pessoa/client.hpp"
+#include "services/common/schemas/record_decoding.hpp"
+#include "services/sql/execution/memory_budget.hpp"
+#include "services/sql/planner/planner.hpp"
+
+namespace pessoa::cli {
+
+struct planned_query {
+  std::shared_ptr<const sql::plan> plan;
+  std::vector<client::topic_info> topics; // of each source
+  decoding_setup decoding = {};           // the caller may set it
+};
+
+// Errors also: unknown_topic; invalid_argument for a statement outside the subset.
+client::result<planned_query> plan_query(const client::cluster& cluster, sql::statement parsed,
+                                         const sql::time_zone& zone, bool is_continuous,
+                                         sql::rule_set rules = sql::rule_set::current,
+                                         remedy_wording wording = remedy_wording::command);
+
+struct query_hooks {
+  // Takes a result (services/sql/execution/result_row.hpp). It may throw sql::query_failure.
+  std::function<void(sql::values)> emit;
+  std::function<void(const std::string&)> say, warn;
+  // Called at least every few milliseconds of work or waiting, with the share of the input that is read. Its error ends
+  // the query.
+  std::function<client::result<void>(double share)> check;
+};
+
+struct query_summary {
+  uint64_t records = 0, bad_records = 0, tombstones = 0; // the last two were skipped
+  std::string first_bad_record = {};                     // with its place and reason
+};
+
+// Reads up to the high watermarks of its start. Errors also: invalid_record (a bad record unless `skips_bad_records`, or a
+// result that cannot be computed), overloaded (the memory), invalid_argument (a misspelt member).
+client::result<query_summary> run_query(const client::cluster& cluster, const planned_query& query,
+                                        sql::memory_budget& memory, bool skips_bad_records,
+                                        const query_hooks& hooks);
+
+// How far a reader may fetch ahead beside that much memory for the query.
+size_t fetch_bytes_beside(const sql::memory_budget& memory);
+
+// The error for a bad record under the policy to stop.
+sql::query_failure fail_record(const std::string& place, const std::string& reason,
+                               remedy_wording wording = remedy_wording::command);
+
+} // namespace pessoa::cli

@@ -1,0 +1,84 @@
+// The part of sql_topology that keeps the groups and windows of a stream.
+#include "services/query/day_calendar.hpp"
+#include "services/query/topology.hpp"
+#include "services/sql/values/value_codec.hpp"
+
+// docs/internals/formats/streams.md has the bytes of these two.
+
+template <>
+struct pessoa::streams::codec<pessoa::cli::sql_topology::item> {
+  static const std::string& encode(const cli::sql_topology::item& of) { return of.value.value(); }
+  static cli::sql_topology::item decode(std::string_view bytes) { return {.value = std::string{bytes}}; }
+};
+
+template <>
+struct pessoa::streams::codec<pessoa::cli::sql_topology::stored_group> {
+  static std::string encode(const cli::sql_topology::stored_group& of) {
+    std::string out;
+    sql::append_integer(out, of.is_visible ? 1 : 0);
+    of.totals.encode(out);
+    return out;
+  }
+  static cli::sql_topology::stored_group decode(std::string_view bytes) {
+    const bool is_visible = sql::take_integer(bytes) != 0;
+    return {sql::group::decode(bytes), is_visible};
+  }
+};
+
+namespace pessoa::cli {
+
+void sql_topology::add_to(stored_group& state, const item& input) {
+  const auto& grouping = *plan_.grouping;
+  try {
+    std::string_view bytes = *input.value;
+    sql::take_values(bytes, group_input_);
+    state.totals.add(grouping, group_input_);
+    if (!grouping.window)
+      state.was_visible = std::exchange(state.is_visible, state.totals.satisfies_having(grouping));
+  } catch (const sql::data_error& e) {
+    throw streams::task_failure{sql::fail_result(state.totals.describe(grouping, {}), e).why};
+  }
+}
+
+std::vector<sql_topology::item> sql_topology::result_of(const stored_group& state,
+                                                        sql::window_bounds window) const {
+  try {
+    auto result = state.totals.result(plan_, window);
+    if (!result && !state.was_visible) return {};
+    return {{schemas_.encoded_key(state.totals.key_as_json(*plan_.grouping, window)),
+             result ? std::optional{value_of(std::move(*result))} : std::nullopt}};
+  } catch (const sql::data_error& e) {
+    throw streams::task_failure{sql::fail_result(state.totals.describe(*plan_.grouping, window), e).why};
+  }
+}
+
+sql_topology::items sql_topology::aggregate(const items& inputs) {
+  using std::chrono::milliseconds;
+  tag_totals();
+  const auto keyed = inputs.key_by(groups_name, &item::key);
+  auto add = [this](stored_group& state, const item& input) { add_to(state, input); };
+  const auto* window = plan_.window();
+  if (window == nullptr)
+    return keyed.aggregate(totals_name, stored_group{}, add)
+        .updates()
+        .flat_map([this](const stored_group& state) { return result_of(state, {}); })
+        .with_key(&item::key);
+  auto merge = [this](stored_group& state, const stored_group& later) {
+    state.totals.merge(*plan_.grouping, later.totals);
+  };
+  const milliseconds size{window->size_ms}, advance{window->advance_ms};
+  const auto calendar = window->has_local_days ? std::optional{calendar_of(plan_.zone)} : std::nullopt;
+  const auto closed = window->is_session ? keyed.window(streams::session{size, grace_})
+                                               .aggregate(totals_name, stored_group{}, add, merge)
+                                               .final()
+                                         : keyed.window(streams::hopping{size, advance, grace_}, calendar)
+                                               .aggregate(totals_name, stored_group{}, add)
+                                               .final();
+  return closed
+      .flat_map([this](const streams::windowed<stored_group>& one) {
+        return result_of(one.value, {one.start, one.end});
+      })
+      .with_key(&item::key);
+}
+
+} // namespace pessoa::cli

@@ -1,0 +1,54 @@
+// count, sum, avg, min and max. Their inputs are computed before they reach a group, so that a record which does not
+// convert changes nothing.
+#pragma once
+
+#include "services/sql/evaluator/expression.hpp"
+
+#include <set>
+
+namespace pessoa::sql {
+
+// The state of one aggregate in one group.
+struct accumulator {
+  int64_t count = 0;
+  value total;                // the sum, or the best value so far
+  std::set<std::string> seen; // of count(DISTINCT x), which is never stored
+  size_t seen_bytes = 0;
+};
+
+bool is_aggregate(const syntax& node);
+
+class aggregate {
+public:
+  // Requires: is_aggregate(node). Without `has_integer_sums`, every sum of numbers is numeric. Throws refusal.
+  aggregate(const syntax& node, const expression_compiler& compiler, bool has_integer_sums);
+
+  // NULL if the row does not count.
+  [[nodiscard]] value input_of(const row& in) const;
+  void add(accumulator& state, const value& input) const;
+  void merge(accumulator& state, const accumulator& other) const;
+  [[nodiscard]] value result_of(const accumulator& state) const;
+
+  [[nodiscard]] type result_type() const {
+    return function_ == function::count || sums_integers_ ? type::bigint : argument_.of;
+  }
+  // The members whose value the result may be.
+  [[nodiscard]] member_uses members() const {
+    return function_ == function::count ? member_uses{} : argument_.members;
+  }
+
+private:
+  friend class retractable_aggregate;
+  enum class function : uint8_t { count, sum, avg, min, max };
+
+  void add_to_total(accumulator& state, const value& input) const;
+  [[nodiscard]] bool is_better(const value& candidate, const value& best) const;
+
+  function function_;
+  bool is_distinct_, sums_integers_ = false;
+  expression argument_;
+  std::optional<expression> filter_;
+  time_zone zone_;
+};
+
+} // namespace pessoa::sql

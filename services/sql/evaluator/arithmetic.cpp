@@ -1,0 +1,165 @@
+// The operators + - * / % on numbers, times and intervals.
+#include "services/sql/evaluator/operators.hpp"
+
+namespace pessoa::sql {
+
+namespace {
+
+int64_t within_64_bits(__int128_t number, const char* what) {
+  if (number > INT64_MAX || number < INT64_MIN) throw data_error{std::string{what} + " does not fit 64 bits"};
+  return static_cast<int64_t>(number);
+}
+
+template <class Number>
+Number compute(char sign, const Number& a, const Number& b) {
+  switch (sign) {
+  case '+':
+    return a + b;
+  case '-':
+    return a + -b;
+  case '*':
+    return a * b;
+  case '/':
+    return a / b;
+  default:
+    return a % b;
+  }
+}
+
+value compute_integers(char sign, const value& a, const value& b) {
+  const __int128_t left = std::get<int64_t>(a), right = std::get<int64_t>(b);
+  if (right == 0 && (sign == '/' || sign == '%')) throw data_error{"division by zero"};
+  return within_64_bits(compute(sign, left, right), "a bigint");
+}
+
+value compute_decimals(char sign, const value& a, const value& b) {
+  return compute(sign, std::get<decimal>(a), std::get<decimal>(b));
+}
+
+interval_value make_interval(__int128_t micros, int64_t days) {
+  if (days > INT32_MAX || days < INT32_MIN) throw data_error{"the days of an interval do not fit 32 bits"};
+  return {within_64_bits(micros, "an interval"), static_cast<int32_t>(days)};
+}
+
+// Days keep the local time of day, and the rest follows them.
+value move_time(char sign, time_value time, interval_value span, const time_zone& zone) {
+  if (span.days != 0) {
+    const auto moved =
+        make_time(compute<__int128_t>(sign, time.micros, __int128_t{span.days} * micros_per_day));
+    time.micros = zone.to_utc(moved.micros + zone.offset_at(time.micros));
+  }
+  return make_time(compute<__int128_t>(sign, time.micros, span.clock_micros()));
+}
+
+value subtract_times(char /*sign*/, const value& a, const value& b) {
+  return interval_in_days(std::get<time_value>(a).micros - std::get<time_value>(b).micros);
+}
+
+value compute_interval(char sign, const value& a, const value& b) {
+  const auto left = std::get<interval_value>(a), right = std::get<interval_value>(b);
+  return make_interval(compute<__int128_t>(sign, left.micros, right.micros),
+                       compute<int64_t>(sign, left.days, right.days));
+}
+
+// A fraction of a day becomes hours.
+value scale_interval(char sign, const value& a, const value& b) {
+  if (std::holds_alternative<decimal>(a)) return scale_interval(sign, b, a);
+  const auto span = std::get<interval_value>(a);
+  const auto scaled = [&](const decimal& micros) {
+    return make_integer(compute(sign, micros, std::get<decimal>(b)));
+  };
+  return make_interval(scaled(decimal{span.micros}),
+                       scaled(decimal{span.days} * decimal{micros_per_day}) / micros_per_day);
+}
+
+int64_t midnight_of(const value& date) {
+  return parse_calendar_time(std::get<std::string>(date)).value().micros;
+}
+
+value subtract_dates(char /*sign*/, const value& a, const value& b) {
+  return (midnight_of(a) - midnight_of(b)) / micros_per_day;
+}
+
+value move_date(char sign, const value& a, const value& b) {
+  if (std::holds_alternative<int64_t>(a)) return move_date(sign, b, a);
+  return make_date(
+      compute<__int128_t>(sign, midnight_of(a), __int128_t{std::get<int64_t>(b)} * micros_per_day));
+}
+
+struct signature {
+  std::string_view signs;
+  type left, right, result;
+  value (*apply)(char sign, const value& a, const value& b); // null: move_time()
+};
+
+// The first that fits is taken: a member is a number if it can be, a time beside an interval or before a time, and an
+// interval after a plus behind a time.
+constexpr signature signatures[] = {{"+-*/%", type::bigint, type::bigint, type::bigint, compute_integers},
+                                    {"+-*/%", type::numeric, type::numeric, type::numeric, compute_decimals},
+                                    {"+-", type::date, type::bigint, type::date, move_date},
+                                    {"+", type::bigint, type::date, type::date, move_date},
+                                    {"-", type::date, type::date, type::bigint, subtract_dates},
+                                    {"-", type::timestamp, type::timestamp, type::interval, subtract_times},
+                                    {"+-", type::timestamp, type::interval, type::timestamp, nullptr},
+                                    {"+", type::interval, type::timestamp, type::timestamp, nullptr},
+                                    {"+-", type::interval, type::interval, type::interval, compute_interval},
+                                    {"*/", type::interval, type::numeric, type::interval, scale_interval},
+                                    {"*", type::numeric, type::interval, type::interval, scale_interval}};
+
+bool fits(const expression& operand, type wanted) {
+  if (operand.of == type::member) return wanted != type::bigint && wanted != type::date;
+  if (operand.of == type::date && wanted == type::timestamp) return true;
+  if (operand.of != type::literal)
+    return operand.of == wanted || operand.of == type::null
+           || (operand.of == type::bigint && wanted == type::numeric);
+  const auto text = to_text(operand.evaluate({}));
+  if (wanted == type::bigint && text.find_first_of(".eE") != std::string::npos) return false;
+  try {
+    return !is_null(convert(text, wanted, {}));
+  } catch (const data_error&) {
+    return false;
+  }
+}
+
+} // namespace
+
+value add_intervals(const value& a, const value& b) { return compute_interval('+', a, b); }
+value divide_interval(const value& span, const decimal& divisor) {
+  return scale_interval('/', span, divisor);
+}
+
+expression compile_arithmetic(const syntax& node, expressions arguments,
+                              const expression_compiler& compiler) {
+  if (arguments.size() == 1)
+    arguments.insert(arguments.begin(), arguments[0].of == type::interval
+                                            ? make_constant(type::interval, interval_value{})
+                                            : make_constant(type::bigint, int64_t{0}));
+  const char sign = node.name.front();
+  const bool has_date = arguments[0].of == type::date || arguments[1].of == type::date;
+  if (has_date && (arguments[0].of == type::member || arguments[1].of == type::member))
+    throw refusal{node.position, "a member beside a date needs a type",
+                  "cast it, as in x::date, x::timestamptz or x::int"};
+  for (const auto& each : signatures) {
+    if (!has_date && (each.left == type::date || each.right == type::date)) continue;
+    if (each.signs.find(sign) == std::string_view::npos || !fits(arguments[0], each.left)
+        || !fits(arguments[1], each.right))
+      continue;
+    arguments[0] = compiler.coerce(std::move(arguments[0]), each.left);
+    arguments[1] = compiler.coerce(std::move(arguments[1]), each.right);
+    if (each.result == type::timestamp)
+      return make_strict(
+          each.result, std::move(arguments),
+          [sign, zone = compiler.zone(), time = each.left == type::timestamp ? size_t{0} : 1](auto& given) {
+            return move_time(sign, std::get<time_value>(given[time]),
+                             std::get<interval_value>(given[1 - time]), zone);
+          });
+    return make_strict(each.result, std::move(arguments),
+                       [sign, apply = each.apply](auto& given) { return apply(sign, given[0], given[1]); });
+  }
+  throw refusal{node.position,
+                node.name + " does not apply to " + name_of(arguments[0].of) + " and "
+                    + name_of(arguments[1].of),
+                "cast text as in x::numeric, join it with ||, and move a time as in at + interval '1 hour'"};
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,115 @@
+// A compiled expression, and the compiler that checks types and inserts conversions.
+//
+// Compiling throws refusal; evaluating throws data_error. An expression has no state, so any thread may evaluate it.
+#pragma once
+
+#include "services/sql/parser/syntax.hpp"
+#include "services/sql/values/value.hpp"
+
+#include <array>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+
+namespace pessoa::sql {
+
+// The values of each source. A null pointer gives NULL in all columns, as a left join without a match does.
+using row = std::array<const value*, sources_max>;
+
+// The compiler's findings about one member of a source, or about a constant that stands in for members.
+struct member_use {
+  bool is_converted = false; // to a type other than text
+  bool is_read_as_text = false;
+  bool is_matched = false;                      // it is a key, or is tested for equality with a member
+  std::set<std::string, std::less<>> constants; // the strings with which it is tested for equality
+  bool is_ordered = false;                      // it is sorted or compared by size, without a cast
+  std::set<std::string, std::less<>> bounds;    // the plain text with which it is compared by size
+  bool is_never_empty = false;                  // the statement makes its empty text NULL
+  std::shared_ptr<member_use>
+      parent; // see member_links.hpp; null in the root, which speaks for all that are linked
+  // -- of a root ---
+  std::set<std::string> stand_ins; // the constants that are numbers, as in coalesce(price, '0.00')
+  std::optional<bool> has_numbers; // decided once, before it matters; never under the first rules
+};
+using member_uses = std::vector<std::shared_ptr<member_use>>;
+
+struct expression {
+  type of = type::null;
+  std::function<value(const row&)> evaluate;
+  bool is_constant = false;
+  size_t position = 0;
+  std::string label = {};   // of a column, for messages
+  member_uses members = {}; // those whose value it may pass on unconverted
+
+  void note_conversion(type to) const {
+    for (const auto& each : members)
+      if (is_typed(to)) (to == type::text ? each->is_read_as_text : each->is_converted) = true;
+  }
+  void note_matching() const {
+    for (const auto& each : members)
+      each->is_matched = true;
+  }
+  void note_ordering() const {
+    for (const auto& each : members)
+      each->is_ordered = true;
+  }
+
+  [[nodiscard]] bool holds(const row& in) const {
+    const auto result = evaluate(in);
+    return !is_null(result) && std::get<bool>(result);
+  }
+};
+using expressions = std::vector<expression>;
+
+expression make_constant(type of, value constant);
+expression make_column(type of, size_t source, size_t slot, std::string label = {}, member_uses members = {});
+// Stops at the first condition that is false or NULL, so that one can guard the next.
+bool all_hold(const expressions& conditions, const row& in);
+
+// Converts as convert() does, and names the column in its errors.
+struct converter {
+  type to;
+  time_zone zone;
+  std::string label;
+  value operator()(const value& from) const;
+};
+
+class expression_compiler {
+public:
+  // Gets each node first, and must take all columns, stars, headers and aggregates.
+  using resolver = std::function<std::optional<expression>(const syntax&)>;
+
+  // `now_micros`: none in a continuous query. `has_local_text`: a time that becomes text is in the zone, and not in UTC.
+  expression_compiler(time_zone zone, std::optional<int64_t> now_micros, bool has_local_text,
+                      resolver resolve)
+      : zone_(std::move(zone)), now_micros_(now_micros), has_local_text_(has_local_text),
+        resolve_(std::move(resolve)) {}
+
+  [[nodiscard]] expression compile(const syntax& node) const;
+  [[nodiscard]] expression compile_as(const syntax& node, type wanted) const {
+    return coerce(compile(node), wanted);
+  }
+  // The conversions that need no cast. Nothing converts to an untyped type.
+  [[nodiscard]] expression coerce(expression from, type to) const;
+  // For an operand that becomes text: a time is spelt in the zone, and any other stays as it is.
+  [[nodiscard]] expression spell_time(expression from) const;
+
+  [[nodiscard]] const time_zone& zone() const { return zone_; }
+  [[nodiscard]] const std::optional<int64_t>& now_micros() const { return now_micros_; }
+
+private:
+  [[nodiscard]] expressions compile_arguments(const syntax& node) const;
+
+  time_zone zone_;
+  std::optional<int64_t> now_micros_;
+  bool has_local_text_;
+  resolver resolve_;
+  bool is_unreachable_ = false; // it compiles a branch that constants rule out
+};
+
+// The type in which two operands are compared; type::member if their values decide, and type::literal if a member
+// is ordered against a constant that is plain text.
+type comparison_type(const expression& a, const expression& b, bool orders, size_t position);
+
+} // namespace pessoa::sql

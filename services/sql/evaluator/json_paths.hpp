@@ -1,0 +1,53 @@
+// Finds the members that a query needs in one pass over a JSON text. The only user of RapidJSON in this folder.
+#pragma once
+
+#include "services/sql/parser/syntax.hpp"
+#include "services/sql/values/value.hpp"
+
+#include <map>
+
+namespace pessoa::sql {
+
+class json_paths {
+public:
+  // An empty path is the whole text. Without a slot, the member is only watched.
+  void add(const member_path& path, std::optional<size_t> slot);
+  [[nodiscard]] bool empty() const { return root_.children.empty() && !root_.slot; }
+
+  // Sets the slots of the members that the text has, and marks them in `found`. Of two members with one name the last
+  // counts. Throws data_error, which calls the text `subject`, unless it is an object, or an array where only elements
+  // are wanted.
+  void extract(std::string_view text, const char* subject, values& out, std::vector<bool>& found);
+
+  // Whether any text has had this outermost member. Requires: it was added.
+  [[nodiscard]] bool has_met(const std::string& name) const;
+  // Whether the last text had a name similar to one on the way to a member that no text has had.
+  [[nodiscard]] bool has_similar_name() const { return has_similar_name_; }
+
+  struct node {
+    path_step step;
+    std::optional<size_t> slot = {};
+    std::vector<node> children = {};
+    bool is_met = false;
+    bool is_complete = false; // it and all below it have been met
+    std::map<std::string, bool, std::less<>> verdicts =
+        {}; // a cache: whether another name is similar to its own
+  };
+
+private:
+  node root_;
+  std::string buffer_;
+  bool has_similar_name_ = false;
+};
+
+using named_values = std::vector<std::pair<std::string, value>>;
+
+// In their order. Throws data_error.
+named_values members_of(const std::string& object);
+// The reverse, on one line.
+std::string object_of(const named_values& members);
+
+// The first member of the text whose path is similar to `wanted`. Throws data_error.
+std::optional<member_path> find_similar_member(std::string_view text, const member_path& wanted);
+
+} // namespace pessoa::sql

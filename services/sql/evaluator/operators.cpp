@@ -1,0 +1,408 @@
+// Comparisons, logic, patterns, and the expressions that choose among their arguments.
+#include "services/sql/evaluator/operators.hpp"
+
+#include "services/sql/evaluator/member_links.hpp"
+#include "services/sql/evaluator/patterns.hpp"
+#include "services/sql/evaluator/text_functions.hpp"
+#include "services/sql/text/time_text.hpp"
+#include "services/sql/values/comparison.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+// None if only a cast can bring them together.
+std::optional<type> common_type(type a, type b) {
+  if (a > b) std::swap(a, b);
+  if (a == type::member && b == type::bigint) return type::numeric;
+  if ((a == type::member && b == type::date) || (a == type::date && b == type::timestamp))
+    return type::timestamp;
+  if (a == b || !is_typed(a) || (is_number(a) && is_number(b))) return b;
+  return std::nullopt;
+}
+
+// A constant that is neither a number nor a time, such as '1,000' or '2026/01/05', may have been meant as one.
+void check_orders_as_text(const value& member, const std::string& constant) {
+  const auto* text = text_in(member);
+  if (text == nullptr || constant.empty()) return;
+  const bool has_letters = std::ranges::any_of(constant, [](unsigned char c) { return c >= 'A'; });
+  const bool is_time = parse_calendar_time(*text).has_value();
+  if (is_time || std::holds_alternative<json_number>(member) || (!has_letters && split_number(*text)))
+    throw data_error{describe(member) + (is_time ? " is a time, and " : " is a number, and ")
+                     + describe(constant) + " is not; write one like it, or cast the member to text"};
+}
+
+// The right operand of a comparison, with the way in which a left one is compared to it.
+class comparand {
+public:
+  comparand(const expression& left, expression right, bool orders, size_t position,
+            const expression_compiler& compiler)
+      : orders_(orders), to_type_{comparison_type(left, right, orders, position), compiler.zone(),
+                                  left.label},
+        converts_left_(is_typed(to_type_.to) && left.of != to_type_.to),
+        right_(compiler.coerce(std::move(right), to_type_.to)) {
+    left.note_conversion(to_type_.to);
+    is_literal_left_ = left.of == type::literal;
+    if (is_literal_left_) literal_left_ = compiler.coerce(left, to_type_.to).evaluate({});
+    if (to_type_.to == type::member && !orders) note_equality(left);
+    if (!is_typed(to_type_.to) && orders) note_ordering(left);
+  }
+
+  // None: NULL.
+  std::optional<int> operator()(const value& left, const row& in) const {
+    return converts_left_ ? compare_to(converted(left), right_.evaluate(in))
+                          : compare_to(left, right_.evaluate(in));
+  }
+  [[nodiscard]] bool is_distinct_from(const value& left, const row& in) const {
+    const auto a = converted(left), b = right_.evaluate(in);
+    return is_null(a) || is_null(b) ? is_null(a) != is_null(b) : compare_to(a, b) != 0;
+  }
+  [[nodiscard]] type compared_as() const { return to_type_.to; }
+
+private:
+  void note_equality(const expression& left) const {
+    if (is_literal_left_ || right_.of == type::literal) {
+      const auto constant = to_text((is_literal_left_ ? left : right_).evaluate({}));
+      for (const auto& each : (is_literal_left_ ? right_ : left).members)
+        each->constants.insert(constant);
+    } else if (left.of == right_.of) {
+      link_members(left, right_);
+    }
+  }
+
+  void note_ordering(const expression& left) const {
+    left.note_ordering();
+    right_.note_ordering();
+    if (to_type_.to != type::literal) return;
+    for (const auto& each : (is_literal_left_ ? right_ : left).members)
+      each->bounds.insert(to_text((is_literal_left_ ? left : right_).evaluate({})));
+  }
+
+  [[nodiscard]] value converted(const value& left) const {
+    return is_literal_left_ && converts_left_ ? literal_left_ : to_type_(left);
+  }
+
+  [[nodiscard]] std::optional<int> compare_to(const value& a, const value& b) const {
+    if (is_null(a) || is_null(b)) return std::nullopt;
+    if (is_typed(to_type_.to)) return compare(a, b);
+    if (to_type_.to == type::literal) {
+      check_orders_as_text(is_literal_left_ ? b : a, std::get<std::string>(is_literal_left_ ? a : b));
+      return to_text(a).compare(to_text(b));
+    }
+    if (orders_) return compare_members(a, b, to_type_.zone);
+    // Quotes ask for that very text, as in version = '1.10'.
+    if ((is_literal_left_ || right_.of == type::literal)
+        && std::holds_alternative<respelt_text>(is_literal_left_ ? b : a))
+      return *text_in(a) == *text_in(b) ? 0 : 1;
+    return are_equal_members(a, b) ? 0 : 1;
+  }
+
+  bool orders_;
+  converter to_type_;
+  bool converts_left_, is_literal_left_ = false;
+  expression right_;
+  value literal_left_;
+};
+
+expression compile_comparison(const syntax& node, expressions arguments,
+                              const expression_compiler& compiler) {
+  auto has = [&node](char sign) { return node.name.find(sign) != std::string::npos; };
+  comparand right{arguments[0], std::move(arguments[1]), has('<') != has('>'), node.position, compiler};
+  return {type::boolean, [left = std::move(arguments[0].evaluate), right = std::move(right), below = has('<'),
+                          equal = has('='), above = has('>')](const row& in) {
+            const auto order = right(left(in), in);
+            return order ? value{*order < 0 ? below : *order > 0 ? above : equal} : value{};
+          }};
+}
+
+expression compile_distinct(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  comparand right{arguments[0], std::move(arguments[1]), false, node.position, compiler};
+  return {type::boolean, [left = std::move(arguments[0].evaluate), right = std::move(right)](const row& in) {
+            return value{right.is_distinct_from(left(in), in)};
+          }};
+}
+
+std::vector<comparand> compare_first_to_rest(expressions& arguments, bool orders, const syntax& node,
+                                             const expression_compiler& compiler) {
+  std::vector<comparand> out;
+  for (size_t i = 1; i < arguments.size(); ++i)
+    out.emplace_back(arguments[0], std::move(arguments[i]), orders, node.position, compiler);
+  return out;
+}
+
+expression compile_in(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  auto list = compare_first_to_rest(arguments, false, node, compiler);
+  return {type::boolean, [left = std::move(arguments[0].evaluate), list = std::move(list)](const row& in) {
+            const auto wanted = left(in);
+            value out = false;
+            for (const auto& each : list) {
+              const auto order = each(wanted, in);
+              if (order == 0) return value{true};
+              if (!order) out = {};
+            }
+            return out;
+          }};
+}
+
+expression compile_between(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  auto bounds = compare_first_to_rest(arguments, true, node, compiler);
+  return {type::boolean,
+          [left = std::move(arguments[0].evaluate), bounds = std::move(bounds)](const row& in) {
+            const auto tested = left(in);
+            const auto to_low = bounds[0](tested, in);
+            if (to_low && *to_low < 0) return value{false};
+            const auto to_high = bounds[1](tested, in);
+            if (to_high && *to_high > 0) return value{false};
+            return to_low && to_high ? value{true} : value{};
+          }};
+}
+
+expression compile_logic(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  for (auto& each : arguments)
+    each = compiler.coerce(std::move(each), type::boolean);
+  if (node.name == "not")
+    return make_strict(type::boolean, std::move(arguments),
+                       [](auto& given) { return !std::get<bool>(given[0]); });
+  return {type::boolean, [arguments = std::move(arguments), decisive = node.name == "or"](const row& in) {
+            value out = !decisive;
+            for (const auto& each : arguments) {
+              auto one = each.evaluate(in);
+              if (is_null(one))
+                out = {};
+              else if (std::get<bool>(one) == decisive)
+                return one;
+            }
+            return out;
+          }};
+}
+
+expression compile_test(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  auto tested =
+      compiler.coerce(std::move(arguments[0]), node.name == "is null" ? type::member : type::boolean);
+  const auto wanted = node.name == "is true" ? value{true} : node.name == "is false" ? value{false} : value{};
+  return {type::boolean, [read = std::move(tested.evaluate), wanted](const row& in) {
+            return value{compare(read(in), wanted) == 0};
+          }};
+}
+
+expression compile_concatenation(const syntax&, expressions arguments, const expression_compiler& compiler) {
+  for (auto& each : arguments) {
+    each.note_conversion(type::text);
+    each = compiler.spell_time(std::move(each));
+  }
+  return make_strict(type::text, std::move(arguments), [](auto& given) {
+    auto out = to_text(given[0]) + to_text(given[1]);
+    check_text_size(out.size());
+    return out;
+  });
+}
+
+expression compile_match(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  for (auto& each : arguments)
+    each = compiler.coerce(std::move(each), type::text);
+  if (node.name.starts_with('~')) {
+    const regular_expression pattern{constant_text(arguments[1], "a regular expression"), node.name == "~*",
+                                     arguments[1].position};
+    return make_strict(type::boolean, std::move(arguments),
+                       [pattern](auto& given) { return pattern.occurs_in(std::get<std::string>(given[0])); });
+  }
+  return make_strict(type::boolean, std::move(arguments), [ignores_case = node.name == "ilike"](auto& given) {
+    const auto &text = std::get<std::string>(given[0]), &pattern = std::get<std::string>(given[1]);
+    return ignores_case ? is_like(to_lower(text), to_lower(pattern)) : is_like(text, pattern);
+  });
+}
+
+// A constant that stands in for a member, as in coalesce(price, '0.00'), must form one key with that member's equal values.
+expression respelt_constant(const expression& literal, const expression_compiler& compiler) {
+  const auto text = to_text(literal.evaluate({}));
+  const auto use = std::make_shared<member_use>();
+  if (normal_number(text)) use->stand_ins.insert(text);
+  auto evaluate = [text, zone = compiler.zone(), ends = compiler.now_micros().has_value(),
+                   use](const row&) -> value {
+    // Of continuous queries, only those that match spellings have this decided.
+    if (!use->is_matched || (!ends && !root_of(use)->has_numbers)) return text;
+    if (const auto number = normal_number(text); number && root_of(use)->has_numbers.value_or(false))
+      return make_respelt(text, std::string{*number});
+    return make_respelt(text, normal_time(text, zone).value_or(text));
+  };
+  return {.of = type::member, .evaluate = evaluate, .members = {use}};
+}
+
+// Converts the alternatives to one type, and returns that.
+type unify(expressions& alternatives, const expression_compiler& compiler) {
+  const auto has = [&](type wanted) {
+    return std::ranges::any_of(alternatives, [wanted](const expression& each) { return each.of == wanted; });
+  };
+  if (has(type::date) && has(type::member) && !has(type::timestamp))
+    throw refusal{alternatives.front().position, "a member beside a date needs a type",
+                  "cast it, as in x::date or x::timestamptz"};
+  type common = type::null;
+  for (const auto& each : alternatives) {
+    const auto next = common_type(common, each.of);
+    if (!next)
+      throw refusal{each.position,
+                    "this is " + name_of(each.of) + ", and an earlier result is " + name_of(common),
+                    "cast the results to one type, such as text"};
+    common = *next;
+  }
+  if (common == type::literal) common = type::text;
+  for (auto& each : alternatives)
+    each = common == type::member && each.of == type::literal ? respelt_constant(each, compiler)
+                                                              : compiler.coerce(std::move(each), common);
+  return common;
+}
+
+// An expression that passes on one of the alternatives, which have one type. It lacks only its function.
+expression choice_among(expressions& alternatives, const expression_compiler& compiler) {
+  expression out{.of = unify(alternatives, compiler)};
+  for (const auto& each : alternatives)
+    out.members.insert(out.members.end(), each.members.begin(), each.members.end());
+  return out;
+}
+
+expression compile_case(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  const bool has_operand = node.name == "case of";
+  auto operand = has_operand ? std::move(arguments[0]) : make_constant(type::boolean, true);
+  std::vector<comparand> tests;
+  expressions results;
+  for (size_t i = has_operand ? 1 : 0; i + 1 < arguments.size(); i += 2) {
+    const auto position = arguments[i].position;
+    tests.emplace_back(operand,
+                       compiler.coerce(std::move(arguments[i]), has_operand ? type::member : type::boolean),
+                       false, position, compiler);
+    results.push_back(std::move(arguments[i + 1]));
+  }
+  results.push_back(std::move(arguments.back()));
+  auto out = choice_among(results, compiler);
+  out.evaluate = [read = std::move(operand.evaluate), tests = std::move(tests),
+                  results = std::move(results)](const row& in) {
+    const auto tested = read(in);
+    size_t chosen = 0;
+    while (chosen < tests.size() && tests[chosen](tested, in) != 0)
+      ++chosen;
+    return results[chosen].evaluate(in);
+  };
+  return out;
+}
+
+} // namespace
+
+type comparison_type(const expression& a, const expression& b, bool orders, size_t position) {
+  const auto common = common_type(a.of, b.of);
+  if (!common)
+    throw refusal{position, name_of(a.of) + " cannot be compared with " + name_of(b.of),
+                  "cast one side, as in x::numeric; members compute as numbers, so subtract times as "
+                  "a::timestamptz - b::timestamptz"};
+  if (*common != type::member) return is_typed(*common) ? *common : type::text;
+  if (a.of != type::literal && b.of != type::literal) return type::member;
+  const auto literal = to_text((a.of == type::literal ? a : b).evaluate({}));
+  if (parse_calendar_time(literal)) return type::timestamp;
+  return !orders ? type::member : split_number(literal) ? type::numeric : type::literal;
+}
+
+expression make_strict(type result, expressions arguments, std::function<value(strict_arguments&)> apply) {
+  return {result, [arguments = std::move(arguments), apply = std::move(apply)](const row& in) {
+            strict_arguments given;
+            bool has_null = false;
+            for (size_t i = 0; i < arguments.size(); ++i)
+              has_null = is_null(given[i] = arguments[i].evaluate(in)) || has_null;
+            return has_null ? value{} : apply(given);
+          }};
+}
+
+std::string constant_text(const expression& argument, const std::string& what) {
+  if (!argument.is_constant)
+    throw refusal{argument.position, what + " must be a constant", "write it in single quotes"};
+  return to_text(argument.evaluate({}));
+}
+
+expression compile_coalesce(const syntax&, expressions arguments, const expression_compiler& compiler) {
+  auto out = choice_among(arguments, compiler);
+  out.evaluate = [arguments = std::move(arguments)](const row& in) {
+    for (const auto& each : arguments)
+      if (auto one = each.evaluate(in); !is_null(one)) return one;
+    return value{};
+  };
+  return out;
+}
+
+expression compile_extreme(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  auto out = choice_among(arguments, compiler);
+  out.note_ordering();
+  out.evaluate = [arguments = std::move(arguments), has_type = is_typed(out.of),
+                  sign = node.name == "greatest" ? 1 : -1, zone = compiler.zone()](const row& in) {
+    value best;
+    for (const auto& each : arguments) {
+      auto one = each.evaluate(in);
+      if (is_null(one)) continue;
+      const auto order = is_null(best) ? sign
+                         : has_type    ? compare(one, best)
+                                       : compare_members(one, best, zone);
+      if (order ? sign * *order > 0 : is_empty_text(best)) best = std::move(one);
+    }
+    return best;
+  };
+  return out;
+}
+
+expression compile_using(const syntax&, expressions arguments, const expression_compiler& compiler) {
+  auto out = choice_among(arguments, compiler);
+  out.evaluate = [arguments = std::move(arguments)](const row& in) {
+    value found;
+    for (const auto& each : arguments) {
+      auto one = each.evaluate(in);
+      if (is_null(found))
+        found = std::move(one);
+      else if (!is_null(one) && !are_equal_members(found, one))
+        throw data_error{"USING is ambiguous: " + each.label
+                         + " differs from that member of an earlier topic, so join with ON"};
+    }
+    return found;
+  };
+  return out;
+}
+
+expression compile_nullif(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  comparand right{arguments[0], std::move(arguments[1]), false, node.position, compiler};
+  const auto of = arguments[0].of == type::member || arguments[0].of == type::date ? arguments[0].of
+                                                                                   : right.compared_as();
+  auto left = compiler.coerce(std::move(arguments[0]), of);
+  return {.of = of,
+          .evaluate =
+              [read = std::move(left.evaluate), right = std::move(right)](const row& in) {
+                auto first = read(in);
+                return right(first, in) == 0 ? value{} : first;
+              },
+          .label = left.label,
+          .members = left.members};
+}
+
+expression compile_operation(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  using compile_function = expression (*)(const syntax&, expressions, const expression_compiler&);
+  static constexpr std::pair<std::string_view, compile_function> operators[] = {
+      {",=,<>,<,<=,>,>=,", compile_comparison},
+      {",+,-,*,/,%,", compile_arithmetic},
+      {",and,or,not,", compile_logic},
+      {",is null,is true,is false,is unknown,", compile_test},
+      {",is distinct from,", compile_distinct},
+      {",in,", compile_in},
+      {",between,", compile_between},
+      {",like,ilike,~,~*,", compile_match},
+      {",||,", compile_concatenation},
+      {",case,case of,", compile_case},
+      {",using,", compile_using}};
+  const bool is_symbol = node.name.front() < 'a' || node.name.front() > 'z';
+  if (arguments.size() > 1 || !is_symbol || node.name == "+" || node.name == "-")
+    for (const auto& [names, compile] : operators)
+      if (names.find("," + node.name + ",") != std::string_view::npos)
+        return compile(node, std::move(arguments), compiler);
+  throw refusal{node.position, "the operator " + node.name + " is not supported",
+                node.name.starts_with("->") || node.name.starts_with("#>")
+                    ? "members are columns: write amount, customer.name or items[0]"
+                : node.name.starts_with('`') ? "names have double quotes, as in \"my-topic\""
+                                             : "use + - * / % || = <> < <= > >= or ~"};
+}
+
+} // namespace pessoa::sql

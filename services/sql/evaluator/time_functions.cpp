@@ -1,0 +1,99 @@
+#include "services/sql/evaluator/time_functions.hpp"
+
+#include "schema/base/text.hpp"
+#include "services/sql/text/time_text.hpp"
+
+#include <chrono>
+#include <map>
+
+namespace pessoa::sql {
+
+namespace {
+
+using std::chrono::sys_days;
+using std::chrono::year_month_day;
+
+struct local_time {
+  local_time(int64_t utc_micros, const time_zone& zone) {
+    const auto micros = utc_micros + zone.offset_at(utc_micros), days = floor_div(micros, micros_per_day);
+    day = sys_days{std::chrono::days{days}};
+    date = day;
+    clock = micros - days * micros_per_day;
+  }
+  [[nodiscard]] int64_t month() const { return static_cast<unsigned>(date.month()); }
+  [[nodiscard]] int64_t iso_weekday() const { return std::chrono::weekday{day}.iso_encoding(); }
+  [[nodiscard]] sys_days monday() const { return day - std::chrono::days{iso_weekday() - 1}; }
+  [[nodiscard]] sys_days first_of(int64_t month) const { return date.year() / static_cast<int>(month) / 1; }
+
+  sys_days day;
+  year_month_day date;
+  int64_t clock; // microseconds since midnight
+};
+
+// A week belongs to the year of its Thursday.
+int64_t iso_week(const local_time& at) {
+  const sys_days thursday = at.monday() + std::chrono::days{3};
+  return (thursday - sys_days{year_month_day{thursday}.year() / 1 / 1}).count() / 7 + 1;
+}
+
+std::string singular(const std::string& field) {
+  auto name = lower_case(field);
+  if (name.ends_with('s')) name.pop_back();
+  return name;
+}
+
+} // namespace
+
+time_function find_truncation(const std::string& field, const time_zone& zone) {
+  static const std::map<std::string, int64_t> units{{"microsecond", 1},
+                                                    {"millisecond", micros_per_ms},
+                                                    {"second", micros_per_second},
+                                                    {"minute", micros_per_minute},
+                                                    {"hour", micros_per_hour}};
+  static const std::map<std::string, sys_days (*)(const local_time&)> first_days{
+      {"day", [](const local_time& at) { return at.day; }},
+      {"week", [](const local_time& at) { return at.monday(); }},
+      {"month", [](const local_time& at) { return at.first_of(at.month()); }},
+      {"quarter", [](const local_time& at) { return at.first_of((at.month() - 1) / 3 * 3 + 1); }},
+      {"year", [](const local_time& at) { return at.first_of(1); }}};
+  const auto name = singular(field);
+  if (const auto unit = units.find(name); unit != units.end())
+    return [zone, unit = unit->second](int64_t micros) {
+      return make_time(micros - local_time{micros, zone}.clock % unit);
+    };
+  const auto found = first_days.find(name);
+  if (found == first_days.end()) return {};
+  return [zone, first_day = found->second](int64_t micros) {
+    return make_time(zone.to_utc(first_day({micros, zone}).time_since_epoch().count() * micros_per_day));
+  };
+}
+
+time_function find_extraction(const std::string& field, const time_zone& zone) {
+  static const std::map<std::string, decimal (*)(const local_time&)> fields{
+      {"microsecond", [](const local_time& at) { return decimal{at.clock % micros_per_minute}; }},
+      {"millisecond",
+       [](const local_time& at) {
+         return decimal{at.clock % micros_per_minute, 3};
+       }},
+      {"second",
+       [](const local_time& at) {
+         return decimal{at.clock % micros_per_minute, 6};
+       }},
+      {"minute", [](const local_time& at) { return decimal{at.clock / micros_per_minute % 60}; }},
+      {"hour", [](const local_time& at) { return decimal{at.clock / micros_per_hour}; }},
+      {"day", [](const local_time& at) { return decimal{static_cast<unsigned>(at.date.day())}; }},
+      {"dow", [](const local_time& at) { return decimal{at.iso_weekday() % 7}; }},
+      {"isodow", [](const local_time& at) { return decimal{at.iso_weekday()}; }},
+      {"doy", [](const local_time& at) { return decimal{(at.day - at.first_of(1)).count() + 1}; }},
+      {"week", [](const local_time& at) { return decimal{iso_week(at)}; }},
+      {"month", [](const local_time& at) { return decimal{at.month()}; }},
+      {"quarter", [](const local_time& at) { return decimal{(at.month() + 2) / 3}; }},
+      {"year", [](const local_time& at) { return decimal{static_cast<int>(at.date.year())}; }}};
+  const auto name = singular(field);
+  if (name == "epoch") return [](int64_t micros) { return decimal{micros, 6}; };
+  const auto found = fields.find(name);
+  if (found == fields.end()) return {};
+  return [zone, extract = found->second](int64_t micros) { return extract({micros, zone}); };
+}
+
+} // namespace pessoa::sql

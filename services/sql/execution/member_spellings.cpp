@@ -1,0 +1,144 @@
+#include "services/sql/execution/member_spellings.hpp"
+
+#include "schema/base/joined.hpp"
+#include "services/sql/text/time_text.hpp"
+#include "services/sql/values/comparison.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+bool begins_with_digit(std::string_view text) { return !text.empty() && text[0] >= '0' && text[0] <= '9'; }
+
+// 09:30:00, which sorts rightly among its like.
+bool is_time_of_day(std::string_view text) {
+  return text.size() >= 8 && text[2] == ':' && text[5] == ':' && parse_interval(text);
+}
+
+// As PostgreSQL writes one: not "5m", which may be anything, nor "09:30" or "2 year warranty".
+bool is_printed_interval(std::string_view text) {
+  constexpr size_t bytes_max = 80;
+  if (text.size() > bytes_max || !begins_with_digit(text.substr(text.starts_with('-') ? 1 : 0))) return false;
+  for (const std::string_view unit : {" years", " year", " mons", " mon"})
+    if (const auto rest = text.substr(std::min(text.size(), text.find(' '))); rest.starts_with(unit))
+      return rest == unit || (rest[unit.size()] == ' ' && is_printed_interval(rest.substr(unit.size() + 1)));
+  return (text.find(" day") != text.npos || std::count(text.begin(), text.end(), ':') == 2)
+         && parse_interval(text);
+}
+
+// Why the text does not compare as it may be meant to. Empty if nothing suggests that.
+std::string doubt_form(const member_use& use, const std::string& text) {
+  if (text.ends_with(' ') && !use.constants.contains(text)
+      && use.constants.contains(text.substr(0, text.find_last_not_of(' ') + 1)))
+    return "whose last spaces count; remove them with trim()";
+  for (const auto* constants : {&use.constants, &use.bounds})
+    for (const auto& each : *constants) {
+      if (!begins_with_digit(each)) continue;
+      if (constants == &use.constants && parse_calendar_time(text))
+        return joined("which is a time, and ", describe(each), " is not; write one like it");
+      if (is_time_of_day(text) && !is_time_of_day(each))
+        return joined("which is compared with ", describe(each), " as text; cast it with ::interval");
+    }
+  if (use.is_ordered && is_printed_interval(text) && !is_time_of_day(text))
+    return "which is ordered as text; cast it with ::interval, or with ::text if that is meant";
+  return {};
+}
+
+} // namespace
+
+member_spellings::member_spellings(const plan& of, size_t source, content_finder find_content)
+    : plan_(of), source_(of.sources[source]), find_content_(std::move(find_content)) {
+  for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
+    const auto& use = source_.fields[slot].use;
+    watched_member member{.slot = slot, .watches_form = use.is_ordered || !use.constants.empty()};
+    for (const auto& each : of.links)
+      if (of.revises_results() && use.is_matched && !use.is_converted
+          && std::count(each.places.begin(), each.places.end(), std::pair{source, slot}) > 0)
+        member.linked_kinds = each.kinds.get();
+    for (const auto& each : use.constants)
+      if (const auto normal = normal_number(each)) member.constants.emplace(*normal, each);
+    if (use.is_matched || member.watches_form) members_.push_back(std::move(member));
+  }
+}
+
+void member_spellings::respell(values& columns) {
+  for (auto& member : members_) {
+    auto& cell = columns[member.slot];
+    const auto* text = std::get_if<std::string>(&cell);
+    if (text == nullptr) continue;
+    if (member.watches_form) watch_form(member, *text);
+    if (member.linked_kinds != nullptr) watch_kinds(member, *text);
+    const bool is_matched = source_.fields[member.slot].use.is_matched;
+    if (const auto number = normal_number(*text)) {
+      watch_constants(member, *text, *number);
+      if (is_matched && matches_by_value(member, *text, *number))
+        cell = make_respelt(*text, std::string{*number});
+    } else if (auto time = is_matched ? normal_time(*text, plan_.zone) : std::nullopt) {
+      cell = make_respelt(*text, std::move(*time));
+    }
+  }
+}
+
+void member_spellings::watch_constants(watched_member& member, const std::string& text,
+                                       std::string_view normal) {
+  const auto& watched = source_.fields[member.slot];
+  const auto equal = member.constants.find(normal);
+  if (equal == member.constants.end() || watched.use.constants.contains(text)) return;
+  warnings_.push_back(joined(watched.name, " has the text ", describe(text),
+                             ", which differs from the string ", describe(equal->second),
+                             "; to compare numbers, write the constant without quotes"));
+  member.constants.clear();
+}
+
+void member_spellings::watch_form(watched_member& member, const std::string& text) {
+  const auto& watched = source_.fields[member.slot];
+  const auto doubt = doubt_form(watched.use, text);
+  if (doubt.empty()) return;
+  warnings_.push_back(joined(watched.name, " has the text ", describe(text), ", ", doubt));
+  member.watches_form = false;
+}
+
+// A query that ends matches padded numbers as text if a linked member has other text too.
+void member_spellings::watch_kinds(const watched_member& member, const std::string& text) {
+  constexpr int padded = 1, other = 2;
+  const auto number = normal_number(text);
+  const int kind = number ? (*number != text ? padded : 0) : other;
+  if ((*member.linked_kinds & kind) == kind
+      || (kind == other && (text.empty() || split_number(text) || parse_calendar_time(text))))
+    return;
+  if (member.linked_kinds->fetch_or(kind) == ((padded | other) ^ kind))
+    warnings_.push_back(
+        joined(source_.fields[member.slot].name,
+               " is matched by value, so that '1.10' equals '1.1', although not all such text is a "
+               "number; cast it with ::text if the last zeros count"));
+}
+
+// False for a normal spelling, which needs no decision.
+bool member_spellings::matches_by_value(watched_member& member, const std::string& text,
+                                        std::string_view normal) {
+  const auto& watched = source_.fields[member.slot];
+  const auto scale = scale_of(text);
+  member.has_other_scale =
+      member.has_other_scale || std::exchange(member.scale, scale).value_or(scale) != scale;
+  if (text != normal && !member.has_numbers) {
+    member.padded = describe(text);
+    // For a matched member, the finder answers for all that are linked with it.
+    member.has_numbers = find_content_ ? find_content_(watched) == member_content::numbers_or_times
+                                       : plan_.revises_results() || (plan_.ends && watched.use.is_converted);
+    if (!*member.has_numbers && !find_content_)
+      warnings_.push_back(joined(watched.name, " is matched as text, so ", member.padded, " differs from ",
+                                 describe(std::string{normal}),
+                                 "; cast it with ::numeric, or with ::text if that is meant"));
+  }
+  if (!member.has_numbers.value_or(false)) return false;
+  // Versions such as 1.1 and 1.10 look the same.
+  if (member.has_other_scale && !watched.use.is_converted && !std::exchange(member.has_warned, true))
+    warnings_.push_back(joined(watched.name, plan_.ends ? " has only numbers" : " is matched by value",
+                               ", so the last zeros of ", member.padded,
+                               " do not count; cast it with ::text if they do, or with ::numeric"));
+  return text != normal;
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,56 @@
+#include "services/sql/execution/result_row.hpp"
+
+#include "schema/base/text.hpp"
+#include "services/sql/evaluator/text_functions.hpp"
+#include "services/sql/values/comparison.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+void check_utf8(const value& of, const std::string& name) {
+  if (const auto* text = text_in(of); text != nullptr && !is_utf8(*text))
+    throw data_error{name + ": " + describe(of) + " is not UTF-8"};
+}
+
+values make_result(const plan& of, const row& in) {
+  values out;
+  out.reserve(of.columns.size() + of.order.size());
+  size_t bytes = 0;
+  for (const auto& each : of.columns) {
+    check_utf8(out.emplace_back(each.value.evaluate(in)), each.is_star ? each.value.label : each.name);
+    check_text_size(bytes += heap_bytes(out.back()));
+  }
+  for (const auto& each : of.order) {
+    out.push_back(each.value.evaluate(in));
+    if (each.value.of == type::member) out.back() = sort_key(out.back(), of.zone);
+    check_text_size(bytes += heap_bytes(out.back()));
+  }
+  return out;
+}
+
+named_values name_columns(const plan& of, values result) {
+  const bool has_several_stars = std::ranges::count(of.columns, true, &output_column::is_star) > 1;
+  named_values out;
+  for (size_t i = 0; i < of.columns.size(); ++i) {
+    if (!of.columns[i].is_star) {
+      out.emplace_back(of.columns[i].name, std::move(result[i]));
+    } else if (!is_null(result[i])) {
+      for (auto& [name, member] : members_of(*text_in(result[i]))) {
+        const bool needs_prefix =
+            has_several_stars || std::ranges::count(of.columns, name, &output_column::name) > 0;
+        out.emplace_back(needs_prefix ? of.columns[i].name + name : std::move(name), std::move(member));
+      }
+    }
+  }
+  return out;
+}
+
+std::string to_json_object(const plan& of, values result) {
+  if (auto* whole = std::get_if<json_tree>(result.data());
+      whole != nullptr && of.columns.size() == 1 && of.columns[0].is_star)
+    return std::move(whole->text);
+  return object_of(name_columns(of, std::move(result)));
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,20 @@
+// A result: the values of the select list, with one JSON object for each star, and behind them the keys of ORDER BY.
+#pragma once
+
+#include "services/sql/evaluator/json_paths.hpp"
+#include "services/sql/planner/plan.hpp"
+
+namespace pessoa::sql {
+
+// Throws data_error, also for text that is not UTF-8.
+values make_result(const plan& of, const row& in);
+
+// With the members of each star in its place.
+named_values name_columns(const plan& of, values result);
+// The same as a JSON object on one line.
+std::string to_json_object(const plan& of, values result);
+
+// Throws data_error if the value has text that JSON cannot carry.
+void check_utf8(const value& of, const std::string& name);
+
+} // namespace pessoa::sql

@@ -1,0 +1,174 @@
+#include "services/sql/execution/row_mapper.hpp"
+
+#include "services/sql/execution/group.hpp"
+#include "services/sql/execution/result_row.hpp"
+#include "services/sql/text/time_text.hpp"
+#include "services/sql/values/comparison.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+// False under the first rules. Requires: a key is a member.
+bool respells_times(const plan& of) {
+  for (const auto& source : of.sources)
+    for (const auto& each : source.fields)
+      if (each.use.is_matched) return true;
+  return false;
+}
+
+} // namespace
+
+values make_item(const plan& of, const row& in) {
+  return of.grouping ? make_group_input(*of.grouping, in) : make_result(of, in);
+}
+
+query_failure fail_result(const std::string& subject, const data_error& cause) {
+  return {ec::invalid_record, "the result for " + subject + " cannot be computed: " + cause.what(),
+          "change the statement, for example to divide by nullif(x, 0); skipping bad records does not apply "
+          "behind an aggregate or a join of streams"};
+}
+
+void row_mapper::place(size_t source, const source_row* at) {
+  row_[source] = at != nullptr ? at->columns.data() : nullptr;
+  origins_[source] = at != nullptr ? std::optional{at->origin} : std::nullopt;
+}
+
+template <class Work>
+auto row_mapper::naming_records(Work work) {
+  try {
+    return work();
+  } catch (const data_error& e) {
+    std::string others;
+    for (size_t i = 1; i < plan_.sources.size(); ++i)
+      if (origins_[i])
+        others +=
+            (others.empty() ? " joined with " : " and ") + describe(plan_.sources[i].topic, *origins_[i]);
+    if (plan_.stream_join) throw fail_result(describe(plan_.sources[0].topic, *origins_[0]) + others, e);
+    if (others.empty()) throw;
+    throw data_error{e.what() + ("," + others)};
+  }
+}
+
+void row_mapper::map(const source_row& first, const item_sink& add) {
+  row_ = {};
+  origins_ = {};
+  unmatched_source_.reset();
+  place(0, &first);
+  // These still concern one record.
+  if (plan_.stream_join) {
+    event_time(plan_.stream_join->times[0], row_);
+    join_key(plan_.sources[1].probe_keys, row_);
+  }
+  naming_records([&] { join_from(1, add); });
+}
+
+void row_mapper::watch_keys(const values& item) {
+  const auto& grouping = plan_.grouping;
+  const auto keys = grouping ? grouping->keys.size() : std::min(plan_.columns.size(), item.size());
+  const auto columns = plan_.sources.empty() ? 0 : plan_.sources.front().fields.size();
+  spellings_.resize(keys + columns);
+  for (size_t i = 0; i < keys; ++i)
+    watch_key(spellings_[i], item[i]);
+  for (size_t i = 0; grouping && !plan_.matches_spellings() && i < keys; ++i)
+    if (grouping->keys[i].of == type::member && !respells_times(plan_)) watch_time(spellings_[i], item[i]);
+  // The input of count(DISTINCT x) is a key already, and no longer tells numbers from text.
+  bool counts_distinct = false;
+  for (size_t i = 0; grouping && i < grouping->totals.size(); ++i)
+    counts_distinct |= grouping->totals[i].of.result_type() == type::bigint
+                       && std::holds_alternative<std::string>(item[keys + i]);
+  for (size_t i = 0; counts_distinct && i < columns; ++i)
+    watch_key(spellings_[keys + i], row_[0][i]);
+}
+
+// "7.5" and "7.50" differ, and both equal 7.5. So no choice of groups agrees with =.
+void row_mapper::watch_key(key_spellings& seen, const value& key) {
+  seen.has_number = seen.has_number || std::holds_alternative<json_number>(key)
+                    || (std::holds_alternative<respelt_text>(key) && normal_number(*text_in(key)));
+  if (const auto* text = std::get_if<std::string>(&key);
+      text != nullptr && seen.padded_text.empty() && text->ends_with('0')
+      && text->find('.') != std::string::npos && split_number(*text))
+    seen.padded_text = describe(key);
+  if (seen.has_number && !seen.padded_text.empty() && !std::exchange(has_warned_, true))
+    warning_ = "a column has both numbers and text such as " + seen.padded_text
+               + ", which GROUP BY and DISTINCT count apart from the equal number; cast it with ::numeric to "
+                 "count them together";
+}
+
+// The first rules group times by their text. Those of one form and offset are equal only if their text is.
+void row_mapper::watch_time(key_spellings& seen, const value& key) {
+  const auto* text = std::get_if<std::string>(&key);
+  if (text == nullptr || !parse_calendar_time(*text)) return;
+  auto form = *text;
+  const auto offset = std::min(form.size(), form.find_first_of("+-", form.find_first_of("Tt ")));
+  std::replace_if(
+      form.begin(), form.begin() + static_cast<ptrdiff_t>(offset),
+      [](char c) { return c >= '0' && c <= '9'; }, '0');
+  if (seen.time_form.empty()) seen.time_form = form;
+  if (form != seen.time_form && !std::exchange(has_warned_, true))
+    warning_ =
+        "a key has times in several forms, such as " + describe(key)
+        + ", which GROUP BY matches as text; cast it with ::timestamptz, or with ::text if that is meant";
+}
+
+void row_mapper::join_from(size_t source, const item_sink& add) {
+  if (source >= plan_.sources.size()) {
+    if (!all_hold(plan_.where, row_)) return;
+    auto item = make_item(plan_, row_);
+    if ((plan_.grouping || plan_.is_distinct) && !has_warned_) watch_keys(item);
+    return add(std::move(item));
+  }
+  const auto& joined = plan_.sources[source];
+  bool has_match = false;
+  probed_ |= 1U << source;
+  if (auto first = join_key(joined.probe_keys, row_)) {
+    settled_ |= 1U << source;
+    if (on_lookup_) on_lookup_(source, *first);
+    auto last = *first;
+    if (const auto& bound = plan_.stream_join) {
+      const auto time = event_time(bound->times[0], row_);
+      append_ordered(*first, time + bound->lower);
+      append_ordered(last, time + bound->upper);
+    }
+    bool has_row = false;
+    joined_[source - 1]->visit_range(*first, last, [&](const source_row& candidate) {
+      has_row = true;
+      if (on_match_) on_match_();
+      place(source, &candidate);
+      if (!all_hold(joined.condition, row_)) return;
+      has_match = true;
+      join_from(source + 1, add);
+    });
+    if (!has_row) unmatched_source_ = source;
+  }
+  place(source, nullptr);
+  if (!has_match && joined.is_left_join) join_from(source + 1, add);
+}
+
+bool row_mapper::matches(const source_row& first, const source_row& second) {
+  place(0, &first);
+  place(1, &second);
+  return naming_records([this] { return all_hold(plan_.sources[1].condition, row_); });
+}
+
+void row_mapper::map_pair(const source_row& first, const source_row* second, const item_sink& add) {
+  place(0, &first);
+  place(1, second);
+  naming_records([&] { join_from(2, add); });
+}
+
+std::vector<std::string> row_mapper::take_warnings(bool at_end) {
+  std::vector<std::string> out;
+  if (warning_) out.push_back(*std::exchange(warning_, std::nullopt));
+  if (!at_end) return out;
+  for (size_t i = 0; i < plan_.sources.size(); ++i)
+    if (plan_.sources[i].guesses_probe && (probed_ & ~settled_ & 1U << i) != 0)
+      out.push_back("nothing matches " + plan_.sources[i].topic
+                    + " so far: a member of its USING is NULL in all earlier topics");
+  settled_ |= probed_;
+  return out;
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,73 @@
+// Takes a row of the first source through the joins and WHERE. Queries that end and continuous ones share it.
+#pragma once
+
+#include "services/sql/execution/row_table.hpp"
+
+#include <utility>
+
+namespace pessoa::sql {
+
+// The outcome of a joined row: a result (result_row.hpp), or if the query groups, a group's input (group.hpp).
+// Throws data_error.
+values make_item(const plan& of, const row& in);
+
+// For an error behind an aggregate or a join of streams, where no single record can be skipped.
+query_failure fail_result(const std::string& subject, const data_error& cause);
+
+class row_mapper {
+public:
+  using item_sink = std::function<void(values)>;
+  using lookup_sink = std::function<void(size_t source, const std::string& join_key)>;
+
+  // `joined` has an entry for each source behind the first. `on_match` is called before each row that a table offers,
+  // and may throw.
+  row_mapper(const plan& of, std::vector<const row_table*> joined, std::function<void()> on_match = {})
+      : plan_(of), joined_(std::move(joined)), on_match_(std::move(on_match)) {}
+
+  // From now on it reports each key that it looks up in a joined table, with or without a match.
+  void report_lookups(lookup_sink to) { on_lookup_ = std::move(to); }
+
+  // Throws data_error for a bad record, possibly after some of its items, and query_failure.
+  void map(const source_row& first, const item_sink& add);
+
+  // A source in which the last map() has looked up a key, and found no match.
+  [[nodiscard]] std::optional<size_t> unmatched_source() const { return unmatched_source_; }
+
+  // For a join of streams whose rows are kept elsewhere. `second` is null where a left join has no match. Both throw
+  // query_failure.
+  [[nodiscard]] bool matches(const source_row& first, const source_row& second);
+  void map_pair(const source_row& first, const source_row* second, const item_sink& add);
+
+  // Once, when keys that are equal by = may have formed different groups, and with `at_end` if USING has found no member.
+  std::vector<std::string> take_warnings(bool at_end);
+
+private:
+  struct key_spellings {
+    bool has_number = false;
+    std::string padded_text; // such as "7.50"
+    std::string time_form;   // of its first time
+  };
+
+  void watch_keys(const values& item);
+  void watch_key(key_spellings& seen, const value& key);
+  void watch_time(key_spellings& seen, const value& key);
+  void join_from(size_t source, const item_sink& add);
+  void place(size_t source, const source_row* at);
+  template <class Work>
+  auto naming_records(Work work);
+
+  const plan& plan_;
+  std::vector<const row_table*> joined_;
+  std::function<void()> on_match_;
+  lookup_sink on_lookup_;
+  row row_{};
+  std::array<std::optional<record_origin>, sources_max> origins_;
+  std::optional<size_t> unmatched_source_;
+  std::vector<key_spellings> spellings_; // of the keys, then of the first source's columns
+  uint32_t probed_ = 0,
+           settled_ = 0; // a bit for each source; settled by a key that is not NULL, or by a warning
+  bool has_warned_ = false;
+  std::optional<std::string> warning_;
+};
+
+} // namespace pessoa::sql

@@ -1,0 +1,251 @@
+#include "services/sql/execution/row_reader.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
+#include "schema/remedies.hpp"
+#include "schema/row_headers.hpp"
+#include "services/sql/evaluator/similar_names.hpp"
+#include "services/sql/parser/parser.hpp"
+#include "services/sql/text/time_text.hpp"
+#include "services/sql/values/comparison.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace pessoa::sql {
+
+namespace {
+
+constexpr size_t sampled_records = 1000, listed_names_max = 20;
+
+value text_or_null(const std::optional<std::string_view>& bytes) {
+  return bytes ? value{std::string{*bytes}} : value{};
+}
+
+struct record_parts {
+  std::optional<std::string_view> key, value;
+};
+
+// No JSON begins with a zero byte, and a schema id has four more.
+void extract(json_paths& paths, std::string_view text, const char* subject, values& out,
+             std::vector<bool>& found, remedy_wording wording) {
+  if (text.size() > 4 && text.front() == '\0' && text.find_first_not_of('\0') <= 4)
+    throw data_error{std::string{subject} + " is not JSON, but begins with a schema id; "
+                     + remedy_text(remedy_code::decode, wording)};
+  paths.extract(text, subject, out, found);
+}
+
+value metadata_of(const client::received& record, const record_parts& parts, const field& wanted) {
+  switch (wanted.from) {
+  case field::origin::key:
+    return text_or_null(parts.key);
+  case field::origin::value:
+    return text_or_null(parts.value);
+  case field::origin::time:
+    return record.timestamp_ms < 0 ? value{} : make_time(__int128_t{record.timestamp_ms} * micros_per_ms);
+  case field::origin::partition:
+    return int64_t{record.partition};
+  case field::origin::offset:
+    return record.offset;
+  default:
+    for (auto at = record.headers.rbegin(); at != record.headers.rend(); ++at)
+      if (at->key == wanted.path.front().name) return text_or_null(at->value);
+    return {};
+  }
+}
+
+// A query that reads the header has decided about such rows.
+void refuse_repeated_row(const client::received& record, const source_plan& source) {
+  const auto header = captured_row::repeat_header_of(record);
+  if (header.empty()) return;
+  for (const auto& each : source.fields)
+    if (each.from == field::origin::header && each.path.front().name == header) return;
+  throw data_error{joined(
+      "a new snapshot ", header == captured_row::again_header ? "has" : "may have",
+      " sent this row again, so it could count twice. Read the topic as a table; or, if the query has seen "
+      "the earlier records, which compaction removes, add WHERE header('",
+      header, "') IS NULL; or count such rows too, with WHERE (header('", header, "') IS NULL OR true)")};
+}
+
+// A query that reads the header `op` has decided about updates and deletes.
+std::optional<version_watch> make_version_watch(const plan& of, const source_plan& source) {
+  if (of.ends || !of.grouping || !source.reads_changes) return std::nullopt;
+  for (const auto& each : source.fields)
+    if (each.from == field::origin::header && each.path.front().name == "op") return std::nullopt;
+  return version_watch{
+      source.is_compacted,
+      "changes() counts every version of a row and ignores deletes. To aggregate the present "
+      "rows, write FROM "
+          + table_reference(source.topic, source.is_compacted) + ", with a new --name and output topic."};
+}
+
+std::string list_names(const named_values& members) {
+  std::string out;
+  size_t count = 0;
+  for (const auto& [name, member] : members)
+    if (++count <= listed_names_max) out += (count == 1 ? "; the first record has " : ", ") + describe(name);
+  return count > listed_names_max ? out + " and more" : out;
+}
+
+// The expressions of streams and connectors have these names without an underscore.
+std::string suggest_record_column(std::string_view name) {
+  if (name != "key" && name != "value" && name != "timestamp") return {};
+  return joined("; a record's own ", name, " is _", name == "timestamp" ? "time" : name);
+}
+
+// As a statement spells it. The names may come from a record, and must not command the terminal.
+std::string spell_member(field::origin part, member_path path) {
+  if (part == field::origin::key_member) path.insert(path.begin(), path_step{"_key"});
+  const auto text = to_sql(path);
+  const bool is_printable = is_utf8(text) && std::ranges::none_of(text, [](unsigned char c) {
+                              return c < ' ' || c == 0x7f || c == 0xc2;
+                            });
+  return is_printable ? text : describe(value{text});
+}
+
+} // namespace
+
+std::string describe(const std::string& topic, record_origin of) {
+  return joined("topic ", topic, ", partition ", of.partition, ", offset ", of.offset);
+}
+
+row_reader::row_reader(const plan& of, size_t source, part_decoder decode, content_finder find_content)
+    : source_(of.sources[source]), index_(source), wording_(of.wording), decode_(std::move(decode)),
+      found_(source_.fields.size()), refuses_repeats_(!source_.is_table && !of.only_lists),
+      empty_cells_(source_, find_content), spellings_(of, source, std::move(find_content)),
+      similar_(source_.fields.size()), hidden_members_(source_.hidden_members),
+      versions_(make_version_watch(of, source_)) {
+  for (const auto& name : hidden_members_)
+    in_value_.add({path_step{name}}, std::nullopt);
+  for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
+    const auto& each = source_.fields[slot];
+    uses_key_ = uses_key_ || each.from == field::origin::key || each.from == field::origin::key_member;
+    uses_value_ = uses_value_ || each.from == field::origin::value || each.from == field::origin::member;
+    if (each.from == field::origin::member || each.from == field::origin::key_member) {
+      (each.from == field::origin::member ? in_value_ : in_key_).add(each.path, slot);
+    } else {
+      metadata_slots_.push_back(slot);
+      found_[slot] = true;
+    }
+  }
+}
+
+void row_reader::read_unchanged(const client::received& record, source_row& out) {
+  out.origin = {record.partition, record.offset};
+  out.columns.assign(source_.fields.size(), value{});
+  record_parts parts{record.key, record.value};
+  if (decode_ && uses_key_ && parts.key) parts.key = decode_(true, *parts.key);
+  if (decode_ && uses_value_) parts.value = decode_(false, *parts.value);
+  if (!in_value_.empty()) extract(in_value_, *parts.value, "its value", out.columns, found_, wording_);
+  if (!in_key_.empty() && parts.key) extract(in_key_, *parts.key, "its key", out.columns, found_, wording_);
+  if (in_value_.has_similar_name()) note_similar_names(field::origin::member, *parts.value);
+  if (in_key_.has_similar_name() && parts.key) note_similar_names(field::origin::key_member, *parts.key);
+  for (const auto slot : metadata_slots_)
+    out.columns[slot] = metadata_of(record, parts, source_.fields[slot]);
+  if (++records_ == 1 && !in_value_.empty()) first_value_ = *parts.value;
+  if (records_ == sampled_records) found_in_sample_ = found_;
+}
+
+bool row_reader::read(const client::received& record, source_row& out) {
+  read_unchanged(record, out);
+  empty_cells_.replace(out.columns);
+  spellings_.respell(out.columns);
+  if (!all_hold(source_.filter, alone(out))) return false;
+  if (refuses_repeats_) refuse_repeated_row(record, source_);
+  return true;
+}
+
+void row_reader::watch_version(const client::received& record) {
+  if (auto warning = versions_ ? versions_->check(record) : std::nullopt)
+    version_warning_ = std::move(warning);
+}
+
+row row_reader::alone(const source_row& of) const {
+  row out{};
+  out[index_] = of.columns.data();
+  return out;
+}
+
+void row_reader::note_similar_names(field::origin part, std::string_view text) {
+  for (size_t slot = 0; slot < found_.size(); ++slot)
+    if (const auto& wanted = source_.fields[slot];
+        !found_[slot] && similar_[slot].empty() && wanted.from == part)
+      if (auto path = find_similar_member(text, wanted.path))
+        similar_[slot] = spell_member(part, std::move(*path));
+}
+
+bool row_reader::is_absence_expected(size_t slot) const {
+  const auto& absent = source_.fields[slot];
+  for (size_t i = 0; i < found_.size(); ++i) {
+    const auto& other = source_.fields[i];
+    if (other.from != absent.from) continue;
+    const bool encloses = std::ranges::mismatch(other.path, absent.path).in1 == other.path.end();
+    if (found_[i] ? are_similar(other.path, absent.path) : encloses && other.is_tested_for_null) return true;
+  }
+  return absent.is_guess;
+}
+
+std::vector<misspelling> row_reader::misspellings() const {
+  std::vector<misspelling> out;
+  for (size_t slot = 0; slot < found_.size(); ++slot)
+    if (const auto& each = source_.fields[slot];
+        !found_[slot] && !similar_[slot].empty() && !is_absence_expected(slot))
+      out.push_back({slot, spell_member(each.from, each.path), similar_[slot]});
+  return out;
+}
+
+std::vector<std::string> row_reader::take_warnings(bool at_end) {
+  auto out = empty_cells_.take_warnings();
+  if (auto warning = std::exchange(version_warning_, std::nullopt)) out.push_back(std::move(*warning));
+  for (auto& each : spellings_.take_warnings())
+    out.push_back(std::move(each));
+  std::erase_if(hidden_members_, [&](const std::string& name) {
+    if (!in_value_.has_met(name)) return false;
+    out.push_back(joined("GROUP BY takes ", describe(name),
+                         " for the alias in the select list, but records of ", source_.topic,
+                         " have a member of that name too; to group by the member, choose another alias"));
+    return true;
+  });
+  if (has_warned_ || records_ < (at_end ? 1 : sampled_records)) return out;
+  has_warned_ = true;
+  const auto& found = records_ < sampled_records ? found_ : found_in_sample_;
+  const auto count = std::min(records_, sampled_records);
+  const auto members = first_value_.empty() ? named_values{} : members_of(first_value_);
+  for (const auto& [name, member] : members)
+    if (source_.qualifiers.contains(name) && std::holds_alternative<json_tree>(member)) {
+      const auto text = to_sql({{name}});
+      out.push_back(joined(text, " stands for the topic ", source_.topic,
+                           ", whose records also have a member of that name; write ", text, ".", text,
+                           ".x to reach into that, or choose another alias"));
+    }
+  for (size_t slot = 0; slot < found.size(); ++slot)
+    if (!found[slot] && !source_.fields[slot].is_guess)
+      out.push_back(
+          joined(source_.fields[slot].name, " is NULL so far: the first ", count,
+                 count == 1 ? " record of " : " records of ", source_.topic, count == 1 ? " has" : " have",
+                 " no such member",
+                 similar_[slot].empty() ? list_names(members) : "; did you mean " + similar_[slot] + "?",
+                 suggest_record_column(source_.fields[slot].name)));
+  first_value_ = {};
+  return out;
+}
+
+int64_t event_time(const expression& time, const row& in) {
+  const auto result = time.evaluate(in);
+  if (is_null(result))
+    throw data_error{(time.label.empty() ? "its time" : "its time " + time.label)
+                     + " is NULL; WHERE can leave such records out"};
+  return std::get<time_value>(result).micros;
+}
+
+std::optional<std::string> join_key(const expressions& keys, const row& in) {
+  std::string out;
+  for (const auto& each : keys) {
+    const auto key = each.evaluate(in);
+    if (is_null(key)) return std::nullopt;
+    append_join_key(out, key);
+  }
+  return out;
+}
+
+} // namespace pessoa::sql

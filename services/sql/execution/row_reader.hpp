@@ -1,0 +1,86 @@
+// Turns the records of one source into rows, and notices members that no record has.
+#pragma once
+
+#include "pessoa/record.hpp"
+#include "services/sql/evaluator/json_paths.hpp"
+#include "services/sql/execution/empty_cells.hpp"
+#include "services/sql/execution/member_spellings.hpp"
+#include "services/sql/execution/version_watch.hpp"
+#include "services/sql/planner/plan.hpp"
+
+namespace pessoa::sql {
+
+struct record_origin {
+  int32_t partition = 0;
+  int64_t offset = 0;
+};
+// "topic orders, partition 3, offset 17"
+std::string describe(const std::string& topic, record_origin of);
+
+struct source_row {
+  values columns;
+  record_origin origin;
+};
+
+// The text of a key or a value, valid until that part is decoded again. Throws data_error or query_failure.
+using part_decoder = std::function<std::string_view(bool is_key, std::string_view bytes)>;
+
+// A member that no record has had so far, while one has had a similar name.
+struct misspelling {
+  size_t slot;
+  std::string written, found; // without a qualifier
+};
+
+class row_reader {
+public:
+  // `of` outlives it. `decode`, if there is one, gets only the parts that the query uses.
+  row_reader(const plan& of, size_t source, part_decoder decode = {}, content_finder find_content = {});
+
+  // False if the row fails the source's filter. Throws data_error. Requires: the record has a value.
+  bool read(const client::received& record, source_row& out);
+  // Only the columns, as the record has them. Throws and requires the same.
+  void read_unchanged(const client::received& record, source_row& out);
+  // The columns of that row, without those of other sources.
+  [[nodiscard]] row alone(const source_row& of) const;
+
+  // Whether it feeds a continuous aggregate over changes(), which warns of updated and deleted rows. It must then be shown
+  // each record, also a tombstone.
+  [[nodiscard]] bool watches_versions() const { return versions_.has_value(); }
+  void watch_version(const client::received& record);
+
+  // One for each member that the first 1,000 records lack. With `at_end` fewer records suffice. They are given once.
+  std::vector<std::string> take_warnings(bool at_end);
+  [[nodiscard]] bool has_found(size_t slot) const { return found_[slot]; }
+  // Without those that the statement tests for NULL, or names in both spellings.
+  [[nodiscard]] std::vector<misspelling> misspellings() const;
+
+private:
+  void note_similar_names(field::origin part, std::string_view text);
+  [[nodiscard]] bool is_absence_expected(size_t slot) const;
+
+  const source_plan& source_;
+  size_t index_;
+  remedy_wording wording_;
+  part_decoder decode_;
+  bool uses_key_ = false, uses_value_ = false;
+  json_paths in_value_, in_key_;
+  std::vector<size_t> metadata_slots_;
+  std::vector<bool> found_, found_in_sample_;
+  size_t records_ = 0;
+  std::string first_value_; // for the names that it has
+  bool has_warned_ = false;
+  bool refuses_repeats_;
+  empty_cells empty_cells_;
+  member_spellings spellings_;
+  std::vector<std::string> similar_;        // by slot; empty: none
+  std::vector<std::string> hidden_members_; // without a warning so far
+  std::optional<version_watch> versions_;
+  std::optional<std::string> version_warning_;
+};
+
+// Throws data_error if the time is NULL.
+int64_t event_time(const expression& time, const row& in);
+// None if a key is NULL, which matches nothing.
+std::optional<std::string> join_key(const expressions& keys, const row& in);
+
+} // namespace pessoa::sql

@@ -1,0 +1,143 @@
+#include "services/sql/execution/row_table.hpp"
+
+#include "schema/base/joined.hpp"
+#include "services/sql/values/comparison.hpp"
+#include "services/sql/values/value_codec.hpp"
+
+namespace pessoa::sql {
+
+row_table::row_table(const plan& of, size_t source, memory_budget& memory, bad_record_handler on_bad_record,
+                     part_decoder decode, content_finder find_content)
+    : plan_(of), source_(of.sources[source]), reader_(of, source, std::move(decode), std::move(find_content)),
+      memory_(memory.open((source_.is_table ? "the table " : "the joined stream ") + source_.topic,
+                          "select fewer of its columns")),
+      on_bad_record_(std::move(on_bad_record)) {}
+
+void row_table::apply(const client::received& record) {
+  if (source_.is_table && !record.key)
+    return on_bad_record_(source_.topic, {record.partition, record.offset},
+                          "it has no key, which a table's row needs");
+  std::string key{source_.is_table ? *record.key : ""};
+  if (!source_.is_table) {
+    append_integer(key, record.partition);
+    append_ordered(key, record.offset);
+  }
+  const auto [at, is_new] = entries_.try_emplace(std::move(key), entry{.indexed = index_.end()});
+  auto& held = at->second;
+  if (!is_new && !is_superseded(held, record)) return;
+  on_change_ ? fill_and_report(held, record) : fill(held, record);
+  if (!source_.is_table && held.is != entry::state::live) {
+    const auto dropped = std::move(held);
+    entries_.erase(at);
+    if (dropped.is == entry::state::bad) on_bad_record_(source_.topic, dropped.origin, dropped.bytes);
+    return;
+  }
+  if (held.is != entry::state::live && !std::exchange(held.awaits_settling, true)) unsettled_.push_back(at);
+  auto bytes = tree_node_bytes + sizeof(entries::value_type) + heap_bytes(at->first) + heap_bytes(held.bytes);
+  if (held.indexed != index_.end())
+    bytes += tree_node_bytes + sizeof(index::value_type) + heap_bytes(held.indexed->first);
+  memory_.resize(std::exchange(held.memory, bytes), bytes);
+}
+
+// Partitions have no order among them, so timestamps decide for a key that is in two.
+bool row_table::is_superseded(const entry& held, const client::received& record) {
+  if (held.origin.partition == record.partition) return true;
+  if (!std::exchange(has_split_key_, true))
+    split_key_warning_ =
+        joined("the key ", describe(std::string{*record.key}), " of ", source_.topic, " is in partitions ",
+               held.origin.partition, " and ", record.partition,
+               "; the record with the later timestamp counts. Let all its producers use one partitioner");
+  return std::pair{record.timestamp_ms, record.partition}
+         > std::pair{held.timestamp_ms, held.origin.partition};
+}
+
+void row_table::fill(entry& into, const client::received& record) {
+  if (into.indexed != index_.end()) index_.erase(std::exchange(into.indexed, index_.end()));
+  into.origin = {record.partition, record.offset};
+  into.timestamp_ms = record.timestamp_ms;
+  into.is = entry::state::absent;
+  std::string{}.swap(into.bytes);
+  try {
+    if (!record.value || !reader_.read(record, scratch_)) return;
+    if (const auto in = reader_.alone(scratch_); !source_.keys.empty()) {
+      const auto time =
+          plan_.stream_join ? std::optional{event_time(plan_.stream_join->times[1], in)} : std::nullopt;
+      auto key = join_key(source_.keys, in);
+      if (!key) return;
+      if (time) append_ordered(*key, *time);
+      into.indexed = index_.emplace(*key, &into);
+    }
+    buffer_.clear();
+    append_values(buffer_, scratch_.columns);
+    into.bytes = std::string{buffer_};
+    into.is = entry::state::live;
+  } catch (const data_error& e) {
+    into.bytes = e.what();
+    into.is = entry::state::bad;
+  }
+}
+
+void row_table::fill_and_report(entry& into, const client::received& record) {
+  const bool was_live = into.is == entry::state::live;
+  const auto old_key = was_live ? into.indexed->first : std::string{};
+  const auto old_columns = std::move(into.bytes);
+  bad_rows_ -= into.is == entry::state::bad ? 1 : 0;
+  fill(into, record);
+  bad_rows_ += into.is == entry::state::bad ? 1 : 0;
+  const bool is_live = into.is == entry::state::live;
+  if (was_live && is_live && into.bytes == old_columns) return;
+  if (was_live) on_change_(old_key);
+  if (is_live && (!was_live || into.indexed->first != old_key)) on_change_(into.indexed->first);
+}
+
+void row_table::clear() {
+  unsettled_.clear();
+  index_.clear();
+  entries_.clear();
+  memory_.clear();
+  bad_rows_ = 0;
+}
+
+void row_table::settle() {
+  for (; !unsettled_.empty(); unsettled_.pop_front()) {
+    auto& held = unsettled_.front()->second;
+    held.awaits_settling = false;
+    if (held.is == entry::state::live) continue;
+    if (held.is == entry::state::bad) on_bad_record_(source_.topic, held.origin, held.bytes);
+    if (held.is == entry::state::bad && on_change_) continue; // it counts until it is replaced
+    memory_.shrink(held.memory);
+    entries_.erase(unsettled_.front());
+  }
+}
+
+void row_table::decode(const entry& from, source_row& out) {
+  std::string_view bytes = from.bytes;
+  take_values(bytes, out.columns);
+  out.origin = from.origin;
+}
+
+void row_table::visit_range(const std::string& first, const std::string& last,
+                            const std::function<void(const source_row&)>& visit) const {
+  source_row found;
+  for (auto at = index_.lower_bound(first); at != index_.end() && at->first <= last; ++at) {
+    decode(*at->second, found);
+    visit(found);
+  }
+}
+
+void row_table::visit_all(const std::function<bool(const source_row&)>& visit) const {
+  source_row found;
+  for (const auto& [key, held] : entries_) {
+    if (held.is != entry::state::live) continue;
+    decode(held, found);
+    if (!visit(found)) return;
+  }
+}
+
+std::vector<std::string> row_table::take_warnings(bool at_end) {
+  auto out = reader_.take_warnings(at_end);
+  if (split_key_warning_) out.push_back(*std::exchange(split_key_warning_, std::nullopt));
+  return out;
+}
+
+} // namespace pessoa::sql

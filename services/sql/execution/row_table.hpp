@@ -1,0 +1,82 @@
+// The rows of one source in memory, with only the columns in use, and indexed by its join's keys. Of a table it has the
+// latest row of each key; of a stream, all rows.
+//
+// A table's record is bad only while it is the latest of its key, so that results do not depend on compaction.
+#pragma once
+
+#include "services/sql/execution/memory_budget.hpp"
+#include "services/sql/execution/row_reader.hpp"
+
+#include <map>
+
+namespace pessoa::sql {
+
+using bad_record_handler =
+    std::function<void(const std::string& topic, record_origin at, const std::string& reason)>;
+
+class row_table {
+public:
+  // `of` and `memory` outlive it.
+  row_table(const plan& of, size_t source, memory_budget& memory, bad_record_handler on_bad_record,
+            part_decoder decode = {}, content_finder find_content = {});
+  row_table(const row_table&) = delete;
+  row_table& operator=(const row_table&) = delete;
+
+  // From now on it reports the old and the new join key of each row whose columns change. Requires: a joined table.
+  void report_changes(std::function<void(const std::string& join_key)> to) { on_change_ = std::move(to); }
+  // The keys whose latest record is bad. Requires: it reports changes.
+  [[nodiscard]] uint64_t bad_rows() const { return bad_rows_; }
+  // Forgets all rows, and reports none of them.
+  void clear();
+
+  // Throws query_failure. Requires: a stream's record has a value.
+  void apply(const client::received& record);
+  // For a moment at which all partitions are read to their ends: reports the bad records, and forgets deleted keys.
+  void settle();
+
+  // The rows whose index key lies in [first, last]. That is their join key, and in a join of streams their time behind it.
+  void visit_range(const std::string& first, const std::string& last,
+                   const std::function<void(const source_row&)>& visit) const;
+  // In the order of their keys, until `visit` returns false.
+  void visit_all(const std::function<bool(const source_row&)>& visit) const;
+
+  std::vector<std::string> take_warnings(bool at_end);
+  [[nodiscard]] const row_reader& reader() const { return reader_; }
+
+private:
+  struct entry;
+  using index = std::multimap<std::string, const entry*>;
+  struct entry {
+    enum class state : uint8_t { live, absent, bad };
+    record_origin origin;
+    int64_t timestamp_ms = 0;
+    std::string bytes; // the encoded columns, or why the record is bad
+    index::iterator indexed;
+    size_t memory = 0;
+    state is = state::absent;
+    bool awaits_settling = false;
+  };
+  using entries = std::map<std::string, entry>;
+
+  bool is_superseded(const entry& held, const client::received& record);
+  void fill(entry& into, const client::received& record);
+  void fill_and_report(entry& into, const client::received& record);
+  static void decode(const entry& from, source_row& out);
+
+  const plan& plan_;
+  const source_plan& source_;
+  row_reader reader_;
+  memory_budget::account& memory_;
+  bad_record_handler on_bad_record_;
+  std::function<void(const std::string&)> on_change_;
+  entries entries_;
+  index index_;
+  std::deque<entries::iterator> unsettled_;
+  source_row scratch_;
+  std::string buffer_;
+  std::optional<std::string> split_key_warning_;
+  uint64_t bad_rows_ = 0;
+  bool has_split_key_ = false;
+};
+
+} // namespace pessoa::sql

@@ -1,0 +1,86 @@
+#include "services/sql/parser/syntax.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+std::string in_quotes(std::string_view text, char quote) {
+  std::string out(1, quote);
+  for (const char c : text)
+    out.append(c == quote ? 2 : 1, c);
+  return out += quote;
+}
+
+bool is_bare_name(std::string_view name) {
+  auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+  return !name.empty() && !is_digit(name.front()) && name != "null" && name != "true" && name != "false"
+         && std::ranges::all_of(name, [&](char c) {
+              return is_digit(c) || c == '_' || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+            });
+}
+
+std::string list_arguments(const syntax& of, size_t begin, size_t end) {
+  std::string out;
+  for (auto i = begin; i < end; ++i)
+    out.append(i > begin ? ", " : "").append(to_text(of.arguments[i]));
+  return out;
+}
+
+std::string call_text(const syntax& of) {
+  const auto count = of.arguments.size() - (of.has_filter ? 1 : 0);
+  auto out = of.name + (of.is_distinct ? "(distinct " : "(");
+  out.append(of.name == "count" && count == 0 ? "*" : list_arguments(of, 0, count)) += ')';
+  return of.has_filter ? out + " filter (where " + to_text(of.arguments.back()) + ")" : out;
+}
+
+} // namespace
+
+std::string to_text(const member_path& path) {
+  std::string out;
+  for (const auto& step : path)
+    if (step.index)
+      out += "[" + std::to_string(*step.index) + "]";
+    else
+      out.append(out.empty() ? "" : ".")
+          .append(is_bare_name(step.name) ? step.name : in_quotes(step.name, '"'));
+  return out;
+}
+
+std::string to_text(const syntax& of) {
+  using enum syntax::kind;
+  const auto count = of.arguments.size();
+  switch (of.of) {
+  case null:
+    return "null";
+  case string:
+    return in_quotes(of.name, '\'');
+  case column:
+    return of.qualifier + to_text(of.path);
+  case star:
+    return of.qualifier + "*";
+  case header:
+    return of.qualifier + "header(" + in_quotes(of.name, '\'') + ")";
+  case window_bound:
+    return of.name + "()";
+  case cast:
+    return to_text(of.arguments[0]) + "::" + of.name
+           + (count > 1 ? "(" + list_arguments(of, 1, count) + ")" : "");
+  case operation:
+    if (count != 2) return call_text(of);
+    return "(" + to_text(of.arguments[0]) + " " + of.name + " " + to_text(of.arguments[1]) + ")";
+  case call:
+    return call_text(of);
+  default:
+    return of.name;
+  }
+}
+
+bool chooses_case(const syntax& node, size_t argument) {
+  if (argument + 1 == node.arguments.size()) return false;
+  return node.is_operation("case of") ? argument == 0 || argument % 2 == 1
+                                      : node.is_operation("case") && argument % 2 == 0;
+}
+
+} // namespace pessoa::sql

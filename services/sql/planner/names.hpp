@@ -1,0 +1,60 @@
+// Resolves the names in a statement: qualifiers, references to the select list, and the names of results. Throws refusal.
+#pragma once
+
+#include "services/sql/parser/syntax.hpp"
+
+namespace pessoa::sql {
+
+// Afterwards:
+// - each item of the select list has a unique alias, and each star belongs to one source;
+// - each source has an alias, and each column its source; USING has become a condition;
+// - GROUP BY and ORDER BY have the items that they named by position or alias;
+// - window_start and window_end are the window's bounds where they mean those, and not in GROUP BY.
+// `is_stored`: the results go to a topic, so their names must be the user's choice.
+void resolve_names(statement& of, bool is_stored);
+
+bool is_window(const syntax& node);
+// The name that an expression gives its result; empty if it has none.
+std::string default_name(const syntax& node);
+// `name`, or else the first of name_2, name_3 and so on that is not taken.
+std::string unique_name(const std::string& name, const std::vector<std::string>& taken);
+
+// A bit for each source that a resolved expression reads.
+uint32_t sources_of(const syntax& node);
+
+// Whether the node or one below it satisfies the predicate.
+template <class Predicate>
+bool contains(const syntax& node, const Predicate& is_wanted) {
+  bool found = is_wanted(node);
+  for (size_t i = 0; i < node.arguments.size() && !found; ++i)
+    found = contains(node.arguments[i], is_wanted);
+  return found;
+}
+
+// Calls `visit` with each expression that is part of no other, but for those of LIMIT and OFFSET.
+template <class Statement, class Visitor>
+void for_each_clause(Statement& of, const Visitor& visit) {
+  for (auto& each : of.select)
+    visit(each.value);
+  for (auto& each : of.sources)
+    if (each.condition) visit(*each.condition);
+  if (of.where) visit(*of.where);
+  for (auto& each : of.group_by)
+    visit(each);
+  if (of.having) visit(*of.having);
+  for (auto& each : of.order_by)
+    visit(each.value);
+}
+
+// The same for those expressions and all their parts.
+template <class Visitor>
+void for_each_node(const statement& of, const Visitor& visit) {
+  for_each_clause(of, [&visit](const syntax& clause) {
+    contains(clause, [&visit](const syntax& node) {
+      visit(node);
+      return false;
+    });
+  });
+}
+
+} // namespace pessoa::sql

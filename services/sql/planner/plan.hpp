@@ -1,0 +1,133 @@
+// A checked statement, with everything compiled that running it needs. It holds no state.
+//
+//   record -> columns of its source -> filter -> joins -> where -> select list
+//                                                               -> group -> having -> select list
+#pragma once
+
+#include "schema/remedy_wording.hpp"
+#include "services/sql/evaluator/aggregate.hpp"
+
+#include <atomic>
+
+namespace pessoa::sql {
+
+// The meaning of empty text in a member.
+enum class empty_text : uint8_t { text, null, by_other_values };
+
+// A column of a source.
+struct field {
+  enum class origin : uint8_t { member, key_member, key, value, time, partition, offset, header };
+  origin from = origin::member;
+  member_path path; // of a member; a header's name is its one step
+  std::string name; // for messages
+  empty_text empty_is = empty_text::text;
+  bool is_tested_for_null = false;
+  bool is_guess = true; // only the planner has named it, so it may well be absent
+  member_use use = {};  // left empty under the first rules
+
+  [[nodiscard]] bool is_member() const { return from == origin::member || from == origin::key_member; }
+  [[nodiscard]] bool is_star() const { return from == origin::member && path.empty(); }
+};
+
+struct source_plan {
+  std::string topic;
+  bool is_table = false;
+  bool is_compacted = false, reads_changes = false; // the latter: it is written as changes(topic)
+  std::vector<field> fields = {};
+  expressions filter = {};                      // needs no other source
+  std::set<std::string> qualifiers = {};        // as they were written; each hides a member of that name
+  std::vector<std::string> hidden_members = {}; // names that GROUP BY takes for aliases
+  // -- of all but the first ---
+  bool is_left_join = false;
+  expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources
+  expressions condition = {};             // has the equalities too
+  std::string key_text = {};              // of the equalities
+  bool guesses_probe = false;             // USING looks for its member in several earlier sources
+
+  [[nodiscard]] std::optional<size_t> slot_of(const field& wanted) const {
+    for (size_t slot = 0; slot < fields.size(); ++slot)
+      if (fields[slot].from == wanted.from && fields[slot].path == wanted.path) return slot;
+    return std::nullopt;
+  }
+};
+
+// Two records can match only if the second's time minus the first's lies in [lower, upper], in microseconds.
+struct stream_join_plan {
+  std::array<expression, 2> times;
+  int64_t lower = 0, upper = 0;
+  std::string definition = {}; // of its stored state
+};
+
+struct window_plan {
+  bool is_session = false;
+  expression time;
+  int64_t size_ms = 0, advance_ms = 0; // of a session, the size is the gap
+  bool has_local_days = false;         // both stand for calendar days of the zone
+};
+
+// The rows of its results have the keys at index 0, the aggregates' results at 1, and the window's bounds at 2.
+struct grouping_plan {
+  struct total {
+    sql::aggregate of;
+    size_t slot; // among the results
+  };
+  expressions keys;
+  std::vector<std::string> key_names;
+  std::optional<window_plan> window;
+  std::vector<total> totals;
+  expressions having;
+  std::string definition; // of its stored state
+};
+
+struct output_column {
+  std::string name; // of a star: the prefix for names that are taken, or for all if there are several stars
+  expression value;
+  bool is_star = false;
+};
+
+struct order_key {
+  expression value;
+  bool descends = false, nulls_first = false;
+};
+
+// Members that a query matches with each other. The one run of a query that ends decides how.
+struct linked_members {
+  std::shared_ptr<member_use> root;
+  std::vector<std::pair<size_t, size_t>> places; // sources and slots
+  // The kinds of text that their readers have met, on any thread. See member_spellings.
+  std::shared_ptr<std::atomic<int>> kinds = std::make_shared<std::atomic<int>>();
+};
+
+struct plan {
+  time_zone zone;
+  remedy_wording wording = remedy_wording::command;
+  std::vector<source_plan> sources = {};
+  std::optional<stream_join_plan> stream_join = {};
+  expressions where = {};
+  std::optional<grouping_plan> grouping = {};
+  std::vector<output_column> columns = {};
+  bool is_distinct = false;
+  std::vector<order_key> order = {};
+  std::optional<uint64_t> limit = {};
+  uint64_t offset = 0;
+  bool ends = false;
+  bool only_lists = false; // it ends, and neither groups nor joins
+  std::vector<std::string> warnings = {};
+  std::vector<linked_members> links = {}; // each matched member is in one
+
+  [[nodiscard]] const window_plan* window() const {
+    return grouping && grouping->window ? &*grouping->window : nullptr;
+  }
+  // Whether a continuous result replaces the earlier one with its key.
+  [[nodiscard]] bool writes_table() const {
+    return sources.front().is_table || (grouping && !grouping->window);
+  }
+  // A continuous query that begins with a table, and groups or joins. It takes back what a changed row has contributed.
+  [[nodiscard]] bool revises_results() const {
+    return !ends && sources.front().is_table && (grouping || sources.size() > 1);
+  }
+  // Whether "5" can equal "5.00".
+  [[nodiscard]] bool matches_spellings() const { return ends || revises_results(); }
+};
+
+} // namespace pessoa::sql

@@ -1,0 +1,24 @@
+// Checks a statement against the rules of the subset, and compiles it.
+#pragma once
+
+#include "pessoa/error.hpp"
+#include "services/sql/planner/plan.hpp"
+
+namespace pessoa::sql {
+
+// A continuous query keeps the rules under which it began. By the first, empty text is NULL only where it is converted,
+// all windows are aligned to UTC, and sums of integers are numeric.
+enum class rule_set : uint8_t { first, current };
+
+struct plan_options {
+  std::set<std::string> compacted = {}; // those of the statement's topics that are
+  time_zone zone = {};
+  std::optional<int64_t> now_micros = {}; // of a query that ends; none: the query is continuous
+  rule_set rules = rule_set::current;
+  remedy_wording wording = remedy_wording::command;
+};
+
+// Error: invalid_argument, with the position and a form that works.
+client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options);
+
+} // namespace pessoa::sql

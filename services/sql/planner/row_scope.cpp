@@ -1,0 +1,232 @@
+#include "services/sql/planner/row_scope.hpp"
+
+#include "services/sql/evaluator/member_links.hpp"
+#include "services/sql/planner/names.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+field field_of(const syntax& node) {
+  using origin = field::origin;
+  static const std::map<std::string, origin> metadata{{"_key", origin::key},
+                                                      {"_value", origin::value},
+                                                      {"_time", origin::time},
+                                                      {"_partition", origin::partition},
+                                                      {"_offset", origin::offset}};
+  if (node.of == syntax::kind::header) return {origin::header, {{node.name}}, to_text(node)};
+  field out{origin::member, node.path, to_text(node)};
+  const auto found = node.path.empty() ? metadata.end() : metadata.find(node.path.front().name);
+  if (found == metadata.end()) return out;
+  out.path.erase(out.path.begin());
+  if (out.path.empty())
+    out.from = found->second;
+  else if (found->second == origin::key)
+    out.from = origin::key_member;
+  else if (found->second != origin::value)
+    throw refusal{node.position, found->first + " has no members",
+                  "write _value." + found->first + " for a member of that name"};
+  return out;
+}
+
+type type_of(field::origin from) {
+  if (from == field::origin::time) return type::timestamp;
+  return from == field::origin::partition || from == field::origin::offset ? type::bigint : type::member;
+}
+
+void add_conjuncts(const syntax& condition, std::vector<syntax>& out) {
+  if (!condition.is_operation("and")) return out.push_back(condition);
+  for (const auto& each : condition.arguments)
+    add_conjuncts(each, out);
+}
+
+const syntax& without_casts(const syntax& node) {
+  return node.of == syntax::kind::cast ? without_casts(node.arguments.front()) : node;
+}
+
+bool is_empty_constant(const syntax& node) {
+  return without_casts(node).of == syntax::kind::string && without_casts(node).name.empty();
+}
+
+// The operands that the node compares with each other.
+std::vector<const syntax*> compared_operands(const syntax& node) {
+  static const std::set<std::string> comparisons{
+      "=", "<>", "<", "<=", ">", ">=", "in", "between", "is distinct from", "like", "ilike", "nullif"};
+  std::vector<const syntax*> out;
+  for (size_t i = 0; i < node.arguments.size(); ++i)
+    if (comparisons.contains(node.name) || (node.is_operation("case of") && chooses_case(node, i)))
+      out.push_back(&node.arguments[i]);
+  return out;
+}
+
+// Visits the columns that the value is made of, as in trim(a), but not those that only choose it.
+void visit_ingredients(const syntax& node, const std::function<void(const syntax&)>& visit) {
+  if (node.of == syntax::kind::column) visit(node);
+  const auto count = node.arguments.size() - (node.has_filter ? 1 : 0);
+  for (size_t i = 0; i < count; ++i)
+    if (!chooses_case(node, i)) visit_ingredients(node.arguments[i], visit);
+}
+
+bool is_text_test(const syntax& node) {
+  return !compared_operands(node).empty() || node.is_operation("~") || node.is_operation("~*");
+}
+
+// The innermost comparisons and patterns are the node itself, or the tests of a CASE with an operand.
+std::vector<syntax> plain_tests_of(const syntax& node) {
+  std::vector<syntax> out;
+  const auto is_plain = [](const syntax& each) { return !contains(each, is_text_test); };
+  if (node.is_operation("case of")) {
+    for (size_t i = 1; i + 1 < node.arguments.size(); i += 2)
+      if (is_plain(node.arguments[0]) && is_plain(node.arguments[i]))
+        out.push_back({syntax::kind::operation, "=", {node.arguments[0], node.arguments[i]}, node.position});
+  } else if (is_text_test(node) && std::ranges::all_of(node.arguments, is_plain)) {
+    out.push_back(node.name == "nullif" ? syntax{syntax::kind::operation, "=", node.arguments, node.position}
+                                        : node);
+  }
+  return out;
+}
+
+bool is_null_test(const syntax& node) {
+  return node.is_operation("is null") || node.is_operation("is unknown")
+         || (node.is_operation("is distinct from")
+             && std::ranges::count(node.arguments, syntax::kind::null, &syntax::of) > 0);
+}
+
+} // namespace
+
+row_scope::row_scope(const statement& resolved, const plan_options& options, plan& out)
+    : compiler_(options.zone, options.now_micros, options.rules == rule_set::current,
+                [this](const syntax& node) { return resolve(node); }) {
+  std::map<std::string, const syntax*> columns;
+  auto note = [&columns, &out](const syntax& node) {
+    if (node.of == syntax::kind::column && !node.written_qualifier.empty())
+      out.sources[node.source].qualifiers.insert(node.written_qualifier);
+    if (node.reads_record()) columns.emplace(to_text(node), &node);
+    return false;
+  };
+  for_each_clause(resolved, [&note](const syntax& clause) { contains(clause, note); });
+  for (const auto& [text, node] : columns) {
+    auto& fields = out.sources[node->source].fields;
+    auto wanted = field_of(*node);
+    const auto known = out.sources[node->source].slot_of(wanted);
+    slots_[text] = known.value_or(fields.size());
+    if (known) continue;
+    fields.push_back(std::move(wanted));
+    uses_[node->source].push_back(std::make_shared<member_use>());
+  }
+  auto field_at = [&](const syntax& node) -> field& {
+    return out.sources[node.source].fields[slots_.at(to_text(node))];
+  };
+  for_each_node(resolved, [&](const syntax& node) {
+    if (node.reads_record() && !node.is_guess) field_at(node).is_guess = false;
+    if (is_null_test(node))
+      visit_ingredients(node, [&](const syntax& tested) { field_at(tested).is_tested_for_null = true; });
+  });
+}
+
+// No list of forms would have them all: length(x) = 0, x ~ '^$', x NOT LIKE '_%' and so on. So the condition is tried.
+const syntax* row_scope::member_searched_for_empty_text(const syntax& condition) const {
+  const syntax* member = nullptr;
+  const bool reads_more = contains(condition, [&member](const syntax& node) {
+    if (member == nullptr && node.of == syntax::kind::column) member = &node;
+    return is_aggregate(node) || node.of == syntax::kind::window_bound
+           || (node.reads_record() && (member == nullptr || to_text(node) != to_text(*member)));
+  });
+  if (reads_more || member == nullptr || !field_of(*member).is_member()) return nullptr;
+  const auto slot = slots_.at(to_text(*member));
+  if (!uses_[member->source][slot]->is_read_as_text) return nullptr;
+  try {
+    const auto test = compiler_.compile(condition);
+    values columns(slot + 1);
+    row in{};
+    in[member->source] = columns.data();
+    const auto answer_for = [&](value cell) -> std::optional<bool> {
+      columns[slot] = std::move(cell);
+      try {
+        if (const auto answer = test.evaluate(in); !is_null(answer)) return std::get<bool>(answer);
+      } catch (const data_error&) {
+        return std::nullopt; // as with NULL, such a row is not found
+      }
+      return std::nullopt;
+    };
+    const auto of_empty = answer_for(std::string{});
+    if (!of_empty || answer_for({}) == of_empty) return nullptr;
+    for (const char* other : {"0", "7", "-1.5", "12345678901234567890.25", "2026-01-05T10:00:05Z", "true"})
+      if (answer_for(std::string{other}) == of_empty) return nullptr;
+    return member;
+  } catch (const refusal&) {
+    return nullptr; // it stands in a branch that constants rule out
+  }
+}
+
+void row_scope::decide_members(const statement& resolved, plan& out) const {
+  std::set<std::pair<size_t, size_t>> keeps_text; // sources and slots
+  const auto keep_text = [&](const syntax& member) {
+    keeps_text.emplace(member.source, slots_.at(to_text(member)));
+  };
+  for_each_node(resolved, [&](const syntax& node) {
+    const auto operands = compared_operands(node);
+    if (std::ranges::any_of(operands, [](const syntax* each) { return is_empty_constant(*each); }))
+      for (const auto* each : operands)
+        visit_ingredients(*each, [&](const syntax& member) {
+          keep_text(member);
+          uses_[member.source][slots_.at(to_text(member))]->constants.emplace();
+        });
+    for (const auto& test : plain_tests_of(node))
+      if (const auto* member = member_searched_for_empty_text(test)) keep_text(*member);
+  });
+  const auto otherwise = out.ends || out.revises_results() ? empty_text::by_other_values : empty_text::text;
+  for (size_t source = 0; source < out.sources.size(); ++source)
+    for (size_t slot = 0; slot < uses_[source].size(); ++slot) {
+      auto& each = out.sources[source].fields[slot];
+      auto& use = *uses_[source][slot];
+      if (each.is_member() && !keeps_text.contains({source, slot}))
+        each.empty_is = use.is_converted ? empty_text::null : otherwise;
+      use.is_never_empty = each.empty_is == empty_text::null;
+      each.use = use;
+    }
+}
+
+std::vector<linked_members> row_scope::links() const {
+  std::vector<linked_members> out;
+  for (size_t source = 0; source < uses_.size(); ++source)
+    for (size_t slot = 0; slot < uses_[source].size(); ++slot) {
+      if (!uses_[source][slot]->is_matched) continue;
+      const auto root = root_of(uses_[source][slot]);
+      auto found = std::ranges::find(out, root, &linked_members::root);
+      if (found == out.end()) found = out.insert(found, linked_members{root, {}});
+      found->places.emplace_back(source, slot);
+    }
+  return out;
+}
+
+expression row_scope::column(const syntax& node) const {
+  const auto text = to_text(node);
+  const auto slot = slots_.at(text);
+  return make_column(type_of(field_of(node).from), node.source, slot, text, {uses_[node.source][slot]});
+}
+
+std::optional<expression> row_scope::resolve(const syntax& node) const {
+  if (is_aggregate(node))
+    throw refusal{node.position, "an aggregate cannot stand here",
+                  "use it in the select list, HAVING or ORDER BY, and not inside another"};
+  if (node.of == syntax::kind::star)
+    throw refusal{node.position, "* stands on its own in the select list", "name a column, or write _value"};
+  return node.reads_record() ? std::optional{column(node)} : std::nullopt;
+}
+
+std::vector<syntax> conjuncts_of(const std::optional<syntax>& condition) {
+  std::vector<syntax> out;
+  if (condition) add_conjuncts(*condition, out);
+  return out;
+}
+
+bool is_value_member(const syntax& node) {
+  if (node.of != syntax::kind::column) return false;
+  const auto read = field_of(node);
+  return read.from == field::origin::member && !read.path.front().index;
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,41 @@
+// Compiles the expressions that read records, before any aggregate. Throws refusal.
+#pragma once
+
+#include "services/sql/planner/planner.hpp"
+
+#include <map>
+
+namespace pessoa::sql {
+
+class row_scope {
+public:
+  // Gives each source of `out` the fields that the resolved statement reads, in an order that only depends on their names.
+  row_scope(const statement& resolved, const plan_options& options, plan& out);
+  row_scope(const row_scope&) = delete;
+  row_scope& operator=(const row_scope&) = delete;
+
+  [[nodiscard]] const expression_compiler& compiler() const { return compiler_; }
+  // Also for a star, whose value is the record's whole object.
+  [[nodiscard]] expression column(const syntax& node) const;
+  // After the last expression: gives each field its use, and the meaning of its empty text.
+  void decide_members(const statement& resolved, plan& out) const;
+  // Also after the last expression.
+  [[nodiscard]] std::vector<linked_members> links() const;
+
+private:
+  [[nodiscard]] std::optional<expression> resolve(const syntax& node) const;
+  // Null unless the condition reads one member, as text, and tells its empty text from numbers, times and NULL.
+  [[nodiscard]] const syntax* member_searched_for_empty_text(const syntax& condition) const;
+
+  std::map<std::string, size_t> slots_;       // by the column's text
+  std::array<member_uses, sources_max> uses_; // by source and slot
+  expression_compiler compiler_;
+};
+
+// The operands of a chain of AND.
+std::vector<syntax> conjuncts_of(const std::optional<syntax>& condition);
+
+// Whether a resolved expression is a named member of a record's value.
+bool is_value_member(const syntax& node);
+
+} // namespace pessoa::sql

@@ -1,0 +1,54 @@
+// SQL's numeric: an exact decimal number with a scale, computed as PostgreSQL does. The only user of Boost's cpp_int.
+//
+// A result of more than `digits_max` digits throws data_error, and so does a division by zero.
+#pragma once
+
+#include "services/sql/text/number_text.hpp"
+
+#include <memory>
+#include <string>
+
+namespace pessoa::sql {
+
+class decimal {
+public:
+  static constexpr int32_t digits_max = 1000;
+
+  decimal() = default;
+  // units / 10^scale. Requires: 0 <= scale <= digits_max.
+  explicit decimal(int64_t units, int32_t scale = 0) : units_(units), scale_(scale) {}
+  explicit decimal(const number_text& text);
+
+  friend decimal operator+(const decimal& a, const decimal& b);
+  friend decimal operator*(const decimal& a, const decimal& b);
+  friend decimal operator/(const decimal& a, const decimal& b);
+  friend decimal operator%(const decimal& a, const decimal& b);
+  decimal operator-() const;
+  // Below, at or above 0, by value: 7 equals 7.0.
+  [[nodiscard]] int compare(const decimal& other) const;
+
+  enum class rounding : uint8_t { half_away_from_zero, down, up };
+  // A negative scale rounds to tens, hundreds and so on.
+  [[nodiscard]] decimal rounded(int32_t scale, rounding mode = rounding::half_away_from_zero) const;
+  // Rounded. None beyond 64 bits.
+  [[nodiscard]] std::optional<int64_t> to_integer() const;
+  // With all digits of its scale, and without an exponent.
+  [[nodiscard]] std::string to_string() const;
+
+  [[nodiscard]] int32_t scale() const { return scale_; }
+  // None beyond 64 bits.
+  [[nodiscard]] std::optional<int64_t> units() const { return wide_ ? std::nullopt : std::optional{units_}; }
+
+private:
+  struct wide;
+  static decimal from_wide(wide units, int32_t scale);
+  // The units at a scale that is not below its own.
+  [[nodiscard]] wide widened(int32_t scale) const;
+  [[nodiscard]] std::optional<int64_t> narrow_at(int32_t scale) const;
+
+  int64_t units_ = 0;
+  int32_t scale_ = 0;
+  std::shared_ptr<const wide> wide_; // instead of units_, beyond 64 bits
+};
+
+} // namespace pessoa::sql

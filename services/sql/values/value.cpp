@@ -1,0 +1,170 @@
+#include "services/sql/values/value.hpp"
+
+#include "schema/base/json_string.hpp"
+#include "schema/base/utf8.hpp"
+#include "schema/topic_config.hpp"
+#include "services/sql/text/time_text.hpp"
+
+namespace pessoa::sql {
+
+namespace {
+
+constexpr size_t allocation_overhead = 24;
+
+std::optional<decimal> as_number(const value& from) {
+  if (const auto* number = std::get_if<decimal>(&from)) return *number;
+  if (const auto* whole = std::get_if<int64_t>(&from)) return decimal{*whole};
+  const auto* text = text_in(from);
+  const auto parts = text != nullptr ? split_number(*text) : std::nullopt;
+  return parts ? std::optional{decimal{*parts}} : std::nullopt;
+}
+
+std::optional<bool> as_boolean(const value& from) {
+  if (const auto* truth = std::get_if<bool>(&from)) return *truth;
+  if (const auto* whole = std::get_if<int64_t>(&from)) return *whole != 0;
+  const auto* text = text_in(from);
+  return text != nullptr ? parse_boolean(*text) : std::nullopt;
+}
+
+std::optional<int64_t> as_time(const value& from, const time_zone& zone) {
+  if (const auto* time = std::get_if<time_value>(&from)) return time->micros;
+  const auto* text = text_in(from);
+  return text != nullptr ? zone.parse_time(*text) : parse_epoch_time(to_text(from));
+}
+
+std::optional<interval_value> as_interval(const value& from) {
+  if (const auto* span = std::get_if<interval_value>(&from)) return *span;
+  const auto* text = std::get_if<std::string>(&from);
+  return text != nullptr ? parse_interval(*text) : std::nullopt;
+}
+
+template <class T>
+T or_fail(std::optional<T> converted, const value& from, const char* expected) {
+  if (!converted) throw data_error{describe(from) + " is not " + expected};
+  return std::move(*converted);
+}
+
+} // namespace
+
+std::string name_of(type of) {
+  constexpr const char* names[] = {"NULL",    "a string", "a member", "boolean",     "bigint",
+                                   "numeric", "text",     "date",     "timestamptz", "interval"};
+  return names[static_cast<size_t>(of)];
+}
+
+const std::string* text_in(const value& of) {
+  if (const auto* text = std::get_if<std::string>(&of)) return text;
+  if (const auto* number = std::get_if<json_number>(&of)) return &number->text;
+  if (const auto* respelt = std::get_if<respelt_text>(&of)) return &respelt->text->own;
+  const auto* tree = std::get_if<json_tree>(&of);
+  return tree != nullptr ? &tree->text : nullptr;
+}
+
+value make_respelt(std::string own, std::string normal) {
+  if (own == normal) return own;
+  return respelt_text{std::make_shared<const respelt_text::spellings>(
+      respelt_text::spellings{std::move(own), std::move(normal)})};
+}
+
+value as_spelt(value of) {
+  if (std::holds_alternative<respelt_text>(of)) return to_text(of);
+  return of;
+}
+
+time_value make_time(__int128_t micros) {
+  if (micros < time_micros_min || micros > time_micros_max)
+    throw data_error{"a time lies outside the years 1 to 9999"};
+  return {static_cast<int64_t>(micros)};
+}
+
+int64_t make_integer(const decimal& number) {
+  const auto whole = number.to_integer();
+  if (!whole) throw data_error{describe(number) + " does not fit 64 bits"};
+  return *whole;
+}
+
+value make_date(__int128_t local_micros) {
+  const auto time = format_rfc3339(make_time(local_micros).micros);
+  return time.substr(0, time.find('T'));
+}
+
+std::string spelt_day(const std::string& text) {
+  return parse_calendar_time(text) ? text.substr(0, text.find_first_of("Tt ")) : text;
+}
+
+value convert(const value& from, type to, const time_zone& zone) {
+  if (is_null(from) || !is_typed(to)) return from;
+  if (to == type::text) return to_text(from);
+  if (const auto* text = std::get_if<std::string>(&from); text != nullptr && text->empty()) return {};
+  switch (to) {
+  case type::boolean:
+    return or_fail(as_boolean(from), from, "true or false");
+  case type::bigint:
+    return make_integer(or_fail(as_number(from), from, "a number"));
+  case type::date: {
+    if (const auto local = parse_calendar_time(to_text(from)); local && !local->has_zone)
+      return make_date(local->micros);
+    const auto time = or_fail(as_time(from, zone), from, "a date such as 2026-01-05, or a time");
+    return make_date(time + zone.offset_at(time));
+  }
+  case type::timestamp:
+    return time_value{
+        or_fail(as_time(from, zone), from,
+                "a time such as 2026-01-05T10:00:00Z, or a number since 1970 of 9 digits or more")};
+  case type::interval:
+    return or_fail(as_interval(from), from, "an interval in weeks or smaller units, such as '90 minutes'");
+  default:
+    return or_fail(as_number(from), from, "a number");
+  }
+}
+
+std::string to_text(const value& of) {
+  if (const auto* text = text_in(of)) return *text;
+  if (const auto* truth = std::get_if<bool>(&of)) return *truth ? "true" : "false";
+  if (const auto* whole = std::get_if<int64_t>(&of)) return std::to_string(*whole);
+  if (const auto* number = std::get_if<decimal>(&of)) return number->to_string();
+  if (const auto* time = std::get_if<time_value>(&of)) return format_rfc3339(time->micros);
+  const auto* span = std::get_if<interval_value>(&of);
+  return span != nullptr ? format_interval(*span) : std::string{};
+}
+
+void append_json(std::string& out, const value& of) {
+  if (std::holds_alternative<std::string>(of) || std::holds_alternative<respelt_text>(of))
+    append_json_string(out, *text_in(of));
+  else if (const auto* json = text_in(of))
+    out += *json;
+  else if (std::holds_alternative<time_value>(of) || std::holds_alternative<interval_value>(of))
+    append_json_string(out, to_text(of));
+  else
+    out += is_null(of) ? "null" : to_text(of);
+}
+
+std::string describe(const value& of) {
+  constexpr size_t shown_bytes_max = 60;
+  auto text = is_null(of) ? "NULL" : to_text(of);
+  if (text_in(of) != nullptr && !std::holds_alternative<json_number>(of))
+    return pessoa::quoted(text, shown_bytes_max);
+  return abbreviated(text, shown_bytes_max);
+}
+
+size_t heap_bytes(const std::string& of) {
+  return of.capacity() > std::string{}.capacity() ? of.capacity() + allocation_overhead : 0;
+}
+
+size_t heap_bytes(const value& of) {
+  if (const auto* respelt = std::get_if<respelt_text>(&of))
+    return sizeof(respelt_text::spellings) + allocation_overhead + heap_bytes(respelt->text->own)
+           + heap_bytes(respelt->text->normal);
+  if (const auto* text = text_in(of)) return heap_bytes(*text);
+  const auto* number = std::get_if<decimal>(&of);
+  return number != nullptr && !number->units() ? decimal::digits_max / 2 : 0;
+}
+
+size_t heap_bytes(const values& of) {
+  size_t bytes = of.capacity() * sizeof(value) + allocation_overhead;
+  for (const auto& each : of)
+    bytes += heap_bytes(each);
+  return bytes;
+}
+
+} // namespace pessoa::sql

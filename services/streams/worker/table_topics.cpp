@@ -1,0 +1,107 @@
+#include "services/streams/worker/table_topics.hpp"
+
+#include "client/rpc/admin_calls.hpp"
+#include "client/rpc/feature_probe.hpp"
+#include "schema/topic_config.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <iterator>
+
+namespace pessoa::streams {
+
+routine<void> check_table_support(cluster_access& cluster) {
+  PESSOA_AWAIT(const auto level, cluster.call<bool>(client::require_feature_level_4));
+  if (level) co_return result<void>{};
+  if (level.error().code != ec::unsupported_version) co_return level.error();
+  co_return with_remedy(ec::unsupported_version,
+                        "aggregates and revised joins of tables need feature level 4: "
+                            + level.error().message,
+                        "upgrade all nodes; 'pessoa cluster info' shows their versions");
+}
+
+void warn_of_retention(const client::topic_info& table, const settings& options) {
+  topic_config config;
+  for (const auto* key : {"cleanup.policy", "retention.ms", "retention.bytes"})
+    if (const auto given = table.config.find(key); given != table.config.end())
+      static_cast<void>(config.set(given->first, given->second)); // the node has checked it
+  const bool removes =
+      config.cleanup == cleanup_policy::remove || config.cleanup == cleanup_policy::compact_and_remove;
+  if (removes && (config.retention_ms >= 0 || config.retention_bytes >= 0))
+    options.log(joined("warning: retention deletes old rows of topic ", table.name,
+                       " without a tombstone, so the results may keep rows that it no longer has; to keep "
+                       "the rows: pessoa topic alter ",
+                       table.name, " -c cleanup.policy=compact"));
+}
+
+routine<client::known_topic> grow_changelog(cluster_access& cluster, const stage& of, int32_t partitions,
+                                            const settings& options) {
+  const client::topic_change change{of.stores.front().changelog, partitions, {}};
+  for (;;) {
+    PESSOA_AWAIT_TRY(auto found, find_topic(cluster, change.name));
+    if (std::ssize(found.info.partitions) >= partitions) co_return found;
+    auto growing = cluster.call<client::topic_info>(
+        [change](client::engine& core) { return client::alter_topic(core, change); });
+    PESSOA_AWAIT(const auto grown, std::move(growing));
+    // Another worker may have been first.
+    if (!grown && grown.error().code != ec::invalid_partitions) co_return grown.error();
+    if (grown) {
+      options.log(joined("warning: topic ", of.inputs.front().topic, " has gained partitions, so ",
+                         change.name, " now has ", partitions,
+                         " too; a key that has moved to another partition counts as two rows, so write a "
+                         "tombstone to its old partition, and then the row again"));
+      continue;
+    }
+    PESSOA_AWAIT_TRY(auto again, find_topic(cluster, change.name));
+    if (std::ssize(again.info.partitions) >= partitions) co_return again;
+    // The caller tries again later, when its node may know more.
+    co_return error{ec::timed_out, "topic " + change.name + " cannot grow: " + grown.error().message};
+  }
+}
+
+const stage* rows_behind(const plan& of, const std::string& output) {
+  for (size_t i = 0; i < of.stages.size(); ++i)
+    if (of.stages[i].has_rows && leads_to(of, i, output)) return &of.stages[i];
+  return nullptr;
+}
+
+client::error deleted_table_output(const std::string& name) {
+  return with_remedy(ec::unknown_topic_id,
+                     "the output topic " + name + " was deleted while the application ran",
+                     "start the worker again; it creates the topic if that is missing, and writes all "
+                     "results of the table again");
+}
+
+result<void> check_output_partitions(const stage& rows, const client::topic_info& output, int32_t before,
+                                     const settings& options) {
+  if (std::ssize(output.partitions) == before) return {};
+  const auto problem =
+      joined("the output topic ", output.name, " has ", output.partitions.size(), " partitions instead of ",
+             before, ", so outdated results would stay in the former partitions of their keys");
+  const auto remedy =
+      joined("stop all workers, delete the output topic and start again, which writes all results; to keep ",
+             output.partitions.size(), " partitions, create the topic with them before the start");
+  if (!rows.row_output) return with_remedy(ec::invalid_config, problem, remedy);
+  options.log(joined("warning: ", problem, "; ", remedy));
+  return {};
+}
+
+routine<void> watch_table_outputs(cluster_access& cluster, const plan& of,
+                                  std::map<std::string, client::topic_info> outputs,
+                                  const settings& options) {
+  for (;;) {
+    PESSOA_AWAIT_CHECK(cluster.sleep(std::chrono::seconds{1}));
+    for (auto& entry : outputs) {
+      auto& known = entry.second;
+      PESSOA_AWAIT(const auto found, find_topic(cluster, known.name));
+      if (found ? found->info.id != known.id : found.error().code == ec::unknown_topic)
+        co_return deleted_table_output(known.name);
+      if (!found) continue;
+      const auto before = static_cast<int32_t>(known.partitions.size());
+      PESSOA_CO_CHECK(check_output_partitions(*rows_behind(of, known.name), found->info, before, options));
+      known = found->info;
+    }
+  }
+}
+
+} // namespace pessoa::streams
