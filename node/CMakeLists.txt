@@ -102,7 +102,6 @@ pessoa_library(pessoa_node_peer
   LINK pessoa_node_io pessoa_protocol)
 
 find_package(spdlog REQUIRED)
-find_package(nlohmann_json REQUIRED)
 pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
   SOURCES
     front.cpp
@@ -131,5 +130,5 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     async_writer_posix.cpp
     write_ring_posix.cpp
   LINK pessoa_node_settings pessoa_node_io pessoa_node_kafka pessoa_node_rpc pessoa_node_peer pessoa_actors pessoa_stores
-  PRIVATE_LINK spdlog::spdlog nlohmann_json::nlohmann_json)
+  PRIVATE_LINK spdlog::spdlog pessoa_json)
 target_compile_definitions(pessoa_node PRIVATE PESSOA_VERSION="${PROJECT_VERSION}")

@@ -1,5 +1,4 @@
 # The rules. Pure decisions: it sees schema's words, and RE2 for topic patterns.
-find_package(nlohmann_json REQUIRED)
 pessoa_library(pessoa_protocol PLANTED
   SOURCES
     access/access_state.cpp
@@ -125,4 +124,4 @@ pessoa_library(pessoa_protocol PLANTED
     transaction/transaction_state.cpp
     archive/offset_gate.cpp
   LINK pessoa_schema
-  PRIVATE_LINK pessoa_re2 nlohmann_json::nlohmann_json)
+  PRIVATE_LINK pessoa_re2 pessoa_json)

@@ -53,7 +53,7 @@ pessoa_library(pessoa_schema
   PRIVATE_LINK PkgConfig::zlib PkgConfig::snappy PkgConfig::zstd PkgConfig::lz4 PkgConfig::isal PkgConfig::openssl)
 set_source_files_properties(batch/compression_gzip.cpp PROPERTIES COMPILE_DEFINITIONS ZLIB_CONST)
 
-if(PROJECT_IS_TOP_LEVEL) # the client alone needs neither
+if(PROJECT_IS_TOP_LEVEL) # the client alone needs none of these
   # It loads libcurl when that is first needed, and so takes only its headers.
   pessoa_library(pessoa_http
     SOURCES http/http_transport_posix.cpp
@@ -61,6 +61,7 @@ if(PROJECT_IS_TOP_LEVEL) # the client alone needs neither
     PRIVATE_LINK ${CMAKE_DL_LIBS})
   target_include_directories(pessoa_http SYSTEM PRIVATE ${libcurl_INCLUDE_DIRS})
   find_package(nlohmann_json REQUIRED)
+  pessoa_library(pessoa_json SOURCES base/json_io.cpp LINK nlohmann_json::nlohmann_json)
   pessoa_library(pessoa_s3
     SOURCES
       http/aws_login.cpp
@@ -72,7 +73,7 @@ if(PROJECT_IS_TOP_LEVEL) # the client alone needs neither
       http/s3_messages.cpp
       http/s3_signature.cpp
     LINK pessoa_http
-    PRIVATE_LINK PkgConfig::pugixml nlohmann_json::nlohmann_json)
+    PRIVATE_LINK PkgConfig::pugixml pessoa_json)
 endif()
 
 set(CAPNPC_IMPORT_DIRS ${PROJECT_SOURCE_DIR})

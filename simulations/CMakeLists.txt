@@ -165,7 +165,6 @@ add_custom_command(
   COMMENT "Planted bugs as a source"
   VERBATIM)
 find_package(CLI11 REQUIRED)
-find_package(nlohmann_json REQUIRED)
 # `--html` draws with the console's style and timeline.
 set(pages ${PROJECT_SOURCE_DIR}/tools/console/pages)
 pessoa_embed_files(page_files pessoa::sim ${pages}/style.css ${pages}/dom.js ${pages}/format.js ${pages}/widgets.js ${pages}/timeline.js
@@ -184,7 +183,7 @@ pessoa_library(pessoa_sim_command
     command/story_page.cpp
     command/story_text.cpp
     run/scenario.cpp
-  LINK pessoa_sim_world pessoa_sim_page_files nlohmann_json::nlohmann_json fmt::fmt)
+  LINK pessoa_sim_world pessoa_sim_page_files pessoa_json fmt::fmt)
 # tests/simulations links it too, with the product's own objects.
 add_library(pessoa_sim_main OBJECT command/main.cpp command/memory.cpp)
 target_link_libraries(pessoa_sim_main PUBLIC pessoa_sim_command PRIVATE CLI11::CLI11)

@@ -1,4 +1,5 @@
 #include "node/security/audit_log.hpp"
+#include "schema/base/json_io.hpp"
 
 #include "api/access.hpp"
 
@@ -45,7 +46,7 @@ std::string to_json_line(const audit_line& line) {
   for (size_t i = 0; i < audit_fields.size(); ++i)
     if (!line.values.at(i).empty()) out[audit_fields.at(i)] = line.values.at(i);
   out["count"] = line.count;
-  return out.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) + '\n';
+  return json_io::print(out, {.ascii_only = true, .replaces_invalid_utf8 = true}) + '\n';
 }
 
 // Opens the file each time, so that others may rotate it too.

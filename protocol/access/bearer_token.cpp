@@ -2,6 +2,7 @@
 
 #include "protocol/access/access_state.hpp"
 #include "schema/base/crypto.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/topic_config.hpp"
 
 #include <nlohmann/json.hpp>
@@ -61,7 +62,7 @@ bool is_for_audience(const json& claims, const std::string& audience) {
 } // namespace
 
 result<std::vector<token_key>> parse_key_set(std::string_view text, const std::string& origin) {
-  const auto set = json::parse(text, nullptr, false);
+  const auto set = json_io::try_parse<json>(text);
   const auto keys = set.find("keys");
   if (keys == set.end() || !keys->is_array())
     return error{ec::invalid_config,
@@ -78,7 +79,7 @@ result<token_claims> verify_token(std::string_view token, const token_policy& po
   if (token.size() > token_bytes_max || std::ranges::count(token, '.') != 2)
     return bad_token("is no signed JSON Web Token");
   const auto header_end = token.find('.'), claims_end = token.rfind('.');
-  const auto header = json::parse(from_base64url(token.substr(0, header_end)), nullptr, false);
+  const auto header = json_io::try_parse<json>(from_base64url(token.substr(0, header_end)));
   const auto algorithm = text_member(header, "alg"), key_id = text_member(header, "kid");
   if (algorithm != "RS256" && algorithm != "ES256")
     return bad_token("is signed with neither RS256 nor ES256");
@@ -94,7 +95,7 @@ result<token_claims> verify_token(std::string_view token, const token_policy& po
 }
 
 result<token_claims> check_claims(std::string_view claims_json, const token_policy& policy, timestamp now) {
-  const auto claims = json::parse(claims_json, nullptr, false);
+  const auto claims = json_io::try_parse<json>(claims_json);
   const auto seconds = static_cast<double>(now.value()) / 1000;
   const auto expiry = time_member(claims, "exp");
   if (text_member(claims, "iss") != policy.issuer)

@@ -2,6 +2,7 @@
 
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
 #include "schema/http/aws_profiles.hpp"
 #include "schema/http/command_output.hpp"
@@ -44,7 +45,7 @@ result<issued_credentials> issued_of(s3_credentials given, const std::string& ex
 }
 
 result<issued_credentials> issued_of_json(const std::string& text, const char* token_name) {
-  const auto object = nlohmann::json::parse(text, nullptr, false);
+  const auto object = json_io::try_parse<nlohmann::json>(text);
   if (!object.is_object()) return {ec::invalid_config, "the answer is no JSON object"};
   if (const auto version = object.find("Version");
       version != object.end() && version->is_number() && version->get<double>() != 1)

@@ -2,6 +2,7 @@
 
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
 
 namespace pessoa::cli {
@@ -31,15 +32,15 @@ std::string from_manifest_text(std::string_view text) {
 std::string encode_checked_json(const json& body, backup_format format) {
   const json file{
       {"format", static_cast<int>(format)}, {"crc32c", crc32c(as_bytes(print(body)))}, {"backup", body}};
-  return file.dump(1) + "\n";
+  return json_io::print(file, {.indent = 1}) + "\n";
 }
 
 result<void> decode_checked_json(std::string_view text,
                                  const std::function<result<void>(const json&)>& read) {
   constexpr int depth_max = 16; // printing recurses
   bool too_deep = false;
-  const auto file = json::parse(
-      text, [&](int depth, json::parse_event_t, json&) { return !(too_deep |= depth > depth_max); }, false);
+  const auto file = json_io::try_parse<json>(
+      text, [&](int depth, json::parse_event_t, json&) { return !(too_deep |= depth > depth_max); });
   if (file.is_discarded() || too_deep) return error{ec::corrupt_data, "it is cut short, or is no JSON"};
   try {
     PESSOA_CHECK(check_envelope(file));

@@ -1,6 +1,5 @@
 # What the command, the console, `pessoa dev` and the connectors share.
 find_package(CLI11 REQUIRED)
-find_package(nlohmann_json REQUIRED)
 
 # The languages people type: formats, offsets, durations. Nothing here connects.
 pessoa_library(pessoa_cli_words
@@ -28,9 +27,9 @@ pessoa_library(pessoa_cli_words
     program/suggestions.cpp
     program/table.cpp
     program/values.cpp
-  LINK pessoa_sql_text nlohmann_json::nlohmann_json fmt::fmt)
+  LINK pessoa_sql_text pessoa_json fmt::fmt)
 
-pessoa_precompiled(pessoa_cli_headers PRIVATE_LINK nlohmann_json::nlohmann_json fmt::fmt
+pessoa_precompiled(pessoa_cli_headers PRIVATE_LINK pessoa_json fmt::fmt
   HEADERS ${PESSOA_COMMON_HEADERS} <nlohmann/json.hpp> <fmt/format.h>)
 # The console, the options and the connection: what every program of ours has.
 pessoa_library(pessoa_cli_base PRECOMPILED pessoa_cli_headers

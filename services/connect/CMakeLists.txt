@@ -1,10 +1,9 @@
 # The records of a connector's topic, and the errors of connectors.
-find_package(nlohmann_json REQUIRED)
 pessoa_library(pessoa_connect_state
   SOURCES
     runtime/connector.cpp
     runtime/stored_state.cpp
-  LINK pessoa_client_worker nlohmann_json::nlohmann_json)
+  LINK pessoa_client_worker pessoa_json)
 target_include_directories(pessoa_connect_state PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 
 # The runtime, which sees only the client: the simulator runs it.

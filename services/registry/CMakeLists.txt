@@ -1,4 +1,3 @@
-find_package(nlohmann_json REQUIRED)
 find_path(VALIJSON_INCLUDE valijson/validator.hpp)
 if(NOT VALIJSON_INCLUDE)
   message(FATAL_ERROR "Pessoa needs valijson, which is not installed. Run scripts/setup, or as root:\n  apt-get install libvalijson-dev")
@@ -44,7 +43,7 @@ pessoa_library(pessoa_registry_formats
     protobuf/outline.cpp
     json_schema/validator.cpp
   LINK pessoa_sql_text
-  PRIVATE_LINK pessoa_protobuf pessoa_re2 nlohmann_json::nlohmann_json fmt::fmt)
+  PRIVATE_LINK pessoa_protobuf pessoa_re2 pessoa_json fmt::fmt)
 target_include_directories(pessoa_registry_formats SYSTEM PRIVATE ${VALIJSON_INCLUDE})
 
 # The store, its import, and framed records.
@@ -71,6 +70,6 @@ pessoa_library(pessoa_registry
     store/provenance.cpp
     store/provenance_notes.cpp
   LINK pessoa_registry_formats pessoa_client
-  PRIVATE_LINK pessoa_client_worker PkgConfig::openssl nlohmann_json::nlohmann_json fmt::fmt)
+  PRIVATE_LINK pessoa_client_worker PkgConfig::openssl pessoa_json fmt::fmt)
 # tests/registry links copies of these with planted bugs, and the linker takes whole objects.
 set_source_files_properties(store/store_log.cpp store/store_state.cpp PROPERTIES UNITY_GROUP planted)

@@ -1,5 +1,4 @@
 # Stream processing: a core without I/O, a worker over the client's engines, and the typed API in include/pessoa.
-find_package(nlohmann_json REQUIRED)
 find_path(RAPIDJSON_INCLUDE rapidjson/reader.h)
 if(NOT RAPIDJSON_INCLUDE)
   message(FATAL_ERROR "Pessoa needs RapidJSON, which is not installed. Run scripts/setup, or as root:\n  apt-get install rapidjson-dev")
@@ -11,7 +10,7 @@ pessoa_library(pessoa_streams_status
     status/count_series.cpp
     status/judgement.cpp
     status/report_reading.cpp
-  LINK pessoa_client_worker nlohmann_json::nlohmann_json)
+  LINK pessoa_client_worker pessoa_json)
 pessoa_has_coroutines(pessoa_streams_status)
 target_include_directories(pessoa_streams_status PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 pessoa_library(pessoa_streams PLANTED
@@ -58,6 +57,6 @@ pessoa_library(pessoa_streams PLANTED
     table_graph.cpp
     worker/table_topics.cpp
     worker/task_rereads.cpp
-  LINK pessoa_streams_status pessoa_client_worker pessoa_persistence nlohmann_json::nlohmann_json)
+  LINK pessoa_streams_status pessoa_client_worker pessoa_persistence pessoa_json)
 target_include_directories(pessoa_streams PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 pessoa_has_coroutines(pessoa_streams pessoa_streams_planted)

@@ -1,4 +1,5 @@
 #include "pessoa/streams/flat_json.hpp"
+#include "schema/base/json_io.hpp"
 
 // A namespace of its own, because an application may compile RapidJSON with other options.
 #define RAPIDJSON_NAMESPACE pessoa_rapidjson
@@ -120,7 +121,7 @@ void append_json(std::string& out, const std::string& text) {
   if (is_plain_ascii(text) && text.find('"') == std::string::npos && text.find('\\') == std::string::npos)
     out.append(1, '"').append(text).append(1, '"');
   else
-    out += nlohmann::json(text).dump();
+    out += json_io::print(nlohmann::json(text));
 }
 
 void append_json(std::string& out, bool value) { out += value ? "true" : "false"; }

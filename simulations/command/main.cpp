@@ -1,6 +1,7 @@
 // pessoa-sim: what `pessoa simulate` runs. Its options and output: docs/internals/simulator.md.
 //
 // Exit status: 0 no seed failed, 1 one did, 2 a wrong command, above 2 the simulator itself.
+#include "schema/base/json_io.hpp"
 #include "simulations/command/batch.hpp"
 #include "simulations/command/example.hpp"
 #include "simulations/command/find_plants.hpp"
@@ -49,7 +50,7 @@ int show_list(const std::string& what) {
   auto out = nlohmann::ordered_json::array();
   for (auto& [name, about] : *list)
     out.push_back({{"name", name}, {"about", about}});
-  std::printf("%s\n", out.dump(2).c_str());
+  std::printf("%s\n", json_io::print(out, {.indent = 2}).c_str());
   return exit_ok;
 }
 

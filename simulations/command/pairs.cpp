@@ -1,6 +1,7 @@
 #include "simulations/command/pairs.hpp"
 
 #include "schema/base/assert.hpp"
+#include "schema/base/json_io.hpp"
 #include "simulations/run/features.hpp"
 
 #include <fmt/format.h>
@@ -54,7 +55,7 @@ std::string pairs_json(const feature_pairs& of) {
   out["met"] = list_of(of.met);
   out["unmet"] = list_of(of.unmet);
   out["absent"] = of.absent;
-  return out.dump() + "\n";
+  return json_io::print(out) + "\n";
 }
 
 } // namespace pessoa::sim

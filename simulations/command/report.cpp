@@ -1,5 +1,7 @@
 #include "simulations/command/report.hpp"
 
+#include "schema/base/json_io.hpp"
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -27,7 +29,7 @@ std::string json_line(const outcome& of, std::optional<bool> rerun) {
   out["features"] = of.features;
   out["probes"] = of.probes;
   out["rerun"] = rerun ? nlohmann::ordered_json(*rerun) : nlohmann::ordered_json(nullptr);
-  return out.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  return json_io::print(out, {.replaces_invalid_utf8 = true});
 }
 
 std::string speed_report(const batch_result& of) {

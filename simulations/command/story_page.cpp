@@ -1,6 +1,7 @@
 #include "simulations/command/story_page.hpp"
 
 #include "schema/base/crypto.hpp"
+#include "schema/base/json_io.hpp"
 #include "simulations/command/report.hpp"
 
 #include <fmt/format.h>
@@ -43,7 +44,7 @@ nlohmann::ordered_json page_events(const outcome& of) {
 }
 
 std::string page_data(const outcome& of, const std::string& replay) {
-  auto data = nlohmann::ordered_json::parse(json_line(of, std::nullopt));
+  auto data = json_io::parse<nlohmann::ordered_json>(json_line(of, std::nullopt));
   data["seed"] = std::to_string(of.seed); // JavaScript would round it
   data["why"] = of.why;
   data["allReadBack"] = of.all_read_back;
@@ -51,7 +52,7 @@ std::string page_data(const outcome& of, const std::string& replay) {
   data["endMs"] = of.virtual_seconds * 1000 - static_cast<double>(of.load_began) / millisecond;
   data["events"] = page_events(of);
   std::string escaped; // so that no text can end the element
-  for (const char c : data.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace))
+  for (const char c : json_io::print(data, {.replaces_invalid_utf8 = true}))
     escaped += c == '<' ? std::string{"\\u003c"} : std::string{c};
   return escaped;
 }

@@ -2,6 +2,7 @@
 
 #include "pessoa/streams/topology.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "services/streams/core/statement_tag.hpp"
 
 #include <nlohmann/json.hpp>
@@ -85,7 +86,7 @@ std::string to_string(const table_query& query) {
 std::string encode_order(const order_row& row) { return streams::codec<order_row>::encode(row); }
 
 std::optional<int64_t> amount_of(std::optional<std::string_view> value) {
-  if (!value || !nlohmann::json::accept(*value)) return std::nullopt;
+  if (!value || !json_io::is_valid(*value)) return std::nullopt;
   return streams::codec<order_row>::decode(*value).amount;
 }
 

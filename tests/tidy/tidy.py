@@ -35,6 +35,7 @@ RULES: dict[str, Rule] = {
     "snapshots": words.snapshots,
     "caf-all": words.caf_all,
     "quoted": words.quoted,
+    "json-io": words.json_io,
     "unordered": words.unordered,
     "error-texts": errors.error_texts,
     "lost-reasons": errors.lost_reasons,

@@ -150,6 +150,8 @@ PLANTS = {
     ],
     "snapshots": [("tests/b.cpp", "\nauto s = db->GetSnapshot();\n", "tests/b.cpp:2")],
     "quoted": [("schema/b.cpp", "auto s = pessoa::quoted(name);\nauto t = quoted(name);", "schema/b.cpp:2")],
+    "json-io": [("node/b.cpp", "auto a = json_io::parse<json>(text);\nauto b = nlohmann::json::parse(text);", "node/b.cpp:2"),
+                ("node/b.cpp", "auto text = value.dump(2);", "node/b.cpp:1")],
     "caf-all": [("node/b.cpp", '#include <caf/all.hpp>\n', "node/b.cpp:1"),
                 ("tests/b.cpp", '#include "caf/all.hpp"\n', "tests/b.cpp:1")],
     "unordered": [

@@ -7,10 +7,11 @@ import re
 import shutil
 import subprocess
 
-from tree import Report, Tree, line_of
+from tree import PUBLIC_INCLUDES, Report, Tree, line_of
 
 _SNAPSHOT = re.compile(r"\bGetSnapshot\s*\(")
 _UNQUALIFIED_QUOTED = re.compile(r"(?<![\w:.])(?<!string )quoted\(")
+_JSON_TEMPLATE = re.compile(r"json::(?:parse|accept)\(|(?:\.|->)dump\(")
 _TEST_NAME = re.compile(r'\b(?:TEST_CASE|TEST_CASE_METHOD|TEMPLATE_TEST_CASE|TEMPLATE_LIST_TEST_CASE|SCENARIO)\s*\('
                         r'(?:\s*[\w:<>]+\s*,)?\s*((?:"(?:\\.|[^"\\\n])*"\s*)+)')
 _UNORDERED = re.compile(r"\bunordered_(?:map|set|multimap|multiset)\s*<")
@@ -39,6 +40,16 @@ def quoted(tree: Tree, report: Report) -> None:
         for match in _UNQUALIFIED_QUOTED.finditer(file.bare):
             report(file.path, line_of(file.bare, match.start()),
                    "write pessoa::quoted: for a std::string, the headers of g++ 14 make this std::quoted")
+
+
+def json_io(tree: Tree, report: Report) -> None:
+    """Public headers and the programs outside the product cannot see schema/base/json_io.hpp."""
+    exempt = ("schema/base/json_io.cpp", "tests/", "bench/", "examples/", *PUBLIC_INCLUDES)
+    for file in tree.code:
+        if not file.path.startswith(exempt):
+            for match in _JSON_TEMPLATE.finditer(file.bare):
+                report(file.path, line_of(file.bare, match.start()),
+                       "this compiles JSON's parser or printer once more: use schema/base/json_io.hpp")
 
 
 def test_names(tree: Tree, report: Report) -> None:

@@ -4,6 +4,7 @@
 // and which holds the reading end of a pipe whose writing end only this process has: when it reads the end of that pipe,
 // this process has gone, whatever the reason (kill -9 too), and the guardian takes away the command's process group, the
 // nodes and the directory. The nodes die with the guardian (PR_SET_PDEATHSIG), should that be killed.
+#include "schema/base/json_io.hpp"
 #include "services/common/program/files.hpp"
 #include "services/common/program/values.hpp"
 #include "tools/dev/dev.hpp"
@@ -323,7 +324,7 @@ int dev_run(console& term, const run_options& o) {
   }
   ::close(alive.reading());
   ::close(report.writing());
-  auto told = json::parse(read_all(report.reading()), nullptr, false);
+  auto told = json_io::try_parse<json>(read_all(report.reading()));
   ::close(report.reading());
   if (!told.is_object()) told = {{"error", "the process that supervises the cluster died"}};
   cluster.directory = told.value("directory", "");

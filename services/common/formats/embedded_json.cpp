@@ -1,5 +1,7 @@
 #include "services/common/formats/embedded_json.hpp"
 
+#include "schema/base/json_io.hpp"
+
 #include <nlohmann/json.hpp>
 
 namespace pessoa::cli {
@@ -10,7 +12,7 @@ bool looks_like_binary(std::string_view value) {
   // The name may be written with escapes.
   if (value.find("base64") == std::string_view::npos && value.find("\\u00") == std::string_view::npos)
     return false;
-  auto parsed = nlohmann::json::parse(value, nullptr, false);
+  auto parsed = json_io::try_parse<nlohmann::json>(value);
   return parsed.is_object() && parsed.size() == 1 && parsed.contains("base64");
 }
 
@@ -22,8 +24,7 @@ bool append_embedded_json(std::string& out, std::string_view value) {
   if (begin == std::string_view::npos || first_characters.find(value[begin]) == std::string_view::npos)
     return false;
   // The parser takes a zero byte for the end of its input.
-  if (value.find('\0') != std::string_view::npos || !nlohmann::json::accept(value)
-      || looks_like_binary(value))
+  if (value.find('\0') != std::string_view::npos || !json_io::is_valid(value) || looks_like_binary(value))
     return false;
   for (char c : value)
     out.push_back(c == '\n' || c == '\r' ? ' ' : c);

@@ -1,6 +1,7 @@
 #include "services/common/formats/json_input.hpp"
 
 #include "schema/base/crypto.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/id_headers.hpp"
 #include "schema/remedies.hpp"
 #include "schema/topic_config.hpp"
@@ -95,7 +96,7 @@ bool names_schema(std::string_view member, bool of_key) {
 void unwrap_decoded_part(json_record& record, bool is_key) {
   auto& text = is_key ? record.key : record.value;
   auto& is_string = is_key ? record.has_string_key : record.has_string_value;
-  if (!text || !is_string || text->find('\0') != std::string::npos || !nlohmann::json::accept(*text)) return;
+  if (!text || !is_string || text->find('\0') != std::string::npos || !json_io::is_valid(*text)) return;
   drop_id_header(record.headers, is_key);
   auto content = text->starts_with('"') && text->ends_with('"') ? json_text(*text) : "null";
   is_string = content != "null" && !content.starts_with('{') && !content.starts_with('[');

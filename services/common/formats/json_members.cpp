@@ -1,5 +1,6 @@
 #include "services/common/formats/json_members.hpp"
 
+#include "schema/base/json_io.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/formats/record_json.hpp"
 #include "services/common/formats/text_encoding.hpp"
@@ -38,7 +39,7 @@ std::string describe_json_error(std::string_view text) {
   if (!is_utf8(text))
     return "not UTF-8; " + name_encoding(text) + "; binary data is written as {\"base64\":\"...\"}";
   try {
-    [[maybe_unused]] auto parsed = nlohmann::json::parse(text);
+    [[maybe_unused]] auto parsed = json_io::parse<nlohmann::json>(text);
   } catch (const nlohmann::json::parse_error& e) {
     if (e.byte > 1 && e.byte <= text.size())
       return "not JSON from byte " + std::to_string(e.byte) + " on, "
@@ -52,7 +53,7 @@ std::string describe_json_error(std::string_view text) {
 } // namespace
 
 result<std::string_view> validate_json_object(std::string_view text) {
-  if (!nlohmann::json::accept(text))
+  if (!json_io::is_valid(text))
     return error{ec::invalid_record, describe_json_error(text) + ": " + pessoa::quoted(text)};
   auto rest = text.substr(marked_encoding(text) == "UTF-8" ? 3 : 0);
   auto start = rest.find_first_not_of(" \t\r\n");
@@ -80,7 +81,7 @@ std::vector<std::string_view> json_elements(std::string_view array) {
 std::string json_text(std::string_view value) {
   if (!value.starts_with('"')) return std::string{value};
   if (value.find('\\') == std::string_view::npos) return std::string{value.substr(1, value.size() - 2)};
-  return std::move(nlohmann::json::parse(value).get_ref<std::string&>());
+  return std::move(json_io::parse<nlohmann::json>(value).get_ref<std::string&>());
 }
 
 } // namespace pessoa::cli

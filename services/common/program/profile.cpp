@@ -1,5 +1,6 @@
 #include "services/common/program/profile.hpp"
 
+#include "schema/base/json_io.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/program/files.hpp"
 
@@ -51,7 +52,7 @@ result<profile> profile_store::load(const std::string& name) const {
                                                      : "; did you mean " + guess + "?")};
   }
   if (!text) return text.error();
-  auto parsed = json::parse(*text, nullptr, false);
+  auto parsed = json_io::try_parse<json>(*text);
   auto damaged = error{ec::invalid_argument,
                        "the profile " + path(name) + " is damaged: repair the file, or move it away"};
   if (!parsed.is_object() || !parsed.contains("bootstrap") || !parsed["bootstrap"].is_array()) return damaged;
@@ -78,7 +79,7 @@ result<void> profile_store::save(const profile& p) const {
   if (!p.secret_file.empty()) out["secretFile"] = p.secret_file;
   if (!p.client_settings.empty()) out["clientSettings"] = p.client_settings;
   if (!p.dev.is_null()) out["dev"] = p.dev;
-  return write_file(path(name), out.dump(2, ' ', false, json::error_handler_t::replace) + "\n");
+  return write_file(path(name), json_io::print(out, {.indent = 2, .replaces_invalid_utf8 = true}) + "\n");
 }
 
 void profile_store::remove(const std::string& name) const { ::unlink(path(name).c_str()); }

@@ -2,6 +2,7 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
 #include "schema/http/http_transport.hpp"
 #include "schema/topic_config.hpp"
@@ -58,7 +59,7 @@ std::string in_context_of(const json& answer, const std::string& subject) {
 
 std::optional<remote_schema> parse_answer(const std::string& body) {
   try {
-    const auto answer = json::parse(body);
+    const auto answer = json_io::parse<json>(body);
     remote_schema out{{}, "AVRO", answer.at("schema").get<std::string>(), {}};
     if (has_member(answer, "schemaType")) answer["schemaType"].get_to(out.type);
     if (has_member(answer, "id") && answer["id"].is_number_integer() && answer["id"] > 0
@@ -83,7 +84,7 @@ std::optional<remote_schema> parse_answer(const std::string& body) {
 // A proxy or a wrong path answers 404 too, but without one of these codes.
 bool says_not_found(const http_response& answer) {
   if (answer.status != 404) return false;
-  const auto body = json::parse(answer.body, nullptr, false);
+  const auto body = json_io::try_parse<json>(answer.body);
   if (!body.contains("error_code") || !body["error_code"].is_number_integer()) return false;
   return body["error_code"].get<int64_t>() / 10 == 4040;
 }

@@ -1,5 +1,6 @@
 #include "services/common/schemas/text_encoder.hpp"
 
+#include "schema/base/json_io.hpp"
 #include "schema/base/json_string.hpp"
 #include "services/common/formats/csv_numbers.hpp"
 #include "services/common/formats/json_members.hpp"
@@ -29,7 +30,7 @@ std::string cell_as_json(std::string_view cell) {
   if (text.empty()) return "null";
   if (auto lower = lower_case(text); lower == "true" || lower == "false") return lower;
   if (auto number = to_json_number(text)) return std::move(*number);
-  const bool is_nested = (text.front() == '{' || text.front() == '[') && nlohmann::json::accept(text);
+  const bool is_nested = (text.front() == '{' || text.front() == '[') && json_io::is_valid(text);
   return is_nested ? text : std::string{cell};
 }
 
@@ -112,7 +113,7 @@ client::result<void> encode_key(const registry::record_encoder& by, std::string_
   auto as_json = by.encode(text, bytes);
   if (as_json) return as_json;
   auto as_string = encode_as_string(by, text, bytes);
-  return as_string || !nlohmann::json::accept(text) ? as_string : as_json;
+  return as_string || !json_io::is_valid(text) ? as_string : as_json;
 }
 
 client::result<void> encode_string(const registry::record_encoder& by, std::string_view content,
@@ -120,7 +121,7 @@ client::result<void> encode_string(const registry::record_encoder& by, std::stri
   if (content.starts_with('{') || content.starts_with('[') || content == "null")
     return encode_key(by, content, bytes);
   auto as_string = encode_as_string(by, content, bytes);
-  return as_string || !nlohmann::json::accept(content) ? as_string : by.encode(content, bytes);
+  return as_string || !json_io::is_valid(content) ? as_string : by.encode(content, bytes);
 }
 
 bool loses_null_string(const registry::record_encoder& by, std::string_view content) {

@@ -1,5 +1,6 @@
 #include "services/common/worker/record_query.hpp"
 
+#include "schema/base/json_io.hpp"
 #include "schema/base/result.hpp"
 #include "schema/base/text.hpp"
 #include "schema/limits.hpp"
@@ -48,7 +49,8 @@ std::string normalise_json(std::string_view text, bool extracts_text) {
     const auto string = text.substr(at, ++end - at);
     const auto next = text.find_first_not_of(" \t\r\n", end);
     const bool is_name = next != text.npos && text[next] == ':';
-    out += is_name && string.find('\\') != string.npos ? json::parse(string).dump() : std::string{string};
+    out += is_name && string.find('\\') != string.npos ? json_io::print(json_io::parse<json>(string))
+                                                       : std::string{string};
     at = end;
   }
   return out;
@@ -336,7 +338,7 @@ record_query::prepare(const std::vector<expression>& columns, const std::optiona
 bool record_query::evaluate(const client::received& record) {
   auto value = record.value;
   const bool has_escapes = value && (value->find("\\u") != value->npos || value->find("\\/") != value->npos);
-  if (has_escapes && json::accept(*value)) value = normalised_ = normalise_json(*value, extracts_text_);
+  if (has_escapes && json_io::is_valid(*value)) value = normalised_ = normalise_json(*value, extracts_text_);
   const int status = run_on(select_.get(), record, value);
   if (status == SQLITE_ROW || status == SQLITE_DONE) return status == SQLITE_ROW;
   const std::string failure = sqlite3_errmsg(database_.get());

@@ -2,6 +2,7 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/topic_config.hpp"
 
 #include <nlohmann/json.hpp>
@@ -21,9 +22,8 @@ constexpr int state_version = 1;
 
 client::record versioned_record(std::string key, json value) {
   value["version"] = state_version;
-  return {.key = std::move(key),
-          .value = value.dump(-1, ' ', false, json::error_handler_t::replace),
-          .partition = 0};
+  return {
+      .key = std::move(key), .value = json_io::print(value, {.replaces_invalid_utf8 = true}), .partition = 0};
 }
 
 json settings_of(const definition& of) {
@@ -65,7 +65,7 @@ result<void> stored_state::apply(const client::received& record) {
   const auto where =
       joined("topic ", record.topic, ", partition ", record.partition, ", offset ", record.offset);
   try {
-    const auto value = json::parse(*record.value);
+    const auto value = json_io::parse<json>(*record.value);
     if (value.at("version").get<int>() > state_version)
       return client::with_remedy(ec::unsupported_version, where + " was written by a newer release",
                                  "upgrade this program");

@@ -1,5 +1,6 @@
 #include "services/registry/avro/outline.hpp"
 
+#include "schema/base/json_io.hpp"
 #include "services/registry/formats/outline.hpp"
 
 #include <nlohmann/json.hpp>
@@ -17,10 +18,10 @@ public:
   schema_outline run(const std::vector<std::string>& normal_forms) && {
     definition root;
     for (const auto& text : normal_forms) {
-      root = {nlohmann::json::parse(text), {}};
+      root = {json_io::parse<nlohmann::json>(text), {}};
       extract_definitions(root.node, root.uses);
     }
-    out_["the type"] = root.node.dump();
+    out_["the type"] = json_io::print(root.node);
     for (auto& open = root.uses; !open.empty();) {
       auto next = named_.extract(open.back());
       open.pop_back();
@@ -80,7 +81,7 @@ private:
     if (!member.contains("default")) return;
     auto& value = member["default"];
     if (value.is_string() && (member["type"] == "float" || member["type"] == "double"))
-      if (auto number = nlohmann::json::parse(value.get<std::string>(), nullptr, false); number.is_number())
+      if (auto number = json_io::try_parse<nlohmann::json>(value.get<std::string>()); number.is_number())
         value = std::move(number);
     if (value.is_number() && std::abs(value.get<double>()) < 0x1p53) value = value.get<double>();
   }
@@ -99,7 +100,7 @@ private:
   void add_attributes(const std::string& path, const nlohmann::json& node) {
     for (const auto& each : node.items())
       if (each.key() != "name" && (each.key() != "doc" || each.value().is_string()))
-        out_[outline_path(path, each.key())] = each.value().dump();
+        out_[outline_path(path, each.key())] = json_io::print(each.value());
   }
 
   bool is_generated_;

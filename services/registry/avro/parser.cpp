@@ -1,5 +1,6 @@
 // Reads an Avro schema's text into types, and rewrites it into its normal form on the way.
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
 #include "services/registry/avro/decoder.hpp"
 #include "services/registry/avro/encoder.hpp"
@@ -188,7 +189,7 @@ public:
     if (text.find('\0') != std::string_view::npos)
       return invalid("the schema is not JSON: it has a zero byte");
     try {
-      document = json::parse(text);
+      document = json_io::parse<json>(text);
     } catch (const json::parse_error& e) {
       return invalid("the schema is not JSON at " + explain_json_fault(text, e.byte - 1, reason_in(e)));
     } catch (const json::out_of_range&) {
@@ -295,7 +296,7 @@ private:
     }
     PESSOA_TRY(made.aliases, parse_aliases(node, {}));
     if (node.contains("default")) {
-      auto value = parse_json_value(node["default"].dump());
+      auto value = parse_json_value(json_io::print(node["default"]));
       if (!value) return invalid("the default is invalid: " + value.error().message);
       made.default_value = std::move(*value);
     }
@@ -423,7 +424,7 @@ private:
     if (node.is_string()) return parse_name(node, space);
     if (node.is_array()) return parse_union(node, space);
     if (node.is_object()) return parse_object(node, space);
-    return invalid("a type is a name, an object or an array, not " + node.dump()
+    return invalid("a type is a name, an object or an array, not " + json_io::print(node)
                    + (node.is_null() ? R"(: write "null" in quotes)" : ""));
   }
 
@@ -447,10 +448,10 @@ public:
       if (const auto parsed = reader.parse_text(referenced.text, document); !parsed)
         return error{ec::invalid_argument,
                      "in the reference " + in_quotes(referenced.name) + ": " + parsed.error().message};
-      normal_forms_.push_back(document.dump());
+      normal_forms_.push_back(json_io::print(document));
     }
     PESSOA_TRY(root_, reader.parse_text(text, document));
-    normal_forms_.push_back(document.dump());
+    normal_forms_.push_back(json_io::print(document));
     mistake_ = reader.mistake();
     return {};
   }

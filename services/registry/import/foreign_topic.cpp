@@ -1,6 +1,7 @@
 #include "services/registry/import/foreign_topic.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/topic_config.hpp"
 #include "services/registry/formats/json_text.hpp"
 
@@ -19,8 +20,7 @@ error invalid(std::string why) { return error{ec::invalid_record, std::move(why)
 result<json> parse_object(std::optional<std::string_view> bytes, const char* part) {
   if (!bytes || bytes->empty()) return json();
   if (!is_nested_deeper(*bytes, nesting_max))
-    if (auto parsed = json::parse(*bytes, nullptr, false); parsed.is_object() || parsed.is_null())
-      return parsed;
+    if (auto parsed = json_io::try_parse<json>(*bytes); parsed.is_object() || parsed.is_null()) return parsed;
   return invalid(joined("its ", part, " is no JSON object"));
 }
 

@@ -1,6 +1,7 @@
 #include "services/registry/json_schema/validator.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
 #include "schema/base/utf8.hpp"
 #include "services/registry/formats/json_text.hpp"
@@ -70,7 +71,7 @@ void widen_large_integers(nlohmann::json& value) {
 
 // Discarded if it has a number beyond a double's range.
 nlohmann::json parse_for_library(std::string_view text) {
-  auto value = nlohmann::json::parse(text, nullptr, false);
+  auto value = json_io::try_parse<nlohmann::json>(text);
   widen_large_integers(value);
   return value;
 }
@@ -307,8 +308,8 @@ private:
   void add_values(const node& schema) {
     text_pattern pattern;
     if (schema.own && schema.own->other_values.contains("pattern")) {
-      pattern =
-          compile_pattern(nlohmann::json::parse(schema.own->other_values.at("pattern")).get<std::string>());
+      pattern = compile_pattern(
+          json_io::parse<nlohmann::json>(schema.own->other_values.at("pattern")).get<std::string>());
       if (!pattern) leave_out("pattern");
     }
     add(plugged_rule{

@@ -1,6 +1,7 @@
 #include "services/registry/store/change.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
 #include "services/registry/formats/json_text.hpp"
 
@@ -214,13 +215,13 @@ std::string encode_change(const change& what) {
         std::holds_alternative<set_validation>(each) || std::holds_alternative<set_provenance>(each);
     out[is_note ? "notes" : "steps"].push_back(std::visit(step_writer{}, each));
   }
-  return out.dump();
+  return json_io::print(out);
 }
 
 result<std::optional<change>> decode_change(std::string_view record) {
   const std::optional<change> malformed;
   if (is_nested_deeper(record, nesting_max)) return malformed;
-  const auto in = json::parse(record, nullptr, false);
+  const auto in = json_io::try_parse<json>(record);
   const auto format = in.find("format");
   if (format == in.end() || !format->is_number_unsigned() || *format == 0 || !in.contains("revision"))
     return malformed;

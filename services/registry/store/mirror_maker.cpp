@@ -2,6 +2,7 @@
 
 #include "client/worker/topic_access.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -17,7 +18,7 @@ bool has_mirror_maker_offsets(std::string_view topic) {
 
 // The alias and the source's topic, from a key such as ["MirrorSourceConnector",{"cluster":"a","partition":0,"topic":"t"}].
 std::optional<std::pair<std::string, std::string>> copied_source_of(std::string_view key) {
-  const auto parsed = nlohmann::json::parse(key, nullptr, false);
+  const auto parsed = json_io::try_parse<nlohmann::json>(key);
   if (!parsed.is_array() || parsed.size() != 2 || parsed[0] != "MirrorSourceConnector") return std::nullopt;
   const auto& place = parsed[1];
   const auto alias = place.find("cluster"), topic = place.find("topic");

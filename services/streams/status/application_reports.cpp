@@ -1,6 +1,7 @@
 #include "services/streams/status/application_reports.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "services/streams/status/count_series.hpp"
 
 #include <nlohmann/json.hpp>
@@ -19,14 +20,12 @@ constexpr std::string_view statement_key = "statement", error_key = "error", ret
 constexpr int report_version = 1;
 constexpr size_t statement_bytes_max = 32 << 10, error_bytes_max = 4 << 10;
 
-std::string dump_report(const json& value) {
-  return value.dump(-1, ' ', false, json::error_handler_t::replace);
-}
+std::string dump_report(const json& value) { return json_io::print(value, {.replaces_invalid_utf8 = true}); }
 
 // As it will be read back, also if it is not UTF-8.
 std::string cut_text(std::string_view text, size_t bytes_max) {
   const auto cut = joined(text.substr(0, bytes_max), text.size() > bytes_max ? " ..." : "");
-  return json::parse(dump_report(cut)).get<std::string>();
+  return json_io::parse<json>(dump_report(cut)).get<std::string>();
 }
 
 client::record report_record(std::string_view key, json value) {
@@ -116,7 +115,7 @@ reported_statement reported_statement::of(std::string_view text, std::string che
 void application_reports::apply(const client::received& record) {
   const auto key = record.key.value_or("");
   if (!record.value) return remove(key);
-  const auto value = json::parse(*record.value, nullptr, false);
+  const auto value = json_io::try_parse<json>(*record.value);
   try {
     if (value.at("version").get<int>() != report_version) return;
     const bool is_foreign = value.value("topology", topology_id_) != topology_id_;

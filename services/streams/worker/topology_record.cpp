@@ -1,5 +1,6 @@
 #include "services/streams/worker/topology_record.hpp"
 
+#include "schema/base/json_io.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
 #include "services/streams/core/remedies.hpp"
@@ -22,9 +23,8 @@ constexpr int record_version = 1;
 
 client::record json_record(std::string key, json value) {
   value["version"] = record_version;
-  return {.key = std::move(key),
-          .value = value.dump(-1, ' ', false, json::error_handler_t::replace),
-          .partition = 0};
+  return {
+      .key = std::move(key), .value = json_io::print(value, {.replaces_invalid_utf8 = true}), .partition = 0};
 }
 
 } // namespace
@@ -37,7 +37,7 @@ topology_record topology_record::of(const plan& from, const std::vector<int32_t>
     if (!part.is_recorded) continue;
     // As it will be read back, also if a tag is not UTF-8.
     const auto definition =
-        json::parse(json(part.definition).dump(-1, ' ', false, json::error_handler_t::replace));
+        json_io::parse<json>(json_io::print(json(part.definition), {.replaces_invalid_utf8 = true}));
     out.names[part.name] = {definition.get<std::string>(), task_counts[part.stage], {}};
   }
   for (const auto& each : from.stages) {
@@ -57,7 +57,7 @@ result<void> topology_record::apply(const client::received& record) {
     return {};
   }
   try {
-    const auto value = json::parse(*record.value);
+    const auto value = json_io::parse<json>(*record.value);
     if (value.at("version").get<int>() > record_version)
       return with_remedy(ec::unsupported_version, where + " was written by a newer release",
                          "upgrade this program");

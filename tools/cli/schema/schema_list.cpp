@@ -1,4 +1,5 @@
 // pessoa schema list, and pessoa schema show SUBJECT|--id N
+#include "schema/base/json_io.hpp"
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/joined.hpp"
@@ -65,7 +66,7 @@ std::string subject_table(const json& subjects, bool with_deleted) {
       return as_ranges(each.at(name).get<std::vector<int64_t>>());
     };
     std::vector<std::string> cells{
-        text("name"),          text("type"), ranges("versions"),  each.at("latestId").dump(),
+        text("name"),          text("type"), ranges("versions"),  json_io::print(each.at("latestId")),
         text("compatibility"), text("mode"), text("guardedTopic")};
     if (with_deleted) cells.push_back(ranges("deletedVersions"));
     out.row(std::move(cells));

@@ -3,6 +3,7 @@
 #include "client/scan.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/row_headers.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/program/json.hpp"
@@ -69,7 +70,7 @@ std::string json_of(const sql_value& value, const std::string& flag) {
   const auto* text = std::get_if<sql_text>(&value);
   if (text == nullptr) return number_as_json(number_of(value, flag));
   try {
-    return text->is_json ? std::string{text->bytes} : json(text->bytes).dump();
+    return text->is_json ? std::string{text->bytes} : json_io::print(json(text->bytes));
   } catch (const json::exception&) {
     throw std::runtime_error{flag + " gives text that is not UTF-8"};
   }

@@ -1,6 +1,7 @@
 #include "tools/console/api/arguments.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/program/values.hpp"
@@ -75,7 +76,8 @@ result<json_body> json_body::parse(const request& from, const name_list& fields)
   const auto within_depth = [&too_deep](int depth, json::parse_event_t, json&) {
     return !(too_deep |= depth > json_body_depth_max);
   };
-  if (from.body.size() <= json_body_bytes_max) out.fields_ = json::parse(from.body, within_depth, false);
+  if (from.body.size() <= json_body_bytes_max)
+    out.fields_ = json_io::try_parse<json>(from.body, within_depth);
   if (too_deep || !out.fields_.is_object())
     return must_be("the body", "a JSON object of at most 64 KiB, with the fields " + join(fields, ", "));
   for (const auto& field : out.fields_.items())

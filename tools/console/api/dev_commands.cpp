@@ -1,6 +1,7 @@
 #include "tools/console/api/dev_commands.hpp"
 
 #include "client/worker/remedy.hpp"
+#include "schema/base/json_io.hpp"
 #include "services/common/program/files.hpp"
 
 #include <csignal>
@@ -79,7 +80,7 @@ client::result<void> dev_commands::check_caller(const session& caller) const {
 client::result<json> dev_commands::status() const {
   PESSOA_TRY(const auto text, run({"status", "--output", "json"}));
   PESSOA_TRY(const auto saved, store_.load(name_));
-  const auto printed = json::parse(text);
+  const auto printed = json_io::parse<json>(text);
   return json{{"name", name_},
               {"canCut", saved.dev.is_object() && saved.dev.value("faults", json{}) == true},
               {"nodes", printed.at("nodes")}};

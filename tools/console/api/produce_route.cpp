@@ -1,5 +1,6 @@
 // POST topics/T/records. The whole body is checked before the first record is sent.
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/id_headers.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/formats/record_input.hpp"
@@ -194,7 +195,7 @@ public:
     auto fields = json::object();
     if (first_error_) {
       out = error_response(*first_error_);
-      fields = json::parse(out.body);
+      fields = json_io::parse<json>(out.body);
     }
     fields["acknowledged"] = std::ranges::count(outcomes_, ec::none, &record_outcome::failure);
     for (const auto& each : warnings)

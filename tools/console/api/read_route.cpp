@@ -1,6 +1,7 @@
 // GET topics/T/records: one page with a cursor, or a stream that follows or exports.
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "services/common/formats/json_members.hpp"
 #include "tools/console/api/record_filter.hpp"
 #include "tools/console/api/record_output.hpp"
@@ -306,7 +307,7 @@ client::result<std::vector<std::string>> try_export(const call& c, const scan_re
 // A JSON array in ASCII, because warnings quote the names of members. It is shortened to fit a header.
 std::string warnings_as_header(std::vector<std::string> warnings) {
   for (;;) {
-    auto text = json(warnings).dump(-1, ' ', true, json::error_handler_t::replace);
+    auto text = json_io::print(json(warnings), {.ascii_only = true, .replaces_invalid_utf8 = true});
     if (text.size() <= header_bytes_max) return text;
     if (warnings.size() > 1)
       warnings.pop_back();

@@ -1,6 +1,7 @@
 #include "tools/console/registry/arguments.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/program/values.hpp"
@@ -47,7 +48,7 @@ outcome<json> object_in(const request& from) {
       || commas_outside_strings(from.body) >= body_values_max)
     return http_refusal(400, joined("the body has more than ", body_depth_max, " levels or ", body_values_max,
                                     " values; send the schema as a string"));
-  auto body = json::parse(from.body, nullptr, false);
+  auto body = json_io::try_parse<json>(from.body);
   if (!body.is_object()) return http_refusal(400, "the body is not a JSON object in UTF-8");
   return body;
 }

@@ -1,5 +1,6 @@
 #include "tools/dev/guardian/control_socket.hpp"
 
+#include "schema/base/json_io.hpp"
 #include "schema/reason_names.hpp"
 #include "services/common/program/files.hpp"
 
@@ -47,9 +48,8 @@ std::optional<std::string> receive_line(int connection, std::string& buffer) {
 // Printing or copying a value recurses, and no request needs more than a few levels.
 json parse_request(const std::string& line) {
   bool too_deep = false;
-  auto request = json::parse(
-      line, [&](int depth, json::parse_event_t, json&) { return !(too_deep = too_deep || depth > 8); },
-      false);
+  auto request = json_io::try_parse<json>(
+      line, [&](int depth, json::parse_event_t, json&) { return !(too_deep = too_deep || depth > 8); });
   return too_deep ? json{} : request;
 }
 
@@ -61,7 +61,7 @@ result<json> ask_guardian(const std::string& path, const json& request) {
     return error{ec::disconnected, "the cluster's guardian is not at " + path + ": " + std::strerror(number)};
   (void)write_all(connection.get(), print(request) + "\n");
   std::string buffer;
-  auto answer = json::parse(receive_line(connection.get(), buffer).value_or(""), nullptr, false);
+  auto answer = json_io::try_parse<json>(receive_line(connection.get(), buffer).value_or(""));
   if (!answer.is_object() || !answer["ok"].is_boolean())
     return error{ec::disconnected, "the cluster's guardian at " + path + " did not answer"};
   if (answer["ok"].get<bool>()) {

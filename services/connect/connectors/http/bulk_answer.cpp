@@ -1,6 +1,7 @@
 #include "services/connect/connectors/http/bulk_answer.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 
 #include <algorithm>
 
@@ -56,13 +57,13 @@ bool blames_document(const item_facts& item, bool has_pipeline, bool others_were
 
 bool blames_request(const http_response& answer) {
   if (answer.status != 400) return answer.status == 413;
-  return is_parse_error(text_at(cli::json::parse(answer.body, nullptr, false), "/error/type"));
+  return is_parse_error(text_at(json_io::try_parse<cli::json>(answer.body), "/error/type"));
 }
 
 result<std::vector<item_outcome>> judge_items(const search_client& client, const http_response& answer,
                                               size_t count, const std::string& index, bool has_pipeline) {
   using kind = item_outcome::kind;
-  const auto body = cli::json::parse(answer.body, nullptr, false);
+  const auto body = json_io::try_parse<cli::json>(answer.body);
   const auto& items = member_at(body, "/items");
   const auto is_item = [](const cli::json& each) {
     return each.is_object() && each.size() == 1 && member_at(each.front(), "/status").is_number_integer();

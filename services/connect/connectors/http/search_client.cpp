@@ -1,6 +1,7 @@
 #include "services/connect/connectors/http/search_client.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/result.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
@@ -44,7 +45,7 @@ constexpr known_refusal known_refusals[] = {
 
 std::string path_of(const std::string& index) { return '/' + percent_encode(index); }
 
-cli::json parse_body(const http_response& answer) { return cli::json::parse(answer.body, nullptr, false); }
+cli::json parse_body(const http_response& answer) { return json_io::try_parse<cli::json>(answer.body); }
 
 } // namespace
 

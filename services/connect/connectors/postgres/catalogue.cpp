@@ -1,6 +1,7 @@
 #include "services/connect/connectors/postgres/catalogue.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/result.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/connectors/names.hpp"
@@ -161,7 +162,7 @@ result<table_facts> parse_table(const pg_rows& rows, int row, const capture_scop
   if (!out.exists) return out;
   auto shape = table_shape::decode(rows.text(row, shape_column));
   auto description = table_description::decode(rows.text(row, description_column));
-  const auto facts = json::parse(rows.view(row, facts_column), nullptr, false);
+  const auto facts = json_io::try_parse<json>(rows.view(row, facts_column));
   if (!shape || !description || facts.is_discarded()) return unreadable(out.given);
   facts.get_to(out);
   out.shape = std::move(*shape);
@@ -174,7 +175,7 @@ result<table_facts> parse_table(const pg_rows& rows, int row, const capture_scop
 
 publication_facts parse_publication(const pg_rows& rows, const std::string& name) {
   if (rows.size() == 0 || rows.is_null(0, publication_column)) return {name};
-  const auto flags = json::parse(rows.view(0, publication_column)).get<std::array<bool, 4>>();
+  const auto flags = json_io::parse<json>(rows.view(0, publication_column)).get<std::array<bool, 4>>();
   return {name, true, flags[0], flags[1], flags[2], flags[3]};
 }
 
@@ -191,7 +192,7 @@ result<catalogue> read_catalogue(pg_connection& server, const capture_scope& sco
   const auto version = about.number(0, 2);
   const auto query = joined("WITH schemas AS (", version >= 150'000 ? schema_entries : no_schema_entries,
                             "),", names_query, " SELECT ", table_origin_sql, ',', tables_query);
-  PESSOA_TRY(const auto rows, server.query(query, {json(scope.tables).dump(), scope.name}));
+  PESSOA_TRY(const auto rows, server.query(query, {json_io::print(json(scope.tables)), scope.name}));
   catalogue out{.publication = parse_publication(rows, scope.name),
                 .user = quote_identifier(about.view(0, 0)),
                 .may_create = about.flag(0, 1),

@@ -1,5 +1,7 @@
 #include "services/connect/connectors/postgres/table_description.hpp"
 
+#include "schema/base/json_io.hpp"
+
 #include <nlohmann/json.hpp>
 
 namespace pessoa::connect {
@@ -11,12 +13,12 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_description, schema, name, columns, key
                                    superseded_before)
 
 std::string table_description::encode() const {
-  return json(*this).dump(-1, ' ', false, json::error_handler_t::replace);
+  return json_io::print(json(*this), {.replaces_invalid_utf8 = true});
 }
 
 std::optional<table_description> table_description::decode(const std::string& text) {
   try {
-    return json::parse(text).get<table_description>();
+    return json_io::parse<json>(text).get<table_description>();
   } catch (const json::exception&) {
     return std::nullopt;
   }

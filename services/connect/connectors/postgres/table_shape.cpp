@@ -1,5 +1,7 @@
 #include "services/connect/connectors/postgres/table_shape.hpp"
 
+#include "schema/base/json_io.hpp"
+
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -38,7 +40,7 @@ bool is_text(uint32_t type) { return type == text_type || type == varchar_type; 
 template <class T>
 std::optional<T> decode_as(const std::string& text) {
   try {
-    return json::parse(text).get<T>();
+    return json_io::parse<json>(text).get<T>();
   } catch (const json::exception&) {
     return std::nullopt;
   }
@@ -190,7 +192,7 @@ snapshot_need compare_shapes(const table_shape& before, const table_shape& now) 
 }
 
 std::string table_state::encode() const {
-  return json(*this).dump(-1, ' ', false, json::error_handler_t::replace);
+  return json_io::print(json(*this), {.replaces_invalid_utf8 = true});
 }
 
 std::optional<table_state> table_state::decode(const std::string& text) {

@@ -1,5 +1,6 @@
 // A chain's position is the first offset of its next object, the bytes taken of that, and the first offset of its first object.
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/schema_guard.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/program/json.hpp"
@@ -167,7 +168,7 @@ private:
     PESSOA_TRY(const auto answer, client_.send("GET", key));
     if (!answer.succeeded()) return client_.failure("read", key, answer);
     try {
-      const auto description = cli::json::parse(answer.body);
+      const auto description = json_io::parse<cli::json>(answer.body);
       if (description.at("version") != 1)
         return blocked(client_.name_of(key) + " was written by a newer release", "upgrade this program");
       if (description.at("format") != "json")
