@@ -13,7 +13,7 @@ struct change_describer {
     const auto name = joined(pessoa::quoted(request.topic), "[", request.partition, "]");
     if (request.what == move_partition_request::action::cancel) return "cancelled the move of " + name;
     if (request.what == move_partition_request::action::unpin) return "unpinned " + name;
-    return "began to move " + name + " to " + protocol::node_names(request.target);
+    return "began to move " + name + " to " + node_names(request.target);
   }
   std::string operator()(const configure_moves_request& request) const {
     std::string out = !request.paused ? "" : *request.paused ? "paused balancing" : "resumed balancing";
@@ -32,8 +32,7 @@ struct change_describer {
     return joined(request.drain ? "drained" : "undrained", " node ", request.node);
   }
   std::string operator()(const remove_nodes_request& request) const {
-    return (request.cancel ? "cancelled the removal of " : "began to remove ")
-           + protocol::node_names(request.nodes);
+    return (request.cancel ? "cancelled the removal of " : "began to remove ") + node_names(request.nodes);
   }
   std::string operator()(const check_stop_request&) const { return ""; }
   std::string operator()(const describe_controller_request&) const { return ""; }
@@ -50,10 +49,7 @@ result<void> check_upgraded(const actors::routing_snapshot& routes, int32_t leve
   std::vector<node_id> older;
   for (const auto& [id, node] : routes.nodes)
     if (node.registration.feature_level < level) older.push_back(id);
-  if (older.empty())
-    return error{ec::leader_not_available, "the controller has not finished the upgrade yet"};
-  return error{ec::unsupported_version,
-               "this needs a newer release on all nodes: upgrade " + protocol::node_names(older) + " first"};
+  return feature_level_missing(older);
 }
 
 } // namespace pessoa::api

@@ -23,6 +23,7 @@ pessoa_library(pessoa_schema
     records/consumer_assignment.cpp
     base/crc32c.cpp
     error.cpp
+    feature_level.cpp
     records/group_records.cpp
     host_port.cpp
     ids.cpp

@@ -1,5 +1,6 @@
 #include "schema/ids.hpp"
 
+#include "schema/base/joined.hpp"
 #include "schema/seams/random.hpp"
 
 namespace pessoa {
@@ -99,6 +100,13 @@ std::optional<std::array<uint8_t, 16>> parse_uuid(std::string_view text) {
 
 std::string to_string(const partition_key& key) {
   return to_string(key.topic) + "-" + std::to_string(key.index.value());
+}
+
+std::string node_names(const std::vector<node_id>& nodes) {
+  std::string out = nodes.size() == 1 ? "node " : "nodes ";
+  for (size_t i = 0; i < nodes.size(); ++i)
+    out += joined(i > 0 ? ", " : "", nodes[i]);
+  return out;
 }
 
 } // namespace pessoa

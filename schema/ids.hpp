@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace pessoa {
 
@@ -85,6 +86,8 @@ inline constexpr leader_epoch no_epoch{-1};
 struct timestamp_tag : counting_number {};
 using timestamp = strong<timestamp_tag, int64_t>;
 inline constexpr timestamp no_timestamp{-1};
+
+[[nodiscard]] std::string node_names(const std::vector<node_id>& nodes); // "node 1", "nodes 1, 2"
 
 // A partition of a topic, by identity.
 struct partition_key {

@@ -211,6 +211,7 @@ kj::Promise<void> retry_letters(
   return submit_letters(caller, context, false);
 }
 
+// Clients of release 0.5 learn the feature level from which refusal comes first, so this order is a contract.
 kj::Promise<void> retry_selected_letters(rpc_caller& caller, retry_selected_context context) {
   if (auto level = api::check_upgraded(*caller.to.routes(), feature_level_4); !level)
     return fail(context, level.error());

@@ -118,6 +118,7 @@ private:
     wire::write(routes->cluster, out.initClusterId());
     out.setController(routes->controller.value());
     write_nodes(*routes, out.initNodes(static_cast<unsigned>(routes->nodes.size())));
+    out.setFeatureLevel(routes->feature_level);
     out.setMore(found->more);
     out.setProduceQuota(caller_->to.quota_rate(quota_kind::produce_bytes).value_or(0));
     auto topics = out.initTopics(static_cast<unsigned>(found->topics.size()));

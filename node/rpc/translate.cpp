@@ -74,6 +74,7 @@ void write_nodes(const actors::routing_snapshot& routes, capnp::List<wire::Node>
     entry.setHttp(text(known.http));
     entry.setPeer(text(known.peer));
     entry.setRack(text(known.rack));
+    entry.setFeatureLevel(known.feature_level);
     entry.setState(api::state_of(node));
     entry.setVoter(protocol::contains(routes.voters, id));
     entry.setLeaders(static_cast<uint32_t>(node.load.leaders));

@@ -20,11 +20,4 @@ std::string partition_name(const topic_state& topic, size_t index) {
   return joined(topic.name, "[", index, "]");
 }
 
-std::string node_names(const std::vector<node_id>& nodes) {
-  std::string out = nodes.size() == 1 ? "node " : "nodes ";
-  for (size_t i = 0; i < nodes.size(); ++i)
-    out += joined(i > 0 ? ", " : "", nodes[i]);
-  return out;
-}
-
 } // namespace pessoa::protocol

@@ -16,7 +16,5 @@ result<const topic_state*> topic_with(const std::string& name, partition_id part
 
 // "orders[3]"
 [[nodiscard]] std::string partition_name(const topic_state& topic, size_t index);
-// "node 2", "nodes 2, 3"
-[[nodiscard]] std::string node_names(const std::vector<node_id>& nodes);
 
 } // namespace pessoa::protocol

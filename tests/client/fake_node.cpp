@@ -141,6 +141,13 @@ class consumer_server final : public cancellable_server<wire::Consumer> {
 public:
   consumer_server(fake_world& world, int32_t node) : world_(world), node_(node) {}
 
+  kj::Promise<void> retrySelectedLetters(RetrySelectedLettersContext context) override {
+    ++world_.level_probes;
+    if (!world_.level_probe_refusal) return wire::Consumer::Server::retrySelectedLetters(context);
+    wire::write_error({*world_.level_probe_refusal, "refused"}, context.getResults().initError());
+    return kj::READY_NOW;
+  }
+
   kj::Promise<void> fetch(FetchContext context) override {
     allow_cancellation(context);
     ++world_.fetches;
@@ -299,6 +306,8 @@ public:
     capnp::uint i = 0;
     for (auto& entry : world_.addresses) {
       nodes[i].setId(entry.first);
+      if (world_.node_feature_levels.contains(entry.first))
+        nodes[i].setFeatureLevel(world_.node_feature_levels[entry.first]);
       nodes[i].setState("up");
       nodes[i++].setRpc(entry.second.c_str());
     }
@@ -391,11 +400,14 @@ private:
     auto request = context.getParams().getRequest();
     auto out = context.getResults().initMetadata();
     out.setIndex(world_.stale_index.value_or(world_.index));
+    out.setFeatureLevel(world_.feature_level);
     wire::write_uuid(world_.cluster_id, out.initClusterId());
     auto nodes = out.initNodes(static_cast<capnp::uint>(world_.addresses.size()));
     capnp::uint i = 0;
     for (auto& entry : world_.addresses) {
       nodes[i].setId(entry.first);
+      if (world_.node_feature_levels.contains(entry.first))
+        nodes[i].setFeatureLevel(world_.node_feature_levels[entry.first]);
       nodes[i].setState(world_.fenced.count(entry.first) != 0 ? "fenced" : "up");
       nodes[i++].setRpc(entry.second.c_str());
     }

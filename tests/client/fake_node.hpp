@@ -62,7 +62,12 @@ struct fake_world {
   std::optional<std::vector<uint32_t>> wrong_outcomes;
   bool deny_admin = false;
   bool discard = false; // forget what was written, for benchmarks
+  // -- feature levels; -1 and missing entries are not sent ---
+  int32_t feature_level = -1;
+  std::map<int32_t, int32_t> node_feature_levels;
+  std::optional<ec> level_probe_refusal; // the answer to retrySelectedLetters; none: the method is unknown
   // -- what happened ---
+  int level_probes = 0;
   int logins = 0;
   int produces = 0;
   int fetches = 0;

@@ -1,0 +1,12 @@
+#include "schema/feature_level.hpp"
+
+namespace pessoa {
+
+error feature_level_missing(const std::vector<node_id>& older_nodes) {
+  if (older_nodes.empty())
+    return {ec::leader_not_available, "the controller has not finished the upgrade yet"};
+  return {ec::unsupported_version,
+          "this needs a newer release on all nodes: upgrade " + node_names(older_nodes) + " first"};
+}
+
+} // namespace pessoa
