@@ -67,6 +67,7 @@ pessoa_library(pessoa_client PLANTED
   LINK pessoa_wire)
 foreach(variant IN ITEMS pessoa_client pessoa_client_planted)
   target_include_directories(${variant} PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
+  target_compile_definitions(${variant} PRIVATE PESSOA_VERSION="${PROJECT_VERSION}")
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # g++ 12 at -O2 takes the empty half of a std::variant inside a kj::Maybe for a read of uninitialised memory.
     target_compile_options(${variant} PRIVATE -Wno-maybe-uninitialized)

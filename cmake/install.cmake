@@ -24,6 +24,9 @@ endif()
 
 include(cmake/public_words.cmake)
 
+# Programs that are linked to a release's libraries look for these file names, so they do not follow the release's number.
+set(library_version VERSION 0.1.0 SOVERSION 0.1)
+
 file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/generated/client_shared.cpp CONTENT "// All of a shared library comes from static ones.\n")
 add_library(pessoa_client_shared SHARED ${CMAKE_BINARY_DIR}/generated/client_shared.cpp)
 # Whole, also what the client itself does not call: the program may.
@@ -33,21 +36,21 @@ target_include_directories(pessoa_client_shared INTERFACE
   $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/pessoa/words>)
 target_compile_features(pessoa_client_shared INTERFACE cxx_std_20)
 set_target_properties(pessoa_client_shared PROPERTIES
-  OUTPUT_NAME pessoa_client EXPORT_NAME client VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  OUTPUT_NAME pessoa_client EXPORT_NAME client ${library_version})
 
 # Streams are a library of their own, so that the client stays without LevelDB. The shared client comes first: nothing of it is
 # linked a second time.
 add_library(pessoa_streams_shared SHARED ${CMAKE_BINARY_DIR}/generated/client_shared.cpp)
 target_link_libraries(pessoa_streams_shared PUBLIC pessoa_client_shared PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_streams>)
 set_target_properties(pessoa_streams_shared PROPERTIES INSTALL_RPATH "$ORIGIN"
-  OUTPUT_NAME pessoa_streams EXPORT_NAME streams VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  OUTPUT_NAME pessoa_streams EXPORT_NAME streams ${library_version})
 
 # The runtime of connectors and its command line, without the built-in connectors and their libraries.
 add_library(pessoa_connect_shared SHARED ${CMAKE_BINARY_DIR}/generated/client_shared.cpp)
 target_link_libraries(pessoa_connect_shared PUBLIC pessoa_client_shared PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_connect_command>)
 target_link_options(pessoa_connect_shared PRIVATE -Wl,--as-needed)
 set_target_properties(pessoa_connect_shared PROPERTIES INSTALL_RPATH "$ORIGIN"
-  OUTPUT_NAME pessoa_connect EXPORT_NAME connect VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  OUTPUT_NAME pessoa_connect EXPORT_NAME connect ${library_version})
 
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/pessoa)
 install(TARGETS pessoa_client_shared pessoa_streams_shared pessoa_connect_shared EXPORT pessoa-targets
@@ -66,7 +69,7 @@ target_link_libraries(pessoa_testkit_shared PUBLIC pessoa_client_shared pessoa_s
   PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,pessoa_testkit>)
 target_link_options(pessoa_testkit_shared PRIVATE -Wl,-Bsymbolic-functions) # calls within it go through no table
 set_target_properties(pessoa_testkit_shared PROPERTIES INSTALL_RPATH "$ORIGIN"
-  OUTPUT_NAME pessoa_testkit EXPORT_NAME testkit VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  OUTPUT_NAME pessoa_testkit EXPORT_NAME testkit ${library_version})
 # The listener is compiled into the programs that link Catch2, and into no others.
 set(linked "$<TARGET_PROPERTY:LINK_LIBRARIES>")
 set(links_catch2 "$<OR:$<IN_LIST:Catch2::Catch2,${linked}>,$<IN_LIST:Catch2::Catch2WithMain,${linked}>>")
@@ -79,7 +82,9 @@ install(DIRECTORY testkit/include/pessoa DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
 install(FILES testkit/catch2_listener.cpp DESTINATION ${listener_dir} COMPONENT testkit)
 install(EXPORT pessoa-testkit-targets NAMESPACE pessoa:: DESTINATION ${package_dir} COMPONENT testkit)
 
-write_basic_package_version_file(${CMAKE_BINARY_DIR}/generated/pessoa-config-version.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${CMAKE_BINARY_DIR}/generated/pessoa-basic-version.cmake COMPATIBILITY AnyNewerVersion)
+file(READ ${CMAKE_BINARY_DIR}/generated/pessoa-basic-version.cmake basic_version_check)
+configure_file(cmake/pessoa-config-version.cmake.in ${CMAKE_BINARY_DIR}/generated/pessoa-config-version.cmake @ONLY)
 configure_package_config_file(cmake/pessoa-config.cmake.in ${CMAKE_BINARY_DIR}/generated/pessoa-config.cmake
   INSTALL_DESTINATION ${package_dir})
 install(FILES ${CMAKE_BINARY_DIR}/generated/pessoa-config.cmake ${CMAKE_BINARY_DIR}/generated/pessoa-config-version.cmake
@@ -94,6 +99,12 @@ add_test(NAME "install: the client's package installs"
   COMMAND ${CMAKE_COMMAND} --install ${CMAKE_BINARY_DIR} --prefix ${installed} --component client)
 set_tests_properties("install: the client's package installs" PROPERTIES FIXTURES_SETUP installed_package TIMEOUT 60 LABELS install
   REQUIRED_FILES "$<TARGET_FILE:pessoa_client_shared>;$<TARGET_FILE:pessoa_streams_shared>;$<TARGET_FILE:pessoa_connect_shared>")
+
+add_test(NAME "install: the package serves requests for its own and earlier versions"
+  COMMAND ${CMAKE_COMMAND} --fresh -G ${CMAKE_GENERATOR} -S ${CMAKE_SOURCE_DIR}/tests/install/versions -B ${CMAKE_BINARY_DIR}/tests/versions
+    -Dpessoa_ROOT=${installed} -DOWN_VERSION=${PROJECT_VERSION} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER})
+set_tests_properties("install: the package serves requests for its own and earlier versions" PROPERTIES
+  FIXTURES_REQUIRED installed_package TIMEOUT 120 LABELS install)
 
 add_test(NAME "install: every public header compiles alone, against the package only"
   COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test ${CMAKE_SOURCE_DIR}/tests/install ${CMAKE_BINARY_DIR}/tests/install

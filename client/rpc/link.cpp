@@ -13,7 +13,7 @@ namespace pessoa::client {
 namespace {
 
 constexpr uint16_t protocol_version = 1;
-constexpr auto software = "pessoa-cpp 0.1.0";
+constexpr auto software = "pessoa-cpp " PESSOA_VERSION;
 
 capnp::ReaderOptions reader_options() {
   capnp::ReaderOptions options;

@@ -1,4 +1,4 @@
-// Nodes of releases up to 17c1c2f send no reason. This is the only place that searches a node's message, to find it there.
+// Nodes of releases up to 0.4 send no reason. This is the only place that searches a node's message, to find it there.
 #pragma once
 
 #include "schema/error.hpp"

@@ -75,7 +75,7 @@ std::string warning_of_skipped_input(std::vector<std::string> groups) {
       ". Such a group skips input only if it wrote its results to a topic that is not restored in full, "
       "such as a compacted one or one with gaps that --allow-gaps has accepted, "
       "if it was moved back in the last moments before the loss, or if the cluster still had a node of "
-      "release 17c1c2f or before. "
+      "release 0.4 or before. "
       "In that case find the input of its last restored results, "
       "and move it back there with 'pessoa group seek GROUP --topic TOPIC --to @TIME'");
 }

@@ -269,7 +269,7 @@ routine<std::optional<int64_t>> sink_runner::find_truncation(int64_t position, i
   co_return first;
 }
 
-// For a destination that is ahead of a group without an epoch, as after a reset or after a crash of release ed998e20: the
+// For a destination that is ahead of a group without an epoch, as after a reset or after a crash of release 0.3: the
 // latest epoch whose records the destination is known to have. Epoch 0 never follows a loss.
 routine<int32_t> sink_runner::infer_epoch(session& at) {
   PESSOA_AWAIT_TRY(const auto first, find_truncation(at.from, 0));

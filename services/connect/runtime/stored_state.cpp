@@ -106,7 +106,7 @@ client::record settings_record(const definition& of) {
   return versioned_record(std::string{settings_key}, settings_of(of));
 }
 
-// Workers of ed998e20 read every unknown key as the settings.
+// Workers of release 0.3 read every unknown key as the settings.
 client::record written_record(int32_t task, const definition& of,
                               const std::map<std::string, std::string>& ids) {
   auto value = settings_of(of);

@@ -129,7 +129,7 @@ private:
     co_return group && !group->members.empty();
   }
 
-  // A worker of 17c1c2f would copy the headers of a provenance into its results, and running workers may be such.
+  // A worker of release 0.4 would copy the headers of a provenance into its results, and running workers may be such.
   routine<void> allow_provenance() {
     wanted_.allows_provenance = recorded_.allows_provenance;
     if (recorded_.allows_provenance || options_.on_bad_record != bad_record_policy::dead_letter

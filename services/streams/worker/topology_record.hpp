@@ -32,9 +32,9 @@ struct recorded_output {
 struct topology_record {
   std::map<std::string, recorded_name> names;
   std::vector<recorded_stage> stages;
-  std::map<std::string, std::string> input_ids; // by name; empty in the records of ed998e20
+  std::map<std::string, std::string> input_ids; // by name; empty in the records of release 0.3
   std::string statement;                        // see statement_tag; empty for other applications
-  bool allows_provenance = false;               // in repartitions; no worker of 17c1c2f can start then
+  bool allows_provenance = false;               // in repartitions; no worker of release 0.4 can start then
   std::map<std::string, recorded_output> table_outputs = {}; // by name
 
   // Without topic ids.

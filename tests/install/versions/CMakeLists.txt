@@ -1,0 +1,24 @@
+# Asks for the installed package by several versions. Configuring fails if an answer is wrong.
+cmake_minimum_required(VERSION 3.25)
+project(asks_for_versions LANGUAGES CXX)
+
+function(expect_found expected)
+  unset(pessoa_DIR CACHE)
+  find_package(pessoa ${ARGN} QUIET PATHS ${pessoa_ROOT} NO_DEFAULT_PATH)
+  if(NOT pessoa_FOUND EQUAL expected)
+    message(SEND_ERROR "find_package(pessoa ${ARGN}) gives pessoa_FOUND=${pessoa_FOUND}, not ${expected}")
+  endif()
+endfunction()
+
+expect_found(1 0.1)
+expect_found(1 0.1.0 EXACT)
+expect_found(1 "0.1...<0.2")
+expect_found(1 0.5)
+expect_found(1 ${OWN_VERSION} EXACT)
+expect_found(0 0.5 EXACT)
+expect_found(0 ${OWN_VERSION}.1)
+
+get_target_property(soname pessoa::client IMPORTED_SONAME_NONE)
+if(NOT soname STREQUAL "libpessoa_client.so.0.1")
+  message(SEND_ERROR "programs of earlier releases do not find ${soname}")
+endif()
