@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from graphlib import CycleError, TopologicalSorter
 
 from tree import PUBLIC_INCLUDES, File, Include, Report, Tree, folder_of
@@ -149,10 +149,15 @@ def layers(tree: Tree, report: Report) -> None:
 
 
 def cycles(tree: Tree, report: Report) -> None:
-    """No folder includes itself through others, whatever the table allows. The parts of services/common count as folders."""
-    def part_of(path: str) -> str:
-        return os.path.dirname(path) if path.startswith("services/common/") else folder_of(path)
+    """No folder includes itself through others, whatever the table allows.
 
+    That holds for the top-level folders, and for the layers. The parts of services/common count as layers.
+    """
+    report_cycle(tree, report, lambda path: path.split("/")[0])
+    report_cycle(tree, report, lambda path: os.path.dirname(path) if path.startswith("services/common/") else folder_of(path))
+
+
+def report_cycle(tree: Tree, report: Report, part_of: Callable[[str], str]) -> None:
     first_include: dict[tuple[str, str], tuple[str, int]] = {}
     for file, include, path in edges(tree):
         if path is not None and part_of(path) != part_of(file.path):

@@ -1,12 +1,16 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy on every C++ file that unlinted.txt does not list: sources, headers and tests.
+"""Runs clang-tidy on the C++ files that differ from the commit in linted_commit.txt, or include one that does.
 
-usage: lint.py --build DIR [--jobs N] [--cache DIR] [--only FILE]... [FILE...]
+It lints all files if git does not know that commit, and never those that unlinted.txt lists.
+
+usage: lint.py --build DIR [--jobs N] [--cache DIR] [--all | --record | --only FILE...] [FILE...]
        lint.py --update-list
 
+--all           lint all files, whatever the record says
 --build DIR     a build tree in which the generated headers have been built
 --cache DIR     where clean files are remembered, for all work trees (default: pessoa/lint in the user's cache)
 --only FILE     lint no other file than this one, a path from the root
+--record        if nothing is found, record the present commit as clean; commit the record afterwards
 --jobs N        how many clang-tidy processes run at once (default: one per core)
 FILE...         lint these too, even if they are listed
 --update-list   rewrite unlinted.txt after listed files were moved or removed; needs the git history
@@ -34,9 +38,9 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from layers import reached  # noqa: E402
+from lint_record import RECORD, UNLINTED, committed_head, files_to_lint, move_record  # noqa: E402
 from tree import Tree  # noqa: E402
 
-UNLINTED = "tests/tidy/unlinted.txt"
 UNLINTED_COMMIT = "63af63f"
 # clang-tidy spends most of its time in the headers of libraries, so files share a translation unit.
 BATCH_FILES_MAX = 40
@@ -168,10 +172,10 @@ def remember(cache: Path, fingerprints: list[str]) -> None:
         print(f"lint: the next run starts again, because the cache cannot be written: {failure}")
 
 
-def lint(tree: Tree, build: Path, also: list[str], only: list[str] | None, cache: Path, jobs: int) -> int:
+def lint(tree: Tree, build: Path, also: list[str], chosen: set[str], cache: Path, jobs: int) -> int:
     started = time.monotonic()
     unlinted = set(tree.by_path[UNLINTED].text.splitlines()) - set(also)
-    paths = [file.path for file in tree.code if file.path not in unlinted and (only is None or file.path in only)]
+    paths = [file.path for file in tree.code if file.path not in unlinted and file.path in chosen]
     linter = Linter(tree, build, paths)
     fingerprints = {path: linter.fingerprint(path) for path in paths}
     pending = [path for path in paths if not (cache / fingerprints[path]).exists()]
@@ -210,7 +214,10 @@ def main(arguments: list[str]) -> int:
     parser.add_argument("--build", type=Path)
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("--cache", type=Path, default=Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "pessoa/lint"))
-    parser.add_argument("--only", action="append")
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument("--all", action="store_true")
+    choice.add_argument("--record", action="store_true")
+    choice.add_argument("--only", action="append")
     parser.add_argument("--update-list", action="store_true")
     parser.add_argument("files", nargs="*")
     options = parser.parse_args(arguments)
@@ -218,7 +225,7 @@ def main(arguments: list[str]) -> int:
     if options.update_list:
         return update_list(tree)
     if not options.build or not (options.build / "compile_commands.json").exists():
-        parser.error("--build must name a build tree, such as build/release after scripts/build")
+        parser.error("--build must name a build tree, such as build/dev after scripts/test")
     if not shutil.which("clang-tidy"):
         parser.error("clang-tidy is not installed; run scripts/setup")
     if options.jobs < 1:
@@ -227,7 +234,21 @@ def main(arguments: list[str]) -> int:
     for path in also:
         if path not in tree.by_path or not tree.by_path[path].is_code:
             parser.error(f"{path} is not a C++ file of the tree")
-    return lint(tree, options.build.resolve(), also, options.only, options.cache, options.jobs)
+    commit = committed_head(tree) if options.record else ""
+    if options.record and not commit:
+        parser.error("--record names a commit, so commit the changes to C++ files and to the linter first")
+    if options.only:
+        chosen = set(options.only)
+    elif options.all:
+        chosen = set(tree.by_path)
+    else:
+        chosen, how = files_to_lint(tree)
+        print(f"lint: {how}", flush=True)
+    status = lint(tree, options.build.resolve(), also, chosen | set(also), options.cache, options.jobs)
+    if commit and status == 0:
+        move_record(tree, commit)
+        print(f"lint: recorded {commit[:8]} as clean; commit {RECORD}")
+    return status
 
 
 if __name__ == "__main__":

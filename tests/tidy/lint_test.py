@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""lint.py on small trees without git, with the real clang-tidy and the project's checks."""
+"""lint.py on small trees, with the real clang-tidy and the project's checks."""
 import json
 import shutil
 import subprocess
@@ -19,7 +19,7 @@ def faulty(name):
     return f"inline double {name}(int a, int b) {{ return 2.0 * (a / b); }}\n"
 
 
-class LintTest(unittest.TestCase):
+class SmallTree(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
@@ -44,6 +44,8 @@ class LintTest(unittest.TestCase):
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
+
+class LintTest(SmallTree):
     def test_findings_in_old_files_pass_even_when_a_new_file_includes_them(self):
         self.assertIn("0 findings in 1 files", self.lint(0))
 
@@ -101,6 +103,81 @@ class LintTest(unittest.TestCase):
     def test_a_broken_configuration_fails(self):
         self.write(".clang-tidy", "Checks: '-*'\n")
         self.assertIn("clang-tidy failed on lib/new.cpp", self.lint(1))
+
+
+class RecordTest(SmallTree):
+    def setUp(self):
+        super().setUp()
+        self.write(".gitignore", "build\n")
+        self.write("lib/number.hpp", "#pragma once\nusing number = double;\n")
+        self.write("lib/middle.hpp", '#pragma once\n#include "lib/number.hpp"\n')
+        self.write("lib/ratio.cpp", '#include "lib/middle.hpp"\ndouble ratio(number a, number b) { return 2.0 * (a / b); }\n')
+        self.git("init", "--quiet")
+        self.commit()
+        self.assertIn("0 findings in 4 files", self.lint(0, "--record"))
+        self.commit()
+        self.record = self.root / "tests/tidy/linted_commit.txt"
+
+    def git(self, *arguments):
+        subprocess.run(["git", "-C", self.root, "-c", "user.name=test", "-c", "user.email=test@localhost", "-c", "commit.gpgsign=false",
+                        *arguments], check=True)
+
+    def commit(self):
+        self.git("add", "--all")
+        self.git("commit", "--quiet", "--message", "change")
+
+    def test_an_unchanged_tree_lints_nothing_unless_all_is_asked_for(self):
+        self.assertIn("in 0 files", self.lint(0))
+        self.assertIn("in 4 files", self.lint(0, "--all"))
+
+    def test_a_fault_in_a_changed_or_new_file_fails_before_and_after_its_commit(self):
+        for path in "lib/new.cpp", "lib/middle.hpp", "lib/added.cpp":
+            with self.subTest(path=path):
+                self.setUp()
+                with (self.root / path).open("a") as file:
+                    file.write(faulty("planted"))
+                self.assertRegex(self.lint(1), path + ":.*bugprone-integer-division")
+                self.commit()
+                self.lint(1)
+
+    def test_a_changed_header_lints_its_indirect_includers_and_no_other_file(self):
+        self.write("lib/number.hpp", "#pragma once\nusing number = int;\n")
+        self.assertRegex(self.lint(1), r"lib/ratio.cpp:2:[\s\S]* 1 findings in 3 files")
+
+    def test_a_changed_schema_lints_the_includers_of_its_generated_header(self):
+        self.write("lib/wire.capnp", "")
+        self.write("build/lib/wire.capnp.h", "")
+        self.write("build/compile_commands.json", json.dumps([{"command": f"g++ -I{self.root} -I{self.root}/build"}]))
+        self.write("lib/codec.cpp", '#include "lib/wire.capnp.h"\n')
+        self.commit()
+        self.lint(0, "--record")
+        self.write("lib/wire.capnp", "# changed\n")
+        self.assertIn("in 1 files", self.lint(0))
+
+    def test_a_file_that_leaves_the_list_of_old_files_is_linted(self):
+        self.write("tests/tidy/unlinted.txt", "lib/old.hpp\n")
+        self.assertIn("lib/old.cpp:1:", self.lint(1))
+
+    def test_all_files_are_linted_without_the_recorded_commit(self):
+        for text in "0" * 40, "HEAD", "":
+            self.record.write_text(text + "\n")
+            self.assertIn("in 4 files", self.lint(0))
+
+    def test_all_files_are_linted_with_other_checks(self):
+        self.write(".clang-tidy", (self.root / ".clang-tidy").read_text() + "# changed\n")
+        self.assertIn("in 4 files", self.lint(0))
+
+    def test_the_record_moves_only_to_a_clean_commit(self):
+        before = self.record.read_text()
+        self.write("lib/a.cpp", faulty("a"))
+        self.commit()
+        self.lint(1, "--record")
+        self.write("lib/a.cpp", clean("a"))
+        self.assertIn("commit the changes", self.lint(2, "--record"))
+        self.assertEqual(self.record.read_text(), before)
+        self.commit()
+        self.lint(0, "--record")
+        self.assertIn("in 0 files", self.lint(0))
 
 
 if __name__ == "__main__":

@@ -100,6 +100,7 @@ PLANTS = {
         ("attic/b.hpp", '#include "schema/a.hpp"\n', "attic/b.hpp:1"),
     ],
     "cycles": [
+        ("services/query/b.hpp", '#include "tools/dev/d.hpp"\n', "services/query/b.hpp:1"),
         ("services/common/program/b.hpp", '#include "services/common/formats/f.hpp"\n', "services/common/program/b.hpp:1"),
         ("schema/b.hpp", '\n#include "protocol/p.hpp"\n', "schema/b.hpp:2"),
     ],
