@@ -25,4 +25,3 @@ endif()
 add_custom_target(short_tier)
 pessoa_add_to_short_tier(${PROJECT_SOURCE_DIR})
 add_dependencies(short_tier slow_disk) # tests/chaos preloads it
-add_dependencies(short_tier steady_client count_allocations) # for the test of bench/commit_cost

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""The steps of `scripts/test --changed`, in build/release.
+"""The steps of `scripts/test --changed`, in build/PRESET.
 
-usage: changed.py build BASE LIST [CTEST OPTION...]   builds what the change affects, and writes its tests to LIST, for ctest -I
-       changed.py lint BASE                           runs the linters on the changed files
-       changed.py base [BASE]                         prints the commit to compare with
+usage: changed.py PRESET build BASE LIST [CTEST OPTION...]   builds what the change affects, and writes its tests to LIST, for ctest -I
+       changed.py PRESET lint BASE                           runs the linters on the changed files
+       changed.py PRESET base [BASE]                         prints the commit to compare with
 
 LIST is empty if no test is affected. Exit status: 0 done, 1 failed, 2 usage.
 """
@@ -15,7 +15,8 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-BUILD = str(ROOT / "build/release")
+PRESET = "".join(sys.argv[1:2])
+BUILD = str(ROOT / "build" / PRESET)
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "tests/tidy"))
 
@@ -54,7 +55,7 @@ def changes_linters(changed: list[str]) -> bool:
 
 
 def build_targets(targets: list[str]) -> None:
-    if targets and subprocess.run([ROOT / "scripts/build", "--preset", "release", *targets], check=False).returncode != 0:
+    if targets and subprocess.run([ROOT / "scripts/build", "--preset", PRESET, *targets], check=False).returncode != 0:
         sys.exit(1)
 
 
@@ -72,7 +73,7 @@ def build(base: str, list_file: Path, options: list[str]) -> int:
     change = Change(project, changed, list_tests(BUILD, []))
     tests = list_tests(BUILD, options)
     if not tests:
-        print("test: no test matches the options. ctest --test-dir build/release -N lists their names.", file=sys.stderr)
+        print(f"test: no test matches the options. ctest --test-dir build/{PRESET} -N lists their names.", file=sys.stderr)
         return 2
     chosen = [test for test in tests if (changes_linters(changed) if "linter" in test.values("LABELS") else change.affects(test))]
     build_targets(change.targets(chosen))
@@ -103,7 +104,7 @@ def lint(base: str) -> int:
 
 
 if __name__ == "__main__":
-    match sys.argv[1:]:
+    match sys.argv[2:]:
         case ["base", *given]:
             sys.exit(print_base(given[0] if given else None))
         case ["build", commit, path, *ctest_options]:

@@ -3,6 +3,7 @@
 Prints each failed test of ctest's JUnit file with the few lines of its output that give the reason. Only ctest's own
 log tells a timeout or a signal from an ordinary failure.
 """
+import os
 import re
 import shlex
 import sys
@@ -48,7 +49,7 @@ def reason_of(output: str) -> list[str]:
     return lines[-LINES_MAX:]
 
 
-def summary(results: ElementTree.Element, log: str) -> list[str]:
+def summary(results: ElementTree.Element, log: str, build: str) -> list[str]:
     verdicts = dict(re.findall(r"^\t *\d+ - (.*) \(([^()]+)\)$", log, re.M))
     out = []
     failed = [case for case in results.iter("testcase") if case.get("status") == "fail" or is_not_started(case)]
@@ -57,7 +58,7 @@ def summary(results: ElementTree.Element, log: str) -> list[str]:
         out.append(f"test: FAILED: {name} ({verdicts.get(name, 'Failed')}, after {float(case.get('time', 0)):.0f} s)")
         out += ["    " + line[:COLUMNS_MAX] for line in reason_of(case.findtext("system-out", ""))]
         pattern = "^" + re.sub(r"[][()^$.*+?|\\]", r"\\\g<0>", name) + "$"
-        out.append(f"    again: ctest --test-dir build/release --output-on-failure -R {shlex.quote(pattern)}")
+        out.append(f"    again: ctest --test-dir {shlex.quote(build)} --output-on-failure -R {shlex.quote(pattern)}")
     if len(failed) > TESTS_MAX:
         out.append(f"test: and {len(failed) - TESTS_MAX} more, which ctest lists above")
     return out
@@ -72,4 +73,5 @@ def is_not_started(case: ElementTree.Element) -> bool:
 if __name__ == "__main__":
     if len(sys.argv) != 3:
         sys.exit(__doc__)
-    print("\n".join(summary(ElementTree.parse(sys.argv[1]).getroot(), Path(sys.argv[2]).read_text(errors="replace"))))
+    print("\n".join(summary(ElementTree.parse(sys.argv[1]).getroot(), Path(sys.argv[2]).read_text(errors="replace"),
+                            os.path.relpath(Path(sys.argv[1]).parent))))

@@ -37,8 +37,8 @@ class Summary(unittest.TestCase):
                                  ("crash", "OSError: no such port"), ("hang", "waiting for a leader"), ("hang", "(Timeout, ")]:
                 self.assertIn(reason, reasons[name])
                 self.assertLessEqual(len(reasons[name].splitlines()), 10)
-            again = reasons["unit"].split("again: ")[1].replace("build/release", folder)
-            rerun = subprocess.run(again, shell=True, capture_output=True, text=True, timeout=60)
+            again = reasons["unit"].split("again: ")[1]
+            rerun = subprocess.run(again, shell=True, cwd=folder, capture_output=True, text=True, timeout=60)
             self.assertIn("1 tests failed out of 1", rerun.stdout)
 
 
