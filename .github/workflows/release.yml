@@ -1,4 +1,4 @@
-# A tag such as v0.2.0 makes a release with the downloads of scripts/package.
+# A tag such as v0.6.0 makes a release with the downloads of scripts/package, and v0.6.0-rc1 a pre-release.
 name: release
 
 on:
@@ -50,5 +50,8 @@ jobs:
           GH_REPO: ${{ github.repository }}
         run: |
           sha256sum --check SHA256SUMS
-          gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1 || gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes
+          prerelease=false
+          case "${GITHUB_REF_NAME%%+*}" in *[0-9.-]a* | *[0-9.-]b* | *rc* | *dev*) prerelease=true ;; esac
+          gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1 \
+            || gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes --prerelease="$prerelease"
           gh release upload "$GITHUB_REF_NAME" --clobber ./*

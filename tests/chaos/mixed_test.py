@@ -18,7 +18,9 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
+import journal_modes
 import network
+import small_disks
 from cluster import Cluster, Trouble
 from disks import expect
 from mixed_faults import FAULTS, OPERATIONS, bucket_outage, cut_site, delete_records
@@ -115,6 +117,8 @@ def run(world: World, faults: Sequence[Any], has_sites: bool, seconds: float, ch
             world.await_nearby_reads()
         if world.has_bucket:
             world.await_eviction()
+        if world.journal_mode:
+            journal_modes.check_mode(world.journal_mode, world.nodes)
         strike(world, faults, operations, seconds / parts, choice)
         conclude(world)
     history = history_of(world.all_clients)
@@ -132,10 +136,15 @@ def main() -> int:
     parser.add_argument("--sites", action="store_true", help="three racks, of which one leads; consumers read in the others")
     parser.add_argument("--bucket", action=argparse.BooleanOptionalAction, default=True,
                         help="with a bucket that has outages; records are evicted after a second")
+    parser.add_argument("--journal", choices=journal_modes.MODES,
+                        help="give the nodes disks with ext4, on which they write their journals in this way; by default the disks are "
+                             "in memory, where the asynchronous journal is off")
     options = parser.parse_args()
-    if obstacle := network.enter("net"):
+    if obstacle := (options.journal and small_disks.why_no_ext4()) or network.enter("net"):
         print(f"chaos: mixed: skipped: {obstacle}")
         return 77
+    if options.journal == journal_modes.RING_REFUSED:
+        journal_modes.refuse_io_uring()
     seed = int(os.environ.get("PESSOA_CHAOS_SEED", random.SystemRandom().randrange(10**9)))
     choice = random.Random(seed)
     nodes = int(os.environ.get("PESSOA_CHAOS_NODES", choice.randint(3, 5)))
@@ -144,7 +153,7 @@ def main() -> int:
         root = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="pessoa-mixed-")))
         os.environ.update(HOME=str(root), TMPDIR=str(root), XDG_CONFIG_HOME=str(root / "config"))
         try:
-            world = World(root, nodes, cleanup, options.sites, options.bucket)
+            world = World(root, nodes, cleanup, options.sites, options.bucket, options.journal)
             faults = [fault for fault in all_faults if fault.__name__ not in options.without]
             if options.sites:
                 faults += [cut_site] * 3

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pessoa
 
+import journal_modes
 import network
 import small_disks
 from cluster import DIES_WITH_US, PATIENCE, Cluster, Node, Trouble, environment, loopback_places, until
@@ -82,13 +83,13 @@ class Client:
 
 
 class World:
-    def __init__(self, root: Path, nodes: int, cleanup: ExitStack, has_sites: bool, has_bucket: bool) -> None:
-        self.root, self.has_bucket = root, has_bucket
+    def __init__(self, root: Path, nodes: int, cleanup: ExitStack, has_sites: bool, has_bucket: bool, journal_mode: str | None) -> None:
+        self.root, self.has_bucket, self.journal_mode = root, has_bucket, journal_mode
         self.store = root / "store"  # around the bucket, which a starting node would otherwise create anew in an outage
         self.store.mkdir()
         self.cleanup, self.environment = cleanup, environment()
         self.login = ("--secret-file", str(root / "secret"))
-        places = small_disks.mount(str(root), network.places(nodes), cleanup)
+        places = small_disks.mount(str(root), network.places(nodes), cleanup, has_ext4=journal_mode is not None)
         if has_sites:
             places = [replace(place, inside=(*place.inside, "env", f"PESSOA_RACK={SITES[index % len(SITES)]}"))
                       for index, place in enumerate(places)]
@@ -110,7 +111,7 @@ class World:
 
     def node_flags(self, bucket: str) -> list[str]:
         uploads = ("--bucket", str(self.store / bucket), "--bucket-interval", "500ms") if self.has_bucket else ()
-        return [*NODE_FLAGS, *self.login, *uploads]
+        return [*NODE_FLAGS, *self.login, *uploads, *(journal_modes.node_flags(self.journal_mode) if self.journal_mode else ())]
 
     def start_cluster(self) -> None:
         self.cluster = Cluster(str(self.root), self.places, [*self.node_flags("bucket"), *self.site_flags])

@@ -66,7 +66,7 @@ class FileIdentity(ConnectWorld):
 
     @staticmethod
     def first_version(path, device_change=0, is_read=True):
-        """The position that release ed998e20 stored."""
+        """The position that release 0.3 stored."""
         status, content = path.stat(), path.read_bytes() if is_read else b""
         head = content[:1024]
         return {f"file/{status.st_dev + device_change}/{status.st_ino}": f"{len(content)} {len(head)} {crc32c(head)} 0 {path}"}

@@ -11,7 +11,7 @@ from sink_history import SinkHistory
 
 
 class KilledSinks:
-    """Release ed998e20 commits no epoch. Release 17c1c2f commits that of a batch before it writes the batch."""
+    """Release 0.3 commits no epoch. Release 0.4 commits that of a batch before it writes the batch."""
 
     def write(self, *numbers, **settings):
         self.produce("shop.t", [{"id": number, "v": 0} for number in numbers])

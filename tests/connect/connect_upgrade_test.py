@@ -1,6 +1,6 @@
 """Sinks of earlier releases are killed between a write and its commit, and this release takes over.
 
-PESSOA_OLD_CONNECT names pessoa-connect of 17c1c2f, and PESSOA_OLDER_CONNECT that of ed998e20, which commits no leader epoch.
+PESSOA_OLD_CONNECT names pessoa-connect of release 0.4, and PESSOA_OLDER_CONNECT that of 0.3, which commits no leader epoch.
 """
 import json
 import os

@@ -10,9 +10,9 @@ endforeach()
 
 # tests/chaos builds the release.
 add_test(NAME released.17c1c2f.queries COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_queries_test.py)
-set(environment PESSOA_BIN=$<TARGET_FILE:pessoa> PESSOA_OLD_BIN=${CMAKE_SOURCE_DIR}/build/releases/17c1c2f/build/release/pessoa
+set(environment PESSOA_BIN=$<TARGET_FILE:pessoa> PESSOA_OLD_BIN=${CMAKE_SOURCE_DIR}/build/releases/0.4/build/release/pessoa
   PYTHONPATH=${tests}/system:${tests}/sql)
-set_tests_properties(released.17c1c2f.queries PROPERTIES ENVIRONMENT "${environment}" FIXTURES_REQUIRED last_release TIMEOUT 600 LABELS long)
+set_tests_properties(released.17c1c2f.queries PROPERTIES ENVIRONMENT "${environment}" FIXTURES_REQUIRED release_0.4 TIMEOUT 600 LABELS long)
 pessoa_starts(pessoa-streams released.17c1c2f.queries)
 
 # released_test(NAME [NEEDS fixture] [STARTS programs...] [ENVIRONMENT NAME=VALUE...] COMMAND words...): a test of ${release},

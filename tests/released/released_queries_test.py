@@ -1,4 +1,4 @@
-"""Continuous queries over tables that release 17c1c2f began go on, and write no result twice. PESSOA_OLD_BIN is its command."""
+"""Continuous queries over tables that release 0.4 began go on, and write no result twice. PESSOA_OLD_BIN is its command."""
 import os
 import signal
 import unittest

@@ -42,6 +42,13 @@ class Every(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("git fetch --unshallow", done.stderr)
 
+    def test_releases_go_by_their_numbers(self):
+        last = run("build-release", "--last").stdout.strip()
+        self.assertRegex(last, r"^\d+\.\d+$")
+        done = run("build-release", "0.50", "pessoa")
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, f"choose from 0.1 0.2 .*{last}\n")
+
     def test_changed_does_not_go_with_all(self):
         self.assertEqual(run("test", "--changed", "--all").returncode, 2)
 
@@ -57,7 +64,7 @@ class Wheel(unittest.TestCase):
         with tempfile.TemporaryDirectory() as root:
             python = os.path.join(root, "bin/python")
             files = {"bin/python": '#!/bin/bash\ngrep ^version "${@: -1}/pyproject.toml"; exit 1\n', "bin/strip": "#!/bin/sh\n",
-                     "bin/git": "#!/bin/sh\necho +git1.abc\n", "built/CMakeCache.txt": f"Python_EXECUTABLE:FILEPATH={python}\n",
+                     "bin/git": "#!/bin/sh\necho .dev1+abc\n", "built/CMakeCache.txt": f"Python_EXECUTABLE:FILEPATH={python}\n",
                      "built/python/package/pessoa/_native.x.so": "", "third_party/wheel/auditwheel/x": "",
                      "third_party/patchelf/bin/patchelf": "", "scripts/wheel": ""}
             for name, text in files.items():
@@ -66,19 +73,37 @@ class Wheel(unittest.TestCase):
                     stream.write(text)
                 os.chmod(path, stat.S_IRWXU)
             os.symlink(os.path.join(ROOT, "python"), os.path.join(root, "python"))
+            shutil.copy(os.path.join(ROOT, "scripts/versions.sh"), os.path.join(root, "scripts"))
             script = shutil.copy(os.path.join(ROOT, "scripts/wheel"), os.path.join(root, "scripts"))
             return subprocess.run([script, "--from", "built", *options], capture_output=True, text=True, timeout=60,
                                   env={**os.environ, "PATH": f"{root}/bin:{os.environ['PATH']}"}).stdout
 
     def test_a_given_version_replaces_that_of_the_project_and_the_commit(self):
-        self.assertRegex(self.version_for(), r'^version = "[\d.]+\+git1.abc"\n$')
+        self.assertRegex(self.version_for(), r'^version = "[\d.]+dev1\+abc"\n$')
         self.assertEqual(self.version_for("--version", "7.2.0"), 'version = "7.2.0"\n')
         self.assertEqual(self.version_for("--version", "7.2.0~rc1"), 'version = "7.2.0-rc1"\n')
 
     def test_a_version_that_pip_refuses_is_a_usage_error(self):
-        done = run("wheel", "--version", "7.2.0-final")
-        self.assertEqual(done.returncode, 2)
-        self.assertIn("such as 1.2.3", done.stderr)
+        for script in "wheel", "package":
+            done = run(script, "--version", "7.2.0-final")
+            self.assertEqual(done.returncode, 2)
+            self.assertIn("such as 1.2.3", done.stderr)
+
+    def test_apt_orders_the_versions_as_pip_does(self):
+        def for_debian(given):
+            return subprocess.run(["bash", "-c", '. scripts/versions.sh && choose_version package "$0" && echo "$debian_version"', given],
+                                  cwd=ROOT, capture_output=True, text=True, check=True).stdout.strip()
+
+        rising = ["0.1.0+git20270103.0800.6d47bb6b", "0.6.0.dev202701030900+fff", "0.6.0.dev202701031000+000", "0.6.0a1", "0.6.0-alpha2",
+                  "0.6.0-beta1", "0.6.0-rc1", "0.6.0~rc2", "0.6.0rc10", "0.6.0", "0.6.0.post1", "0.6.1-rc1"]
+        for lower, higher in zip(rising, rising[1:]):
+            compared = subprocess.run(["dpkg", "--compare-versions", for_debian(lower), "lt", for_debian(higher)])
+            self.assertEqual(compared.returncode, 0, f"{lower} < {higher}")
+
+    def test_cmake_and_python_have_the_same_version(self):
+        with open(os.path.join(ROOT, "CMakeLists.txt")) as cmake, open(os.path.join(ROOT, "python/pyproject.toml")) as python:
+            version = cmake.read().split("project(pessoa VERSION ")[1].split()[0]
+            self.assertIn(f'\nversion = "{version}"\n', python.read())
 
 
 class Build(unittest.TestCase):
