@@ -1,6 +1,8 @@
-"""A stage that consists of commands. Those that have passed are not repeated."""
+"""A stage that consists of commands. Those that have passed with the same programs and files are not repeated."""
 from __future__ import annotations
 
+import shlex
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from .run import Run
@@ -9,15 +11,14 @@ from .skips import Skips
 
 @dataclass
 class Commands:
-    template: str
-    listing: str = ""  # a command that prints the words for {} in the template; without it the template is the only command
+    lister: str  # builds, and prints a fingerprint for each further argument
+    uses: Mapping[str, Sequence[str]]  # for each command, the programs, files and folders
 
     def __call__(self, run: Run) -> None:
-        lines = [self.template.format(word) for word in run.require(self.listing).split()] if self.listing else [self.template]
-        if not lines:
-            raise run.abort(self.listing, "it lists nothing")
-        run.count(lines)
-        for line in lines:
+        paths = {line: ",".join(used) for line, used in self.uses.items()}
+        found = run.fingerprints(f"{self.lister} {shlex.join(dict.fromkeys(paths.values()))}")
+        run.begin({line: found[used] for line, used in paths.items()})
+        for line in self.uses:
             if line in run.record.passed:
                 continue
             skips = Skips()
@@ -25,4 +26,4 @@ class Commands:
                 run.record.add_failure(line, problem, line)
             else:
                 run.record.add_pass(line)
-            run.count(lines)
+            run.count()

@@ -1,13 +1,11 @@
-"""A stage of ctest's tests. Each result is saved as ctest prints it, and tests that have passed are not repeated."""
+"""A stage of ctest's tests. Each result is saved as ctest prints it, and counts while the test's fingerprint stays."""
 from __future__ import annotations
 
-import json
 import re
 import shlex
 import shutil
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
 from .run import Run
 from .skips import Skips
@@ -35,44 +33,26 @@ def batches(names: Sequence[str]) -> Iterator[list[str]]:
 
 @dataclass
 class Ctest:
-    command: str  # builds, and passes further options to ctest
-    choice: str = ""  # options of ctest that choose the tests
-    folders: Sequence[str] = ()  # if given, only the tests of these folders of tests/ run
+    listing: str  # builds, and prints the fingerprint of each test
+    command: str  # passes further options to ctest
     reports: str = ""  # the folder of the sanitizer's reports, which the command empties when it starts
 
     def __call__(self, run: Run) -> None:
-        names = self.list_tests(run)
-        run.count(names)
+        run.begin(run.fingerprints(self.listing))
         passed = set(run.record.passed)
-        for batch in batches([name for name in names if name not in passed]):
+        for batch in batches([name for name in run.record.fingerprints if name not in passed]):
             try:
-                Batch(self, run, names).run_tests(batch)
+                Batch(self, run).run_tests(batch)
             finally:
                 if self.reports and (run.clone / self.reports).is_dir():
                     shutil.copytree(run.clone / self.reports, run.record.folder / "reports", dirs_exist_ok=True)
-
-    @property
-    def listing(self) -> str:
-        return f"{self.command} {self.choice} --show-only=json-v1"
-
-    def list_tests(self, run: Run) -> list[str]:
-        output = run.require(self.listing)
-        start = re.search(r'^\{\s*"backtraceGraph"', output, re.M)
-        tests = json.JSONDecoder().raw_decode(output, start.start())[0]["tests"] if start else []
-        folders = {test["name"]: Path(each["value"]).name
-                   for test in tests for each in test["properties"] if each["name"] == "WORKING_DIRECTORY"}
-        if empty := set(self.folders) - set(folders.values()):
-            raise run.abort(self.listing, f"it lists no test of {', '.join(sorted(empty))}")
-        if not tests:
-            raise run.abort(self.listing, "it lists no test")
-        return [test["name"] for test in tests if not self.folders or folders[test["name"]] in self.folders]
 
 
 class Batch:
     """One call of ctest. It also runs the fixtures of the chosen tests, and their results count too."""
 
-    def __init__(self, job: Ctest, run: Run, all_names: list[str]) -> None:
-        self.job, self.run, self.all_names = job, run, all_names
+    def __init__(self, job: Ctest, run: Run) -> None:
+        self.job, self.run = job, run
         self.running: dict[str, tuple[str, Skips]] = {}  # by ctest's number
         self.ended: set[str] = set()
         self.has_failure = False
@@ -82,7 +62,7 @@ class Batch:
         if problem and not self.has_failure:  # any of the tests may be the cause
             for name in names:
                 self.run.record.remove_pass(name)
-            self.run.count(self.all_names)
+            self.run.count()
             raise self.run.abort(self.job.listing, f"{problem}, although no test failed")
         for name in names:
             if name not in self.ended:
@@ -106,12 +86,10 @@ class Batch:
         if problem := (skips.problem if verdict == "Passed" else verdict):
             self.add_failure(name, problem)
         elif report := self.find_report():  # it does not name its test, so no test passes from here on
-            self.run.record.add_failure(self.job.listing, f"a sanitizer has written {self.run.record.folder / 'reports' / report}",
-                                        self.job.command)
-            self.has_failure = True
+            self.add_failure(name, f"a sanitizer has written {self.run.record.folder / 'reports' / report}")
         else:
             self.run.record.add_pass(name)
-        self.run.count(self.all_names)
+        self.run.count()
 
     def add_failure(self, name: str, reason: str) -> None:
         self.has_failure = True

@@ -24,7 +24,6 @@ class Stopped(Exception):
 @dataclass
 class Exit:
     problem: str  # empty after status 0
-    cpu_seconds: float = 0
 
 
 def descendants() -> list[int]:
@@ -43,10 +42,10 @@ def reap() -> dict[int, Exit]:
     """Collects the children that have ended. Orphans are among them, and tests wait until those are gone."""
     ended = {}
     with suppress(ChildProcessError):
-        while (child := os.wait4(-1, os.WNOHANG))[0]:
-            pid, status, usage = child
+        while (child := os.waitpid(-1, os.WNOHANG))[0]:
+            pid, status = child
             code = os.waitstatus_to_exitcode(status)
-            ended[pid] = Exit("" if code == 0 else f"status {code}" if code > 0 else f"signal {-code}", usage.ru_utime + usage.ru_stime)
+            ended[pid] = Exit("" if code == 0 else f"status {code}" if code > 0 else f"signal {-code}")
     return ended
 
 

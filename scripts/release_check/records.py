@@ -1,7 +1,8 @@
-"""The results of one stage on one commit, as they are stored: STAGE/COMMIT/record.json, beside the log."""
+"""The results of one stage, as they are stored: STAGE/record.json, beside the log."""
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
@@ -18,14 +19,15 @@ class Failure:
 
 @dataclass
 class Record:
-    """A part is a test, a command or a seed."""
+    """A part is a test, a command or a seed. Its fingerprint is a hash of the programs and files that it uses."""
 
     folder: Path
-    commit: str
+    commit: str = ""  # of the last run, to which the fingerprints belong
     is_finished: bool = False
-    seconds: float = 0
-    done: float = 0
-    total: float = 0
+    seconds: float = 0  # since the stage last began without a result
+    done: int = 0
+    total: int = 0
+    fingerprints: dict[str, str] = field(default_factory=dict)
     passed: list[str] = field(default_factory=list)
     failures: list[Failure] = field(default_factory=list)
 
@@ -40,6 +42,15 @@ class Record:
     @property
     def has_passed(self) -> bool:
         return self.is_finished and self.done >= self.total > 0 and not self.open_failures
+
+    def keep_unchanged(self, fingerprints: Mapping[str, str]) -> None:
+        """Forgets the results of all parts that are gone, or have another fingerprint now."""
+        unchanged = {part for part, fingerprint in fingerprints.items() if self.fingerprints.get(part) == fingerprint}
+        self.passed = [part for part in self.passed if part in unchanged]
+        self.failures = [failure for failure in self.failures if failure.part in unchanged]
+        self.fingerprints = dict(fingerprints)
+        if not unchanged:
+            self.seconds = 0
 
     def add_pass(self, part: str) -> None:
         if part not in self.passed:
@@ -65,14 +76,13 @@ class Record:
         draft.replace(self.folder / "record.json")
 
 
-def load_records(stage_folder: Path) -> list[Record]:
-    """The newest comes first."""
-    records = []
-    for file in sorted(stage_folder.glob("*/record.json"), key=lambda each: each.stat().st_mtime_ns, reverse=True):
-        try:
-            fields = json.loads(file.read_text())
-            fields["failures"] = [Failure(**failure) for failure in fields["failures"]]
-            records.append(Record(file.parent, **fields))
-        except (ValueError, TypeError, KeyError) as error:
-            raise Refusal(f"{file} is damaged ({error}). Remove it, and its stage starts anew") from error
-    return records
+def load_record(folder: Path) -> Record:
+    file = folder / "record.json"
+    if not file.exists():
+        return Record(folder)
+    try:
+        fields = json.loads(file.read_text())
+        fields["failures"] = [Failure(**failure) for failure in fields["failures"]]
+        return Record(folder, **fields)
+    except (ValueError, TypeError, KeyError) as error:
+        raise Refusal(f"{file} is damaged ({error}). Remove it, and its stage starts anew") from error

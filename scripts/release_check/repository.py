@@ -26,14 +26,6 @@ def has_uncommitted(root: Path, *paths: str) -> bool:
     return bool(git(root, "--no-optional-locks", "status", "--porcelain", "--", *paths))
 
 
-def changed_paths(root: Path, earlier: str, later: str) -> list[str] | None:
-    """None if git no longer knows the earlier commit."""
-    try:
-        return git(root, "diff", "-z", "--name-only", "--no-renames", earlier, later, "--").split("\0")[:-1]
-    except Refusal:
-        return None
-
-
 def check_out(root: Path, commit: str, folder: Path) -> Path:
     """Returns a clone with exactly the commit's files and ../shared. Its ignored files stay, so builds are incremental."""
     shared = root.parent / "shared"

@@ -6,7 +6,7 @@ import os
 import re
 import shlex
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from .processes import Exit, Processes
@@ -28,9 +28,21 @@ class Run:
         self.saved_at = now
         self.record.save()
 
-    def count(self, parts: list[str]) -> None:
+    def fingerprints(self, line: str) -> dict[str, str]:
+        """Runs a command that prints `fingerprint HASH NAME` for each part."""
+        found = {name: fingerprint for fingerprint, name in re.findall(r"^fingerprint (\w+) (.*)$", self.require(line), re.M)}
+        if not found:
+            raise self.abort(line, "it lists nothing")
+        return found
+
+    def begin(self, fingerprints: Mapping[str, str]) -> None:
+        """These are the stage's parts now. Earlier results count for those whose fingerprints are the same."""
+        self.record.keep_unchanged(fingerprints)
+        self.count()
+
+    def count(self) -> None:
         """Saves how many of the stage's parts have passed."""
-        self.record.done, self.record.total = len(set(parts) & set(self.record.passed)), len(set(parts))
+        self.record.done, self.record.total = len(self.record.fingerprints.keys() & self.record.passed), len(self.record.fingerprints)
         self.save()
 
     def command(self, line: str, on_line: Callable[[str], None] = lambda _: None, timeout_seconds: float = math.inf) -> Exit:
@@ -50,7 +62,6 @@ class Run:
         output: list[str] = []
         if problem := self.command(line, output.append).problem:
             raise self.abort(line, problem)
-        self.record.add_pass(line)
         return "\n".join(output)
 
     def abort(self, line: str, reason: str) -> Aborted:

@@ -1,13 +1,13 @@
-"""A stage of the simulator's fresh default seeds, in chunks whose CPU time adds up. A failure restarts the count."""
+"""A stage of the simulator's fresh default seeds, in chunks that add up. A seed that has failed is replayed until it passes."""
 from __future__ import annotations
 
 import json
 import os
 import random
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 
-from .records import load_records
 from .run import Aborted, Run
 
 TIMEOUT_SECONDS = 7200  # for a chunk, which takes minutes unless a seed hangs
@@ -15,32 +15,41 @@ TIMEOUT_SECONDS = 7200  # for a chunk, which takes minutes unless a seed hangs
 
 @dataclass
 class Seeds:
+    lister: str  # builds, and prints a fingerprint for each further argument
     simulator: str
-    cpu_seconds: float
+    product: Sequence[str]  # the programs whose code the simulator runs
+    count: int
     chunk: int = 100  # the simulator fails if a tenth of its seeds are idle, which happens by chance among a few
 
     def __call__(self, run: Run) -> None:
         record = run.record
-        record.total = self.cpu_seconds
-        # Otherwise lucky seeds would hide one that has failed, on this commit or an earlier one.
-        failed = {failure.part for each in load_records(record.folder.parent) for failure in each.failures}
-        for choice in sorted(failed - set(record.passed)):
-            if choice.startswith("--seed"):
-                self.run_seeds(run, choice)
-                record.add_pass(choice)
+        self.begin(run)
+        for choice in dict.fromkeys(failure.part for failure in record.open_failures):
+            self.run_seeds(run, choice)
+            record.add_pass(choice)
         while record.done < record.total:
             run.save()
             first = random.SystemRandom().randrange(10**12)
-            cpu_seconds = self.run_seeds(run, f"--seeds {first}..{first + self.chunk - 1}")
-            record.done += cpu_seconds
+            self.run_seeds(run, f"--seeds {first}..{first + self.chunk - 1}")
+            record.done += self.chunk
 
-    def run_seeds(self, run: Run, choice: str) -> float:
-        """Returns their CPU seconds. A failure is saved at once, so that an interruption does not lose it."""
+    def begin(self, run: Run) -> None:
+        """The count restarts with another simulator, except after a mend of a failed seed that left the product as it was."""
+        record, product = run.record, ",".join(self.product)
+        found = run.fingerprints(f"{self.lister} {self.simulator} {product}")
+        # Failed seeds stay whatever has changed, or lucky ones would hide them.
+        record.failures = [failure for failure in record.failures if failure.part.startswith("--seed")]
+        is_simulator_mended = bool(record.open_failures) and found[product] == record.fingerprints.get(product)
+        if found[self.simulator] != record.fingerprints.get(self.simulator) and not is_simulator_mended:
+            record.done, record.seconds, record.failures = 0, 0, record.open_failures
+        record.fingerprints, record.total = found, self.count
+
+    def run_seeds(self, run: Run, choice: str) -> None:
+        """A failure is saved at once, so that an interruption does not lose it."""
         failed: list[str] = []
 
         def add_failure(part: str, reason: str) -> None:
             failed.append(part)
-            run.record.done = 0
             run.record.add_failure(part, reason, f"{self.simulator} {part}")
             run.save()
 
@@ -57,4 +66,3 @@ class Seeds:
             add_failure(choice, ended.problem)
         if failed:
             raise Aborted()
-        return ended.cpu_seconds

@@ -5,7 +5,7 @@ import re
 
 # Another stage runs the cases that are skipped for these reasons. Any other skipped case fails its test.
 RUN_ELSEWHERE = {
-    # The stage `tests` runs these.
+    # The stage `all-tests` runs these.
     "scripts/test --all runs it",
     "it tests the checkers, which needs no sanitizer",
     "PESSOA_OLD_BIN names a release that counts markers as tombstones",
@@ -15,7 +15,7 @@ RUN_ELSEWHERE = {
     "it needs no server",
     "the real servers have neither ingest processors nor users, and cannot be made to fail",
     "needs a server that follows the test",
-    # The stage `interop` runs these.
+    # The stages `interop` and `more-interop` run these.
     "virtual columns came with version 18",
     "needs a real STS",
     "needs a server with lifecycle rules",

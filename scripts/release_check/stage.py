@@ -1,13 +1,10 @@
-"""A stage, and the rule that says for which commits its result counts."""
+"""A stage of the check, and its result for a commit."""
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from fnmatch import fnmatchcase
-from pathlib import Path
 
-from .records import Record, load_records
-from .repository import changed_paths
+from .records import Record
 from .run import Run
 
 
@@ -17,28 +14,24 @@ class Stage:
     about: str
     job: Callable[[Run], None]
     prepare: Sequence[str] = ()  # commands that run first, also when the stage continues
-    ignores: Sequence[str] = ()  # patterns of the paths that the stage neither builds nor reads; * also matches /
+    is_required: bool = True  # for a release; the others run only when they are named
 
 
 @dataclass
 class State:
     stage: Stage
-    record: Record | None
-    outdated_by: str = ""
+    record: Record
+    commit: str
+
+    @property
+    def is_current(self) -> bool:
+        """Only a run can tell which results of another commit still count, because it compares the built programs."""
+        return self.record.commit == self.commit
 
     @property
     def has_passed(self) -> bool:
-        return self.record is not None and self.record.has_passed and not self.outdated_by
+        return self.is_current and self.record.has_passed
 
-
-def why_outdated(stage: Stage, record: Record, root: Path, commit: str) -> str:
-    paths = changed_paths(root, record.commit, commit)
-    if paths is None:
-        return "an unknown commit"
-    return next((path for path in paths if not any(fnmatchcase(path, pattern) for pattern in stage.ignores)), "")
-
-
-def state_of(stage: Stage, root: Path, commit: str, folder: Path) -> State:
-    """Has the record that counts for the commit, or else the newest one."""
-    states = [State(stage, record, why_outdated(stage, record, root, commit)) for record in load_records(folder / stage.name)]
-    return min(states, key=lambda state: bool(state.outdated_by), default=State(stage, None))
+    @property
+    def has_failed(self) -> bool:
+        return self.is_current and bool(self.record.open_failures)

@@ -1,40 +1,125 @@
 """The stages, in the order in which they run."""
 from __future__ import annotations
 
+import os
+from collections.abc import Iterable
+from pathlib import Path
+
 from .commands import Commands
 from .ctest import Ctest
 from .seeds import Seeds
 from .stage import Stage
 
-PAGES = ("*.md", "docs/*")
-# Many tests read the users' manual and the top README. Only the rules of tests/tidy and the packages read the other pages.
-CONTRIBUTORS_PAGES = ("docs/internals/*", "*/README.md")
-# The stages fuzz, seeds, mixed and shop use none of these.
-OUTER_FILES = ("bench/*", "packaging/*", "scripts/package", "scripts/wheel",
-               *(f"tests/{folder}/*" for folder in ("interop", "packages", "released", "simulations")))
-NODES_AND_CLIENTS = ("schema", "persistence", "actors", "api", "kafka", "node", "client", "system", "security", "interop", "chaos")
+ROOT = Path(__file__).resolve().parents[2]
+FINGERPRINTS = "tests/changed/fingerprints.py"
+FILES = f"{FINGERPRINTS} release files"
+CTEST = f"ctest --test-dir build/release --no-tests=error -j {3 * len(os.sched_getaffinity(0))}"  # as in scripts/test
+SETUP = ("scripts/setup --wheel",)
+
+
+def built(*names: str) -> list[str]:
+    return [f"build/release/{name}" for name in names]
+
+
+NODE = built("pessoa")
+WORKERS = built("pessoa-streams", "pessoa-connect")
+PUBLIC_HEADERS = ["client/include", "services/streams/include", "services/connect/include", "testkit/include", "schema"]
+# pip and FetchContent compile the client from these, and the packages and their tests read the rest.
+PACKAGED = ["CMakeLists.txt", "cmake", "client", "python", "packaging", "deploy", "examples", "docs", "README.md", "Containerfile",
+            "compose.yaml", "scripts/package", "scripts/wheel", "scripts/versions.sh", *PUBLIC_HEADERS]
+FOREIGN_SOURCES = ["scripts/interop", *(f"tests/interop/{folder}" for folder in ("go", "java", "npm", "serializers"))]
+
+# One suite for each foreign client and server, with what it uses beside the node.
+REQUIRED_SUITES = {
+    "kcat": ["tests/interop/kcat_test.py"],
+    "confluent": ["tests/interop/confluent_test.py"],
+    "kafka_python_3": ["tests/interop/kafka_python_3_test.py"],
+    "npm": ["tests/interop/npm_test.py"],
+    "groups": ["tests/interop/foreign_groups_test.py"],
+    "kafka_go": ["tests/interop/kafka_go_test.py"],
+    "java": ["tests/interop/java_test.py"],
+    "exactly_once": ["tests/interop/exactly_once_test.py"],
+    "serializers": ["tests/interop/serializers_test.py", *built("pessoa-console")],
+    "duckdb": ["tests/interop/duckdb_test.py", *built("pessoa-streams")],
+    "alerts": ["tests/interop/alerts_test.yml", "packaging/prometheus"],
+    "mirror": ["tests/interop/mirror_from_kafka_test.py"],
+    "bucket_story": ["tests/system/bucket_story_test.py"],
+    "connect_postgres": ["tests/connect", *WORKERS],
+    "connect_search": ["tests/connect/connect_search_test.py", *WORKERS],
+}
+SHOP = [*NODE, *WORKERS, *built("python/package"), "scripts/interop", "scripts/build-release", "docs/releases.md", "examples/shop",
+        "tests/chaos/shop_test.py"]
+
+
+def release_tests(choice: str, also: Iterable[str] = ()) -> Ctest:
+    return Ctest(f"{FINGERPRINTS} release tests '{','.join(also)}' {choice}", CTEST)
+
+
+def sanitized(preset: str, mode: str, choice: str, also: Iterable[str]) -> Ctest:
+    also = ["scripts/check", "cmake/sanitizers", *also]
+    return Ctest(f"{FINGERPRINTS} {preset} tests {','.join(also)} {choice}", f"scripts/check {mode} {preset}", f"build/{preset}/reports")
+
+
+def sanitized_nodes(preset: str) -> Ctest:
+    return sanitized(preset, "--nodes", "-R '^chaos: mixed journal '", ["python"])
+
+
+def sanitized_tier(preset: str) -> Ctest:
+    return sanitized(preset, "--short", "-LE 'tidy|fuzz|scripts|^long$'", [])
+
+
+def seeds(count: int) -> Seeds:
+    return Seeds(FILES, "build/release/pessoa-sim", [*NODE, *WORKERS], count)
+
+
+def other_suites() -> list[str]:
+    """The suites that scripts/interop has beyond the required ones and the shop."""
+    listed = (ROOT / "scripts/interop").read_text().split("\nall=(")[1].split(")")[0].split()
+    return [suite for suite in listed if suite not in (*REQUIRED_SUITES, "shop")]
+
+
+def fuzz_targets() -> list[str]:
+    return sorted(each.name for each in (ROOT / "tests/fuzz/corpus").iterdir())
+
 
 STAGES = [
-    Stage("tests", "scripts/test --all, except the packages",
-          Ctest("scripts/test --all", choice="-LE '^packages$'")),
-    Stage("asan", "the short tier under AddressSanitizer",
-          Ctest("scripts/check --short asan", reports="build/asan/reports"), ignores=CONTRIBUTORS_PAGES),
-    Stage("tsan", "the short tier's tests of nodes and clients under ThreadSanitizer",
-          Ctest("scripts/check --short tsan", folders=NODES_AND_CLIENTS, reports="build/tsan/reports"), ignores=CONTRIBUTORS_PAGES),
-    Stage("fuzz", "two minutes of each fuzz target",
-          Commands("PESSOA_FUZZ_SECONDS=120 PESSOA_FUZZ_RUNS=-1 tests/fuzz/run_short.sh {}", listing="ls tests/fuzz/corpus"),
-          prepare=("scripts/setup", "scripts/build --preset fuzz"), ignores=(*PAGES, *OUTER_FILES, "scripts/interop", "tests/*.py")),
-    Stage("seeds", "two CPU hours of fresh default seeds",
-          Seeds("build/release/pessoa-sim", cpu_seconds=7200),
-          prepare=("scripts/setup", "scripts/build pessoa-sim"), ignores=(*PAGES, *OUTER_FILES, "scripts/interop", "tests/*")),
-    Stage("mixed", "chaos: mixed, with twenty minutes of faults",
-          Ctest("PESSOA_CHAOS_SECONDS=1200 scripts/test --all", choice="-R '^chaos: mixed$'"),
-          ignores=(*PAGES, *OUTER_FILES, "scripts/interop", "simulations/*")),
-    Stage("shop", "the shop, with an upgrade and an hour of faults",
-          Commands("PESSOA_CHAOS_SECONDS=3600 scripts/interop shop"), prepare=("scripts/setup",),
-          ignores=(*PAGES, *OUTER_FILES, "simulations/*", "tests/*.cpp")),
-    Stage("interop", "every suite of scripts/interop",
-          Commands("scripts/interop {}", listing="scripts/interop --list"), prepare=("scripts/setup",), ignores=CONTRIBUTORS_PAGES),
+    Stage("programs", "the release build of all programs and libraries",
+          Commands(FILES, {"build/release/pessoa --version": ["build/release"]}), SETUP),
+    Stage("system", "the system tests at their full length, and the counts of costs",
+          release_tests(r"-R '^system\.|^bench: commit_cost$'"), SETUP),
+    Stage("upgrade", "a rolling upgrade from the last release", release_tests("-R '^chaos: upgrade$'"), SETUP),
+    Stage("released", "the data and the programs of all releases",
+          release_tests(r"-R '^released\.' -E '\.queries$'", ["../shared/released", *PUBLIC_HEADERS]), SETUP),
     Stage("packages", "the archive, the packages, the wheel and pip from a git URL, in fresh systems",
-          Ctest("scripts/test --all", choice="-L '^packages$'")),
+          release_tests("-L '^packages$'", PACKAGED), SETUP),
+    Stage("tsan", "real nodes under ThreadSanitizer and faults, in each mode of the journal", sanitized_nodes("tsan"),
+          ("scripts/setup --tsan",)),
+    Stage("asan", "the same under AddressSanitizer", sanitized_nodes("asan"), SETUP),
+    Stage("interop", "one suite for each foreign client and server",
+          Commands(FILES, {f"PESSOA_HISTORIES=20 scripts/interop {suite}": [*NODE, *FOREIGN_SOURCES, *used]
+                           for suite, used in REQUIRED_SUITES.items()}), SETUP),
+    Stage("shop", "the shop, with an upgrade from the last release and two minutes of faults",
+          Commands(FILES, {"PESSOA_CHAOS_SECONDS=120 scripts/interop shop": SHOP}), SETUP),
+    Stage("seeds", "500 fresh default seeds", seeds(500), SETUP),
+
+    Stage("all-tests", "scripts/test --all, except the packages",
+          Ctest(f"{FINGERPRINTS} release tests ../shared/released -LE '^packages$'", "scripts/test --all"),
+          (*SETUP, "scripts/build"), is_required=False),
+    Stage("tsan-tier", "the short tier under ThreadSanitizer", sanitized_tier("tsan"),
+          ("scripts/setup --tsan", "scripts/build --preset tsan short_tier"), is_required=False),
+    Stage("asan-tier", "the short tier under AddressSanitizer", sanitized_tier("asan"),
+          (*SETUP, "scripts/build --preset asan short_tier"), is_required=False),
+    Stage("fuzz", "two minutes of each fuzz target",
+          Commands(f"{FINGERPRINTS} fuzz files",
+                   {f"PESSOA_FUZZ_SECONDS=120 PESSOA_FUZZ_RUNS=-1 tests/fuzz/run_short.sh {name}":
+                    [f"build/fuzz/tests/fuzz/{name}_fuzz", f"tests/fuzz/corpus/{name}", "tests/fuzz/run_short.sh"]
+                    for name in fuzz_targets()}), SETUP, is_required=False),
+    Stage("more-seeds", "3,000 fresh default seeds, which take about two CPU hours", seeds(3000), SETUP, is_required=False),
+    Stage("long-mixed", "chaos: mixed, with twenty minutes of faults",
+          Ctest(f"{FINGERPRINTS} release tests '' -R '^chaos: mixed$'", f"PESSOA_CHAOS_SECONDS=1200 {CTEST}"), SETUP, is_required=False),
+    Stage("long-shop", "the shop, with an upgrade from release 0.3 and an hour of faults",
+          Commands(FILES, {"PESSOA_OLD_RELEASE=0.3 PESSOA_CHAOS_SECONDS=3600 scripts/interop shop": SHOP}), SETUP, is_required=False),
+    Stage("more-interop", "the other suites of scripts/interop",
+          Commands(FILES, {f"scripts/interop {suite}": ["build/release", "scripts/interop", "tests", "examples", "python", "client"]
+                           for suite in other_suites()}), SETUP, is_required=False),
 ]

@@ -11,25 +11,26 @@ FAILURES_MAX = 10  # of one stage
 
 def result_of(state: State) -> str:
     record = state.record
-    if record is None:
+    if not record.commit:
         return "not run"
-    if state.outdated_by:
-        return f"outdated by {state.outdated_by}"
+    if not state.is_current:
+        return "not compared"
     if record.has_passed:
         return "passed" + (f" (earlier failures: {len(record.failures)})" if record.failures else "")
     return ("FAILED" if record.open_failures else "unfinished") + (f" ({record.done:.0f} of {record.total:.0f})" if record.total else "")
 
 
 def row_of(state: State) -> list[str]:
-    if state.record is None:
-        return [state.stage.name, result_of(state), "", "", ""]
+    name = state.stage.name if state.stage.is_required else f"({state.stage.name})"
+    if not state.record.commit:
+        return [name, result_of(state), "", "", ""]
     minutes, seconds = divmod(round(state.record.seconds), 60)
     log = min(str(state.record.log), os.path.relpath(state.record.log), key=len)
-    return [state.stage.name, result_of(state), state.record.commit[:8], f"{minutes // 60}:{minutes % 60:02}:{seconds:02}", log]
+    return [name, result_of(state), state.record.commit[:8], f"{minutes // 60}:{minutes % 60:02}:{seconds:02}", log]
 
 
 def failure_lines(state: State) -> list[str]:
-    failures = sorted(state.record.failures if state.record else [], key=lambda failure: not failure.is_open)
+    failures = sorted(state.record.failures, key=lambda failure: not failure.is_open)
     lines = []
     for failure in failures[:FAILURES_MAX]:
         lines += [f"{state.stage.name}: {failure.part}: {failure.reason}" + ("" if failure.is_open else " (it passed later)"),

@@ -1,7 +1,7 @@
 """scripts/release-check in a repository of its own, with the stages of release_stand_ins.py."""
-import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -23,10 +23,12 @@ class ReleaseCheck(unittest.TestCase):
             folder.mkdir(parents=True)
         (self.home / "shared/released/check").touch()
         (self.control / "ran").touch()
-        self.env = {"PATH": os.environ["PATH"], "HOME": str(self.home), "CONTROL": str(self.control), "CPU_SECONDS": "0.0001",
+        self.env = {"PATH": os.environ["PATH"], "HOME": str(self.home), "CONTROL": str(self.control), "SEEDS": "100",
                     "PESSOA_SHORT_TIER": "1"}
         self.git("init")
-        self.first = self.commit({".gitignore": "/build/\n", "source": "1", "suites": "x y"})
+        self.simulator = f"#!/bin/sh\nexec '{sys.executable}' -S -B '{STAND_INS}' simulator \"$@\"\n"
+        (self.root / "simulator").touch(0o755)
+        self.commit({".gitignore": "/build/\n", "source": "1", "other": "1", "simulator": self.simulator})
         self.seen = 0
 
     def git(self, *arguments):
@@ -77,10 +79,7 @@ class ReleaseCheck(unittest.TestCase):
     def assert_no_process_is_left(self):
         self.assertEqual([pid for pid in (self.control / "pids").read_text().split() if Path("/proc", pid).exists()], [])
 
-    def cpu_seconds(self):
-        return json.loads(next(self.root.glob("build/release-check/seeds/*/record.json")).read_text())["done"]
-
-    def test_a_result_counts_until_a_commit_can_affect_its_stage(self):
+    def test_a_result_counts_while_the_files_that_its_part_uses_are_unchanged(self):
         self.behave("x", "leave a server")
         (self.root / "source").write_text("uncommitted")
         self.assertEqual(self.check(3, "suites"), ["x", "y"])
@@ -92,14 +91,31 @@ class ReleaseCheck(unittest.TestCase):
 
         second = self.commit({"source": "1", "page.txt": ""})
         self.assertEqual(self.check(3, "--table"), [])
-        self.assertEqual(self.results(), ["outdated by page.txt", "passed", "passed"])
-        self.assertEqual(self.check(0), [A, B, C])
-        self.assertEqual([self.rows[stage][1] for stage in ("tests", "suites")], [second, self.first])
+        self.assertEqual(self.results(), ["not compared"] * 3)
+        shutil.rmtree(self.root / "build")
+        self.assertEqual(self.check(0), [])
+        self.assertEqual(self.rows["tests"][:2], ["passed", second])
 
-        self.git("mv", "source", "source.txt")
-        self.commit({})
-        self.check(3, "--table")
-        self.assertEqual(self.results(), ["outdated by source"] * 3)
+        self.commit({"other": "2"})
+        self.assertEqual(self.check(0), [B, "y"])
+        self.commit({"source": "2"})
+        self.assertEqual(self.check(0), [A, B, C, "x", "y"])
+
+    def test_a_stage_outside_the_gate_runs_only_when_it_is_named_and_its_failure_counts(self):
+        self.assertNotIn("z", self.check(0))
+        self.assertNotIn("extra", self.output)
+        self.behave("z", "fail")
+        self.assertEqual(self.check(1, "extra"), ["z"])
+        self.assertEqual(self.rows["(extra)"][0], "FAILED (0 of 1)")
+        self.assertIn("3 of 3 required stages", self.output)
+
+    def test_a_failure_is_forgotten_when_its_files_have_changed(self):
+        self.behave(B, "fail")
+        self.check(1, "tests")
+        self.behave(B)
+        self.commit({"other": "2"})
+        self.assertEqual(self.check(3, "tests"), [B])
+        self.assertEqual(self.rows["tests"][0], "passed")
 
     def test_a_failure_does_not_stop_the_others_and_only_it_is_repeated(self):
         self.behave(A, "fail")
@@ -123,9 +139,11 @@ class ReleaseCheck(unittest.TestCase):
         self.check(0)
 
     def test_a_stage_without_parts_fails(self):
-        self.commit({"suites": ""})
-        self.check(1, "suites")
-        self.assertIn("cat suites: it lists nothing", self.output)
+        self.behave("list nothing")
+        self.check(1, "tests")
+        self.assertIn("fingerprints: it lists nothing", self.output)
+        (self.control / "list nothing").unlink()
+        self.check(0)
 
     def test_a_failure_beside_tests_that_pass_makes_them_run_again(self):
         self.behave(B, "fail afterwards")
@@ -136,6 +154,7 @@ class ReleaseCheck(unittest.TestCase):
         self.behave(B)
         # A report does not name its test, so A is repeated too if its result was read after the report was written.
         self.assertIn(self.check(3, "tests"), ([B], [A, B]))
+        self.assertRegex(self.output, r"a sanitizer has written .* \(it passed later\)")
 
     def test_a_stopped_check_leaves_no_process_and_continues(self):
         process = self.start_until_it_hangs(B)
@@ -147,25 +166,32 @@ class ReleaseCheck(unittest.TestCase):
         self.assertEqual(self.results(), ["unfinished (1 of 3)", "not run", "not run"])
         self.assertEqual(self.check(0), [B, C, "x", "y", "chunk 1"])
 
-    def test_cpu_time_adds_up_until_a_seed_fails_which_must_pass_later(self):
-        self.env["CPU_SECONDS"] = "1000"
+    def test_seeds_add_up_and_a_mend_of_the_simulator_keeps_their_count(self):
+        self.env["SEEDS"] = "400"
         process = self.start_until_it_hangs("chunk 3", "seeds")
         process.terminate()
         self.finish(process, 143)
         self.assert_no_process_is_left()
-        self.assertGreater(self.cpu_seconds(), 0)
-        self.env["CPU_SECONDS"] = str(self.cpu_seconds() + 1e-6)
         self.behave("chunk 4", "fail")
         self.assertEqual(self.check(1, "seeds"), ["chunk 4"])
-        self.assertEqual(self.cpu_seconds(), 0)
-        self.assertRegex(self.output, "mixed: no_loss\n    again: .* simulator --seed 7\n")
+        self.assertEqual(self.rows["seeds"][0], "FAILED (200 of 400)")
+        self.assertRegex(self.output, "mixed: no_loss\n    again: ./simulator --seed 7\n")
 
-        self.env["CPU_SECONDS"] = "0.0001"
-        self.commit({"source": "2"})
+        self.commit({"simulator": self.simulator + "# half mended\n"})
         self.behave("seed 7", "crash")
         self.assertEqual(self.check(1, "seeds"), ["seed 7"])
+        self.commit({"simulator": self.simulator + "# mended\n"})
         self.behave("seed 7")
-        self.assertEqual(self.check(3, "seeds"), ["seed 7", "chunk 5"])
+        self.assertEqual(self.check(3, "seeds"), ["seed 7", "chunk 5", "chunk 6"])
+
+    def test_any_other_change_of_the_simulator_restarts_the_count(self):
+        self.env["SEEDS"] = "200"
+        self.behave("chunk 2", "fail")
+        self.check(1, "seeds")
+        self.commit({"simulator": self.simulator + "# the product is mended\n", "source": "2"})
+        self.assertEqual(self.check(3, "seeds"), ["seed 7", "chunk 3", "chunk 4"])
+        self.commit({"simulator": self.simulator + "# a new checker\n"})
+        self.assertEqual(self.check(3, "seeds"), ["chunk 5", "chunk 6"])
 
     def test_it_refuses_what_would_give_a_wrong_result(self):
         self.check(2, "nonesuch")

@@ -1,9 +1,9 @@
-"""Stand-ins for the commands of scripts/release-check. usage: release_stand_ins.py check|ctest|part|simulator ARGUMENT...
+"""Stand-ins for the commands of scripts/release-check. usage: release_stand_ins.py check|fingerprints|ctest|part|simulator ARGUMENT...
 
-`check` is the real check, with stages of the other three. A file in the folder CONTROL names the behaviour of the part that has its
+`check` is the real check, with stages of the others. A file in the folder CONTROL names the behaviour of the part that has its
 name, and each part that runs is appended to CONTROL/ran.
 """
-import json
+import hashlib
 import os
 import re
 import subprocess
@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 
 CONTROL = Path(os.environ["CONTROL"])
-TESTS = {"a: one (1+1)": "node", "b.two": "node", "c.three": "node", "d.elsewhere": "sql"}
+TESTS = {"a: one (1+1)": "source", "b.two": "source,other", "c.three": "source"}  # with the files that they use
 OUTPUTS = {
     "skip case": ["test_x (T.test_x) ... skipped 'needs a JDK'", "OK (skipped=1)"],
     "skip quietly": ["OK (skipped=1)"],
@@ -41,11 +41,22 @@ def check(root, *arguments):
 
     processes.GRACE_SECONDS, processes.POLL_SECONDS, ctest.PATTERN_BYTES_MAX = 0.2, 0.005, 15
     me = f"'{sys.executable}' -S -B '{__file__}'"
+    files = f"{me} fingerprints"
+    suites = {f"PESSOA_SECONDS=9 {me} part x": ["source"], f"PESSOA_SECONDS=9 {me} part y": ["source", "other"]}
     return command.main(Path(root), [
-        Stage("tests", "", ctest.Ctest(f"{me} ctest", folders=["node"], reports="build/reports")),
-        Stage("suites", "", commands.Commands(f"PESSOA_SECONDS=9 {me} part {{}}", listing="cat suites"), ignores=["*.txt"]),
-        Stage("seeds", "", seeds.Seeds(f"{me} simulator", cpu_seconds=float(os.environ["CPU_SECONDS"])), ignores=["*.txt"]),
+        Stage("tests", "", ctest.Ctest(files, f"{me} ctest", reports="build/reports")),
+        Stage("suites", "", commands.Commands(files, suites)),
+        Stage("seeds", "", seeds.Seeds(files, "./simulator", ["source"], count=int(os.environ["SEEDS"]))),
+        Stage("extra", "", commands.Commands(files, {f"PESSOA_SECONDS=9 {me} part z": ["source"]}), is_required=False),
     ], arguments)
+
+
+def fingerprints(*groups):
+    print("ninja: no work to do.")
+    if not (CONTROL / "list nothing").exists():
+        for name, paths in (dict(zip(groups, groups)) or TESTS).items():
+            print("fingerprint", hashlib.sha256(b"/".join(Path(path).read_bytes() for path in paths.split(","))).hexdigest(), name)
+    return 0
 
 
 def part(name):
@@ -59,10 +70,6 @@ def part(name):
 def ctest(*options):
     report = Path("build/reports/report.1")
     report.unlink(missing_ok=True)
-    if "--show-only=json-v1" in options:
-        tests = [{"name": name, "properties": [{"name": "WORKING_DIRECTORY", "value": f"/b/tests/{TESTS[name]}"}]} for name in TESTS]
-        print("ninja: no work to do.", json.dumps({"backtraceGraph": {}, "tests": tests}, indent=2), "test: built in 0 s", sep="\n")
-        return 0
     status = 0
     for number, name in enumerate(TESTS, 1):
         if not re.search(options[-1], name):
