@@ -14,7 +14,7 @@ pessoa_test(testkit
   LINK pessoa_testkit_shared)
 pessoa_compile_alone(${listener})
 set_source_files_properties(${listener} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
-foreach(folder client streams testkit)
+foreach(folder client services/streams testkit)
   target_include_directories(test_testkit PRIVATE ${CMAKE_SOURCE_DIR}/${folder}/include)
 endforeach()
 
