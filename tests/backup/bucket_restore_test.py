@@ -8,6 +8,7 @@ from urllib.parse import unquote
 from kafka_wire import Connection
 from restore_world import RestoreWorld
 from s3_stand_in import S3StandIn
+from tier import long_test
 from world import PATIENCE, find_files
 
 SCHEMA = b'{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}'
@@ -80,6 +81,7 @@ class BucketRestore(RestoreWorld):
         self.restore("--no-retention")
         self.assertEqual(self.describe("orders")["config"]["retention.ms"], "-1")
 
+    @long_test
     def test_offsets_wait_for_the_results_of_all_nodes_and_then_follow_them(self):
         def offsets_wait():
             return any(lack["kind"] == "group_offsets" for lack in self.status()["waiting"])
@@ -113,6 +115,7 @@ class BucketRestore(RestoreWorld):
         self.assertEqual(self.committed("billing"), [2])
         self.assertIn("result of b", self.lines("bills"))
 
+    @long_test
     def test_a_group_that_starts_over_is_not_past_input_whose_new_results_are_lost(self):
         self.small_archive()
         self.commit("billing", "orders", 2)
@@ -152,6 +155,7 @@ class BucketRestore(RestoreWorld):
         self.restore()
         self.assertEqual((self.committed("billing"), self.lines("bills")), ([1], []))
 
+    @long_test
     def test_groups_that_a_restore_gives_other_coordinators_stay_saved_while_newer_offsets_wait(self):
         groups = [f"reader-{number}" for number in range(8)]
         folder = self.bucket / self.small_archive() / "groups"
@@ -183,6 +187,7 @@ class BucketRestore(RestoreWorld):
         self.restore()
         self.assertEqual([self.committed(group) for group in groups], [[1]] * len(groups))
 
+    @long_test
     def test_a_restored_cluster_goes_on_and_is_restored_again(self):
         self.small_archive()
         self.commit("billing", "orders", 1)
@@ -344,4 +349,4 @@ class BucketRestore(RestoreWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -83,6 +83,7 @@ class Cut(BackupWorld):
         self.restore_elsewhere()
         self.assertEqual(self.lines("prices", "%k %v"), [f"{key} {value}" for key, value in versions("old")])
 
+    @long_test
     def test_a_deletion_of_records_waits_for_the_copy(self):
         self.ok("topic", "create", "orders", "-p", "1")
         self.write("orders", versions("old"))
@@ -106,6 +107,7 @@ class Cut(BackupWorld):
         self.lift_quota()
         self.assert_note(self.finish(slow), r"offsets 0 to 1\d\d\d of orders\[0\] are missing")
 
+    @long_test
     def test_a_partition_begins_after_the_records_that_retention_removes_from_its_tail(self):
         self.ok("topic", "create", "orders", "-p", "1", "-c", "segment.bytes=65536")
         self.produce("orders", ["before"])

@@ -63,6 +63,7 @@ class Applications(BackupWorld):
         self.assert_note(self.restore_elsewhere(), "saved by different runs")
         self.fails(1, "topics tally.topology and clicks were not restored from the same backup", "streams", "run", *TALLY)
 
+    @long_test
     def test_an_application_refuses_an_input_that_was_restored_alone(self):
         worker = self.count_three_clicks()
         self.back_up()
@@ -72,6 +73,7 @@ class Applications(BackupWorld):
         self.restore_in_place("clicks")
         self.fails(1, "topics tally.topology and clicks were not restored from the same backup", "streams", "run", *TALLY)
 
+    @long_test
     def test_an_application_refuses_state_that_was_restored_again_beside_a_used_input(self):
         self.assertEqual(self.count_three_clicks().stop(), 0)
         self.back_up()
@@ -95,6 +97,7 @@ class Applications(BackupWorld):
         self.worker(*TALLY)
         self.await_total(5)
 
+    @long_test
     def test_an_application_warns_of_restored_offsets_without_state(self):
         self.assertEqual(self.count_three_clicks().stop(), 0)
         self.back_up()
@@ -147,6 +150,7 @@ class Connectors(BackupWorld):
         self.append(line)
         return self.ok("connect", "run", self.source(), "-e")
 
+    @long_test
     def test_a_source_refuses_a_topic_that_went_back_without_its_positions(self):
         self.send("first")
         self.back_up()
@@ -158,6 +162,7 @@ class Connectors(BackupWorld):
         self.send("third")
         self.assertEqual(self.lines("access"), ["first", "second", "second", "third"])
 
+    @long_test
     def test_a_source_warns_if_only_its_topic_or_only_its_positions_were_restored(self):
         self.send("first")
         self.back_up()
@@ -214,6 +219,7 @@ class Connectors(BackupWorld):
         self.archive("d")
         self.assertEqual(self.archived(), ["a", "b", "c", "d"])
 
+    @long_test
     def test_a_sink_names_the_way_on_after_a_second_restore_from_a_bucket(self):
         self.start_with_bucket()
         self.ok("topic", "create", "orders", "-p", "1")
@@ -267,6 +273,7 @@ class Connectors(BackupWorld):
         self.archive()
         self.assertEqual(self.archived(), ["a", "b", "c"])
 
+    @long_test
     def test_a_sink_that_has_written_after_another_restore_is_ahead(self):
         self.ok("topic", "create", "orders", "-p", "1")
         self.archive("a")
@@ -279,6 +286,7 @@ class Connectors(BackupWorld):
         self.archive("b")
         self.assertEqual(self.archived(), ["a", "b"])
 
+    @long_test
     def test_a_sink_that_has_a_partition_added_after_the_backup_is_ahead(self):
         self.ok("topic", "create", "orders", "-p", "1")
         self.archive("a")
@@ -289,6 +297,7 @@ class Connectors(BackupWorld):
         self.restore_elsewhere()
         self.fails(1, "partition 1 of topic orders, which was added after the backup", "connect", "run", self.sink(), "-e")
 
+    @long_test
     def test_a_sink_that_has_passed_a_transaction_open_at_the_cut_is_ahead(self):
         self.ok("topic", "create", "orders", "-p", "1")
         self.archive("a")

@@ -49,12 +49,14 @@ class SafeRestore(RestoreWorld):
         self.use(self.start_node(data, new=False))
         self.cluster.append(self.node)
 
+    @long_test
     def test_verify_says_which_records_of_a_gap_the_disks_still_have(self):
         self.archive_of_objects(4)[2].unlink()
         ended = self.fails(3, "copy all readable records below the offset of --before.*--before 3", "cluster", "verify", "--bucket")
         self.assertIn(b"lacks offsets 2 to 2, but the disks still have them", ended.out)
         self.assertEqual(self.lines("orders", "%o"), ["0", "1", "2", "3"])
 
+    @long_test
     def test_missing_newest_objects_are_a_gap_without_their_receipt_too(self):
         objects = self.archive_of_objects(6)
         archive = self.status()["archive"]
@@ -86,6 +88,7 @@ class SafeRestore(RestoreWorld):
         self.until(objects[2].exists, "the record is uploaded again")
         self.assertEqual(self.ok("cluster", "verify", "--bucket", "--output", "json").json()["objects"], 3)
 
+    @long_test
     def test_a_missing_object_of_groups_is_a_gap(self):
         self.new_cluster(1, "--offsets-partitions", "4")
         self.ok("topic", "create", "orders", "-p", "1", *FOR_EVER)
@@ -136,6 +139,7 @@ class SafeRestore(RestoreWorld):
         self.ok("bucket", "claim", "--yes")
         self.until(lambda: self.run_command(*verify).status == 0, "there is a catalog again")
 
+    @long_test
     def test_health_of_a_rehearsal_names_the_records_that_the_other_cluster_has_deleted(self):
         archive = self.small_archive("orders", *FOR_EVER)
         original = self.node
@@ -177,6 +181,7 @@ class SafeRestore(RestoreWorld):
         self.restore()
         self.ok("cluster", "verify", "--bucket")
 
+    @long_test
     def test_a_topic_whose_whole_folder_is_missing_is_named(self):
         archive = self.small_archive("orders", *FOR_EVER)
         self.await_sign(archive)
@@ -195,11 +200,13 @@ class SafeRestore(RestoreWorld):
         self.assertRegex(self.ok("cluster", "verify", "--bucket", "orders").err, b"were not checked; 'pessoa consume orders")
         self.assertNotIn(b"not checked", self.ok("cluster", "verify").err)
 
+    @long_test
     def test_a_partition_without_objects_has_a_leader_too(self):
         self.archive_of_objects(1)
         self.ok("topic", "create", "empty", "-p", "1")
         self.assertNotIn(b"--unclean", self.fails(1, "has a leader", "topic", "elect", "empty", "-p", "0", "--from-bucket").err)
 
+    @long_test
     def test_verify_finds_evicted_records_without_any_object(self):
         self.fails(4, "has no archive", "cluster", "verify", "--bucket")
         archive = self.small_archive("orders", *EVICTED)
@@ -341,6 +348,7 @@ class SafeRestore(RestoreWorld):
         self.ok("cluster", "verify", "--bucket")
         self.assertEqual(self.status()["archive"], archive)
 
+    @long_test
     def test_a_restored_cluster_with_several_epochs_can_be_mirrored(self):
         self.small_archive("orders", *FOR_EVER)
         for values in (["d", "e"], ["f", "g"]):

@@ -8,6 +8,7 @@ from queue_client import ACCEPT, REJECT, RELEASE, Worker
 from queue_world import QueueWorld
 from record_history import Transaction, seeded
 from secured_world import SecuredWorld
+from tier import is_short_tier, long_test
 
 DELIVERY_LIMIT = 3
 
@@ -145,6 +146,7 @@ class RoundTrip(SavedQueues):
     def test_exactly_the_unfinished_records_are_delivered_and_the_dead_ones_retried(self):
         self.compare_with_a_model()
 
+    @long_test
     def test_likewise_without_a_cut(self):
         self.compare_with_a_model("--no-cut")
 
@@ -260,6 +262,7 @@ class SomeTopics(SavedQueues):
                 self.restore()
                 self.assertEqual((self.retry(), self.left()), (1, [1] if first == "jobs" else [1, 2]))
 
+    @long_test
     def test_either_topic_may_be_restored_in_place(self):
         self.create_with_a_retried_and_a_dead_record()
         self.back_up()
@@ -274,6 +277,7 @@ class SomeTopics(SavedQueues):
         self.restore("--topic", "dead")
         self.assertEqual((self.retry(), self.left()), (0, []))
 
+    @long_test
     def test_a_mark_fits_the_letters_of_an_earlier_or_later_run(self):
         self.create_with_a_retried_and_a_dead_record()
         self.back_up()
@@ -299,6 +303,7 @@ class SomeTopics(SavedQueues):
     def saved_id(self, topic):
         return next(entry["id"] for entry in self.manifest()["backup"]["topics"] if entry["name"] == topic)
 
+    @long_test
     def test_progress_is_as_old_as_the_records_of_its_topic(self):
         def other_worker():
             return Worker(self.connect(self.leader("other")), "mail", self.topic_id("other"))
@@ -396,7 +401,7 @@ class Obstacles(SavedQueues):
                 ("partition", "marks", [{"topic": "dead", "id": "dead", "next": 1}], "the id of a topic"),
                 ("progress", "firstPartitions", 2, '"firstPartitions"'), ("progress", "name", "post", "no such queue"),
                 ("queue", "name", "readers", "both a queue and a consumer group"),
-                ("queue", "config", {"share.order": "size"}, "queue 'mail' cannot be restored: share.order")):
+                ("queue", "config", {"share.order": "size"}, "queue 'mail' cannot be restored: share.order"))[::4 if is_short_tier else 1]:
             with self.subTest(part=part, field=field, value=value):
                 body = json.loads(intact)
                 progress = body["topics"][1]["queues"][0]

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from bucket_command_world import RECORDS, BucketCommandWorld
 from kafka_wire import Connection
+from tier import long_test
 from world import PATIENCE, suspend
 
 ALL = [b"%d" % number for number in range(RECORDS)]
@@ -80,6 +81,7 @@ class Catalogs(BucketCommandWorld):
         self.assertEqual(self.read("orders"), ALL)
         self.eventually(lambda: self.status("--topic", "later")["partitions"][0], lambda first: first["localStart"] == 1)
 
+    @long_test
     def test_a_bucket_that_has_moved_goes_on_under_its_new_name(self):
         self.start_numbered(1, *self.bucket_flags())
         self.evict("orders")
@@ -168,4 +170,4 @@ class Catalogs(BucketCommandWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -6,6 +6,7 @@ import unittest
 import urllib.request
 
 from bucket_command_world import RECORDS, BucketCommandWorld
+from tier import long_test
 from world import PATIENCE
 
 STRAY, OTHER_ARCHIVE = "S" * 21 + "A", "O" * 21 + "A"
@@ -133,6 +134,7 @@ class BucketCommand(BucketCommandWorld):
         self.ok("cluster", "health", "-e")
         self.assertEqual(self.ok("consume", "orders", "-e").out, b"kept\n")
 
+    @long_test
     def test_the_records_of_a_damaged_object_are_given_up(self):
         node = self.start_numbered(1, *self.bucket_flags())
         self.evict("orders")
@@ -243,6 +245,7 @@ class BucketCommand(BucketCommandWorld):
             self.assertNotEqual(self.run_command("bucket", "purge", name, "--yes").status, 0)
         self.assertEqual(len(self.ok("consume", "orders", "-e").out.split()), RECORDS)
 
+    @long_test
     def test_more_partitions_than_one_answer_holds_are_listed_once(self):
         self.start_numbered(1, "--bucket", str(self.bucket))
         self.ok("topic", "create", "many", "-p", "2001")

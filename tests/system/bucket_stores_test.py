@@ -40,6 +40,7 @@ class Contract(Stores):
         self.assertLessEqual({"a b+ä/prod-2/x", "a b+ä/prod0"}, set(server.keys("a b")))
 
     @on_the_stand_in
+    @long_test
     def test_on_a_server_without_ranges_or_checksums_whose_first_pages_are_empty(self):
         server = self.serve()
 

@@ -169,6 +169,7 @@ class OneNode(EvictedWorld):
         asked = {"name": "t", "index": partition, "acks": -1, "timeout_ms": FOR_EVER, "records": records}
         self.until(lambda: self.ask(self.node, "produce", 9, **asked)["error_code"] == [0], "the batch")
 
+    @long_test
     def test_a_restart_keeps_the_log_start(self):
         self.create("t")
         self.ok("produce", "t", "-f", "%d %v\n", stdin=b"1000 a\n3000 b\n2000 c\n")
@@ -241,6 +242,7 @@ class OneNode(EvictedWorld):
         self.assertIn(b"no effect until the nodes are started with --bucket", altered.err)
         self.assertNotIn(b"local.retention", self.ok("topic", "describe", "t").out)
 
+    @long_test
     def test_a_mirror_copies_evicted_records_and_keeps_its_own_settings(self):
         self.create("t")
         self.write_evicted("t", lines(0, 500), lines(500, 1000))
@@ -249,6 +251,7 @@ class OneNode(EvictedWorld):
         self.until(lambda: self.run_command("consume", "t", "-e").out == lines(0, 1000), "the copy")
         self.assertNotIn(b"local.retention", self.ok("topic", "describe", "t", "--output", "json").out)
 
+    @long_test
     def test_a_formerly_compacted_range_is_read_to_its_end(self):
         self.create("t", "-c", "cleanup.policy=compact", "-c", "min.cleanable.dirty.ratio=0", "-c", "segment.ms=100")
         for number in range(12):
@@ -364,4 +367,4 @@ class OneNode(EvictedWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from bucket_command_world import BucketCommandWorld
 from s3_stand_in import S3StandIn, refusal
+from tier import long_test
 
 PART = 500  # records; their object is longer than the request for its header
 
@@ -76,6 +77,7 @@ class InADirectory(Checks):
         self.await_first(localStart=3 * PART, damage=None)
         self.assert_has_parts(3)
 
+    @long_test
     def test_followers_that_do_not_see_the_archive_keep_their_copies(self):
         self.start_numbered(1, *self.bucket_flags())
         self.eventually(self.status, lambda status: status["archive"])
@@ -114,6 +116,7 @@ class InADirectory(Checks):
         self.ok("cluster", "health", "-e")
         self.assertEqual((self.bytes_on_disk(3), node.metric("pessoa_bucket_kept_partitions")), (0, 0))
 
+    @long_test
     def test_a_reader_gets_an_error_where_a_shorter_object_has_replaced_a_longer_one(self):
         def write(text, end):
             self.ok("produce", "t", stdin=text)
@@ -198,6 +201,7 @@ class OnAServer(Checks):
         self.ok("cluster", "health", "-e")
         self.eventually(lambda: self.server.keys("prod/"), lambda keys: not any("/probe/" in key for key in keys))
 
+    @long_test
     def test_a_follower_evicts_a_backlog_while_its_checks_are_fresh(self):
         for number in 1, 2, 3:
             self.start_on(self.server, number=number)

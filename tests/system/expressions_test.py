@@ -5,6 +5,7 @@ import unittest
 from pathlib import Path
 
 from stream_world import StreamWorld
+from tier import is_short_tier, long_test
 from world import BINARY
 
 MINUTE = 1767607200000  # 2026-01-05T10:00:00Z
@@ -78,7 +79,7 @@ class Numbers(Expressions):
             "value->>'qty' <= value->>'stock'": lambda order: int(order["qty"]) <= int(order["stock"]),
             "value->>'discount' < 10": lambda order: order["discount"] == "5",
             "value->>'paid' AND value->>'qty' BETWEEN 2 AND 10": lambda order: order["paid"] == "true" and 2 <= int(order["qty"]) <= 10}
-        for condition, holds in conditions.items():
+        for condition, holds in list(conditions.items())[::5 if is_short_tier else 1]:
             expected = sorted(order["id"] for order in orders if holds(order))
             self.assertTrue(100 < len(expected) < 2900)
             with self.subTest(flag=condition):
@@ -159,9 +160,11 @@ class Comparisons(Expressions):
             with self.subTest(condition):
                 self.assertEqual(self.passed(ids, condition), ids[:1])
 
+    @long_test
     def test_a_cast_tests_for_an_integer(self):
         self.assertEqual(self.passed(["7", "n/a", "", "7.5", 8], "CAST(value->>'n' AS INTEGER) = value->>'n'"), ["7", 8])
 
+    @long_test
     def test_a_default_of_0_is_before_every_date(self):
         self.assertEqual(self.passed([None, "2025-03-01", "", "2026-03-01"], "coalesce(value->>'n',0) >= '2026-01-01'"), ["2026-03-01"])
 
@@ -180,10 +183,12 @@ class Names(Expressions):
         self.assertEqual(self.warnings(self.topic(), "--sum", "a=value->>'amout'"), [])
         self.assertEqual(self.warnings(self.topic(("k", "{}"), ("k", '{"a":1}')), "--sum", "a=value->>'a'", "--count", "n"), [])
 
+    @long_test
     def test_an_aggregate_of_nothing_but_null_draws_one_warning(self):
         [warning] = self.warnings(self.members("a", None, ""), "--count", "n", "--sum", "total=value->>'a'")
         self.assertIn("the aggregate total gets NULL", warning)
 
+    @long_test
     def test_a_worker_warns_after_1000_records(self):
         worker, _ = self.copy(self.members("amount", *range(2500)), "--sum", "a=value->>'amout'")
         self.until(lambda: "'amout'" in worker.log(), "the worker warns")
@@ -191,7 +196,7 @@ class Names(Expressions):
         self.assertEqual(worker.log().count("the first 1,000 records"), 1, worker.log())
 
     def test_each_name_gives_its_member(self):
-        for name in ("a.b", "a[0]", "0", "$x", "1st", 'say "hi"', "größe.cm"):
+        for name in ("a.b", "a[0]", "0", "$x", "1st", 'say "hi"', "größe.cm")[::5 if is_short_tier else 1]:
             with self.subTest(name):
                 topic = self.topic(("k", json.dumps({name: "x"})), ("k", "{}"))
                 self.assertEqual(self.preview(topic, "--select", f"text=value->>'{name}'", "--select", f"json=value->'{name}'").out,
@@ -207,6 +212,7 @@ class Times(Expressions):
         results = [json.loads(line.split(b"\t")[1]) for line in ended.out.splitlines()]
         return [(each["start"], each["n"]) for each in results], [line for line in ended.err.decode().splitlines() if "warning" in line]
 
+    @long_test
     def test_seconds_five_minutes_apart_are_in_two_windows(self):
         self.assertEqual(self.windows([1767607205, 1767607505.25]), ([(MINUTE, 1), (MINUTE + 300_000, 1)], []))
 
@@ -249,7 +255,7 @@ class Tombstones(Expressions):
         cases = [["--where", "value->>'land' = 'PT'"], ["--where", "value LIKE '%PT%'"], ["--time", "value->>'at'"],
                  ["--select", "id=key", "--select", "name=value->'name'"], ["--value", "json_object('name', value->>'name')"],
                  ["--key", "key", "--where", "value->>'id' = 1", "--time", "value->>'at'", "--select", "id=value->'id'"]]
-        for flags, copy in [(flags, self.copy(topic, *flags)) for flags in cases]:
+        for flags, copy in [(flags, self.copy(topic, *flags)) for flags in (cases[-1:] if is_short_tier else cases)]:
             with self.subTest(flags):
                 self.assertIn(DELETION, self.written(copy, 2))
 
@@ -264,6 +270,7 @@ class Tombstones(Expressions):
         self.assertEqual(self.written(marked, 3)[1], ("1", '{"id":null,"gone":1}'))
         self.assertEqual(self.sink(topic, value="coalesce(value, 'gone')")[1][1], ("1", "gone"))
 
+    @long_test
     def test_they_meet_the_terms_that_need_no_value(self):
         wanted, other = self.topic(ROW, ("2", None)), self.topic(DELETION)
         for condition in (f"topic = '{wanted}' AND value->>'id' > 0", f"NOT (topic = '{other}' OR value->>'id' IN (SELECT 0))"):
@@ -345,6 +352,7 @@ class KeysInTwoPartitions(Expressions):
         for flags in (["--count", "n", "--key", "key"], ["--where", "1"]):
             self.assertNotIn(b"warning", self.preview(topic, *flags).err)
 
+    @long_test
     def test_a_worker_notices_new_records_and_those_that_it_does_not_process(self):
         topic = self.topic(("ana", "1", 0), partitions=3)
         count = ["count", "--from", topic, "--to", "counts", *self.COUNT]
@@ -357,6 +365,7 @@ class KeysInTwoPartitions(Expressions):
         second = self.worker(*count)
         self.until(lambda: self.WARNING in second.log(), "the next worker warns")
 
+    @long_test
     def test_several_topics_must_agree_on_the_partition(self):
         first, same, other = (self.topic(("ana", "1", index), partitions=count) for index, count in ((0, 1), (0, 3), (2, 3)))
         self.assertIn(self.WARNING, self.preview(first, "--from", other, *self.COUNT).err.decode())
@@ -365,6 +374,7 @@ class KeysInTwoPartitions(Expressions):
         self.read("counts", 2)
         self.assertIn(self.WARNING, worker.log())
 
+    @long_test
     def test_more_keys_than_the_sample_holds_do_not_hide_it(self):
         self.ok("topic", "create", "many", "-p", "2")
         self.produce("many", (f"{key}\t1" for key in range(50_000)), "-f", "%k\t%v\n", "-p", "0")
@@ -373,4 +383,4 @@ class KeysInTwoPartitions(Expressions):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -63,6 +63,7 @@ class Lists(QueueWorld):
         self.eventually(lambda: {name: row["lag"] for name, row in self.listed().items() if row["lagExact"]},
                         {"at-0": 4, "at-2": 2, "at-4": 2, "at-8": 0, "all": 6, "committed": 4})
 
+    @long_test
     def test_thousands_of_groups_are_listed_quickly(self):
         node = self.start()
         self.ok("topic", "create", "jobs", "-p", "1")

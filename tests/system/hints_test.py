@@ -6,6 +6,7 @@ import unittest
 from pathlib import Path
 
 from manual_test import ROOT, mistakes_of_command, offered
+from tier import is_short_tier
 from world import BINARY, World
 
 SOURCE_FOLDERS = ["actors", "backup", "client", "connect", "kafka", "mirror", "node", "persistence", "protocol", "python", "query",
@@ -57,7 +58,7 @@ class Commands(World):
                           "'pessoa txn list' has no flag --closed"])
 
     def test_the_hint_of_a_wrong_flag_is_the_help_of_that_command(self):
-        for command in all_commands():  # which has run each with --help
+        for command in list(all_commands())[::5 if is_short_tier else 1]:  # which has run each with --help
             if command not in (("simulate",), ("dev", "run")):  # they pass their arguments on
                 self.fails(2, rf"\n  try: {' '.join(('pessoa', *command))} --help\n", *command, "--no-such-flag")
 

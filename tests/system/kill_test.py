@@ -10,6 +10,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+from tier import long_test
 from world import BINARY, PATIENCE, World
 
 ROUNDS = int(os.environ.get("PESSOA_KILL_ROUNDS", "5"))
@@ -200,6 +201,7 @@ class Kill(World):
         self.start(str(data), new=False)
         self.fails(1, "offset 4 was durable", "consume", "t", "-o", "start", "-e")
 
+    @long_test
     def test_printing_a_folder_tells_a_lost_segment_from_compaction(self):
         data = Path(self.path("data"))
         node = self.start(str(data), "--upkeep-interval", "100ms")

@@ -214,6 +214,7 @@ class ProgramsOnAPromotedMirror(MirrorWorld):
         self.ok(*self.connectors("lost", "sink"))
         self.assertEqual(self.written("lost"), ["1", "3", "4", "5"])
 
+    @long_test
     def test_an_application_refuses_offsets_that_are_not_the_sources(self):
         self.run_and_mirror("kept")
         self.at_source("group", "seek", "kept-app", "--to", "start")

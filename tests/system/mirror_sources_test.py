@@ -59,6 +59,7 @@ class Sources(MirrorWorld):
         self.assertEqual((self.committed("billing")["money", 0], self.described("money")["config"]["retention.ms"]), (1, "123456789"))
         self.ok("produce", "money", stdin=b"own\n")
 
+    @long_test
     def test_without_topic_ids_the_records_tell_a_topic_that_was_created_again(self):
         self.restart_source("--kafka-api-max", REDPANDA)
         for topic in "idle", "busy":
@@ -87,6 +88,7 @@ class Sources(MirrorWorld):
             self.assertEqual(self.records(self.node, topic), records)
             self.assertNotEqual(self.described(topic)["config"]["retention.ms"], "123456789")
 
+    @long_test
     def test_a_copy_goes_on_when_its_source_gains_topic_ids(self):
         self.restart_source("--kafka-api-max", REDPANDA.replace("Metadata=8", "Metadata=7"))
         self.at_source("produce", "orders", "--create", stdin=b"before\n")

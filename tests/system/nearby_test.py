@@ -10,6 +10,7 @@ import confluent_kafka
 
 from kafka_wire import Connection
 from rack_world import RackWorld
+from tier import long_test
 from world import BINARY, PATIENCE, reserve_port, suspend
 
 NOT_LEADER, OUT_OF_RANGE, NOT_AUTHORIZED = 6, 1, 29
@@ -145,6 +146,7 @@ class Reading(NearbyWorld):
             consumer.seek(confluent_kafka.TopicPartition("orders", 0, outside))
             self.assertEqual(self.take(consumer, 3), lines(7, 10))
 
+    @long_test
     def test_an_idle_follower_learns_of_each_commit(self):
         self.start_racks()
         self.topic_led_by_east("orders")
@@ -273,6 +275,7 @@ class Choosing(NearbyWorld):
         self.until(lambda: followed() == lines(0, 2), "the next record")
         self.assertEqual(Path(self.path("consume.err")).read_text(), "")
 
+    @long_test
     def test_a_follower_that_the_client_cannot_reach_is_left_out(self):
         with reserve_port() as closed:
             self.start_racks(flags_of=((), ("--advertise", f"127.0.0.1:{closed.getsockname()[1]}"), ()))
@@ -305,4 +308,4 @@ class Limits(NearbyWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

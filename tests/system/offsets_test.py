@@ -7,6 +7,7 @@ import unittest
 import urllib.request
 
 from record_history import Transaction, await_markers, counts_to_try, read_values, seeded, write_history
+from tier import is_short_tier, long_test
 from world import BINARY, PATIENCE, World
 
 
@@ -19,7 +20,7 @@ class Counts(World):
         def read(*flags):
             return read_values(self, "t", len(values), *flags)
         self.assertEqual(read(), values)
-        for count in counts_to_try(values):
+        for count in counts_to_try(values)[::3 if is_short_tier else 1]:
             last = [each[-count:] for each in values]
             self.assertEqual(read("-o", f"-{count}"), last, count)
             self.assertEqual(read("-o", f"+{count}"), [each[count:] for each in values], count)
@@ -86,6 +87,7 @@ class BehindAnOpenTransaction(World):
         self.assertRegex(self.ok("group", "describe", "g").err, self.NAMED)
         self.fails(1, self.NAMED.decode(), "consume", "t", "-p", "0", "-o", "4")
 
+    @long_test
     def test_a_preview_a_benchmark_and_a_count_from_the_end_name_it(self):
         commands = [["streams", "run", "try", "--from", "t", "-e"], ["bench", "consume", "--topic", "t"],
                     ["consume", "t", "-e", "-o", "-3:-1"], ["consume", "t", "-p", "0", "-o", ":-1"]]
@@ -125,6 +127,7 @@ class BehindAnOpenTransaction(World):
             self.assertRegex(said(log), self.NAMED)
             self.assertEqual(said(log).count(b"loader"), 1)
 
+    @long_test
     def test_a_reader_of_many_partitions_checks_them_in_turn(self):
         def messages_beside_fetches():
             with urllib.request.urlopen(f"http://{self.node.at['http']}/metrics", timeout=PATIENCE) as answer:

@@ -11,6 +11,7 @@ import unittest
 
 from queue_world import QueueWorld
 from record_history import Transaction, await_markers, write_transaction
+from tier import long_test
 from world import BINARY, PATIENCE, suspend
 
 # Notes its start, and runs until the file "go" exists.
@@ -133,6 +134,7 @@ class Programs(CommandWorld):
         self.assertEqual(found[0], {"PESSOA_BOOTSTRAP": self.env["PESSOA_BOOTSTRAP"],
                                     **{"PESSOA_JOB_" + name.upper(): str(value) for name, value in files[0].items()}})
 
+    @long_test
     def test_a_key_is_omitted_if_exec_has_no_room_for_it(self):
         self.prepare({"key": "k" * 30_000, "value": "v"})
         ended = subprocess.run(["sh", "-c", 'ulimit -s 512; exec "$0" queue work mail -e -- printenv PESSOA_JOB_OMITTED', BINARY],
@@ -150,6 +152,7 @@ class Programs(CommandWorld):
         ours = sum(1 << (number - 1) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGCHLD, signal.SIGPIPE))
         self.assertEqual([int(mask, 16) & ours for mask in masks], [0, 0])
 
+    @long_test
     def test_a_value_of_10_megabytes_whether_it_is_read_or_not(self):
         value = os.urandom(5_000_000).hex()
         self.prepare(value, value, topic_flags=["-c", "max.message.bytes=20MB"])
@@ -448,6 +451,7 @@ class Management(CommandWorld):
         self.ok("queue", "retry", "mail")
         self.assertEqual((self.drain("cat").out, self.described("dead")), (b"ad", (0,)))
 
+    @long_test
     def test_a_seek_warns_of_dead_jobs_that_it_cannot_put_back(self):
         self.prepare("a", "b")
         self.drain("exit 65")
@@ -457,6 +461,7 @@ class Management(CommandWorld):
         self.assertIn(b"still count as dead", self.ok("queue", "seek", "mail", "--to", "start").err)
         self.assertEqual(self.drain("cat").out, b"ab")
 
+    @long_test
     def test_letters_in_an_earlier_topic_are_not_called_lost(self):
         self.prepare("a")
         self.drain("exit 65")
@@ -497,6 +502,7 @@ class Management(CommandWorld):
         self.assertEqual(self.ok("queue", "work", "mail", "-n", "3", "--", "cat").out, b"abc")
         self.ends(retry)
 
+    @long_test
     def test_retry_counts_dead_records_whose_letters_are_gone(self):
         self.prepare("a", "b")
         self.drain("exit 65")

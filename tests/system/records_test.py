@@ -8,6 +8,7 @@ import threading
 import time
 import unittest
 
+from tier import is_short_tier, long_test
 from world import BINARY, PATIENCE, World
 
 
@@ -37,6 +38,7 @@ class Records(World):
         self.ok("produce", "large", stdin=b"\n".join(lines) + b"\n")
         self.assertTrue(self.ok("consume", "large", "-e").out == b"\n".join(lines) + b"\n")  # not assertEqual: it would print them
 
+    @long_test
     def test_four_partitions_hold_every_line(self):
         self.ok("topic", "create", "four", "-p", "4")
         lines = sorted(b"%d\tvalue %d\r" % (i % 100, i) for i in range(5000))
@@ -138,7 +140,7 @@ class Records(World):
         same = {"%v\\n": {"no end"}, "%v\\r\\n": {"windows"}, "%k\\n%v\\n": {"no end"}}
         causes = {"mark": "byte-order mark", "powershell": "UTF-16", "big": "UTF-16"}
         seen = 0
-        for form, whole in same.items():
+        for form, whole in list(same.items())[:1 if is_short_tier else None]:
             for name, data in saved.items():
                 told = self.run_command("produce", "t", "-f", form, "--output", "json", stdin=data)
                 count = told.json()["acknowledged"]

@@ -265,6 +265,7 @@ class Workers(Orders):
         self.assertNotEqual(worker.process.wait(PATIENCE), 0)
         self.assertRegex(worker.log(), "topic orders(, partition .)? was deleted")
 
+    @long_test
     def test_deleting_an_input_stops_a_worker_that_has_none_of_its_partitions(self):
         self.ok("topic", "create", "single", "-p", "1")
         copy = ["copy", "--from", "single", "--to", "out", "--state-dir"]

@@ -6,6 +6,7 @@ import signal
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+from tier import long_test
 from world import World
 
 GROUPS = [f"group-{number}" for number in range(12)]
@@ -75,6 +76,7 @@ class Tables(World):
         self.assertEqual(self.offsets(), self.expected)
         self.assertEqual(self.rebuilt(), 0)
 
+    @long_test
     def test_tables_that_are_removed_on_all_nodes_are_rebuilt(self):
         self.restart_all(signal.SIGKILL, lambda: [shutil.rmtree(self.path(node, "tables")) for node in "123"])
         self.assertEqual(self.offsets(), self.expected)
@@ -94,4 +96,4 @@ class Tables(World):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)
