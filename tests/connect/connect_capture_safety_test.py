@@ -25,6 +25,7 @@ class Safety(CaptureWorld):
         self.catch_up(self.source(tables="g"))
         self.assertEqual(self.values("shop.g"), ['{"id":1,"note":"a"}', '{"id":1,"note":"b"}'])
 
+    @long_test
     def test_a_virtual_column_is_not_published_with_full_identity(self):
         if self.server.version < 18:
             self.skipTest("virtual columns came with version 18")
@@ -48,6 +49,7 @@ class Safety(CaptureWorld):
         self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
         self.assertEqual(self.sql("SELECT count(*) FROM pg_publication"), ["1"])
 
+    @long_test
     def test_check_names_what_is_left_out_or_published_needlessly(self):
         self.catch_up(self.source(tables=["t", "copy"]))
         self.sql("CREATE TABLE child () INHERITS (t)")
@@ -67,6 +69,7 @@ class Safety(CaptureWorld):
         self.check_finds(self.source(tables="staff"), "has a column list")
         self.assertNotIn(b"98765", self.run_command("consume", "shop.staff", "-e").out)
 
+    @long_test
     def test_one_check_gives_all_statements(self):
         user = f"capture_{self.database}"
         self.sql(f"""CREATE ROLE {user} LOGIN PASSWORD 'right'; CREATE SCHEMA sales;
@@ -127,6 +130,7 @@ class Safety(CaptureWorld):
         self.catch_up(self.source())
         self.assertEqual([row["w"] for row in self.rows()], [1, 1])
 
+    @long_test
     def test_a_request_replaces_a_dropped_slot(self):
         self.sql("INSERT INTO t VALUES (1, 1), (2, 2)")
         self.catch_up(self.source())

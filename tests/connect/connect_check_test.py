@@ -112,6 +112,7 @@ class Check(SinkWorld):
         self.assertIn("connector shop writes topic shop.t too", problems[0])
         self.assertEqual(problems[1], "topic shop.tt does not exist")
 
+    @long_test
     def test_fresh_pair_of_databases_takes_one_round(self):
         origin = self.new_database()
         self.server.sql(origin, """CREATE TABLE t (id int PRIMARY KEY, n numeric(6, 2)); INSERT INTO t VALUES (1, 2);

@@ -124,6 +124,7 @@ class PostgresSink(ForgetfulTopic):
         self.assertNotIn("tombstone", self.catch_up(self.sink))
         self.assertEqual(self.rows(), [1, 3, 4, 5, 6])
 
+    @long_test
     def test_one_command_lets_a_sink_go_on_with_the_deleted_keys_of_all_partitions(self):
         def write(*records):
             self.put_records("shop.t", *({"key": json.dumps({"id": n}), "value": value, "partition": n % 2} for n, value in records))
@@ -139,6 +140,7 @@ class PostgresSink(ForgetfulTopic):
         self.assertEqual(self.catch_up(self.sink).count("may have removed a tombstone at offset 2 of"), 2)
         self.assertEqual(self.rows(), [1, 2, 3, 4, 5])
 
+    @long_test
     def test_no_move_of_the_offsets_hides_a_missed_deletion(self):
         self.create()
         self.put(1, 2, 3)
@@ -172,6 +174,7 @@ class PostgresSink(ForgetfulTopic):
         seek_anew()
         self.is_blocked(self.sink, MISSED)
 
+    @long_test
     def test_a_sink_that_began_after_the_deletions_goes_on_in_the_middle(self):
         self.create()
         self.put(1, 2, 3, 4)
@@ -238,6 +241,7 @@ class OtherReaders(ForgetfulTopic):
         self.put(3)
         self.assertRegex(self.catch_up(sink), MISSED)
 
+    @long_test
     def test_a_search_sink_is_blocked_and_its_remedy_gives_an_exact_index(self):
         server = SearchStandIn(self.addCleanup)
 
@@ -275,6 +279,7 @@ class OtherReaders(ForgetfulTopic):
         self.catch_up(sink)
         self.assertEqual(sorted(document["id"] for document in server.documents("t").values()), [1, 2, 4])
 
+    @long_test
     def test_a_seek_of_a_deleted_group_to_the_end_hides_no_missed_deletion(self):
         server = SearchStandIn(self.addCleanup)
         sink = {"sink.search": {"type": "elasticsearch", "topics": ["shop.t"], "url": server.url, "index": "t"}}
@@ -336,6 +341,7 @@ class OtherReaders(ForgetfulTopic):
     def test_a_continuous_query_over_a_table_stops(self):
         self.stops_until_its_remedy_is_followed("sql", "INSERT INTO out SELECT id FROM shop.t")
 
+    @long_test
     def test_a_continuous_query_that_is_moved_stops_until_it_may_keep_the_keys(self):
         command = [BINARY, "sql", "INSERT INTO out SELECT id FROM shop.t"]
         self.create()

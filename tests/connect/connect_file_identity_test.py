@@ -88,6 +88,7 @@ class FileIdentity(ConnectWorld):
         self.run_quietly()
         self.expect(numbered(0, 110))
 
+    @long_test
     def test_folder_is_replaced_while_the_worker_runs(self):
         append(self.log, numbered(0, 200))
         self.worker(self.config(self.source()))
@@ -98,6 +99,7 @@ class FileIdentity(ConnectWorld):
         self.until(lambda: "last" in self.values("logs"), "the copy is read")
         self.expect(numbered(0, 200) + ["last"])
 
+    @long_test
     def test_folder_may_be_away_for_a_run_or_move(self):
         append(self.log, numbered(0, 200))
         self.run_quietly()
@@ -110,6 +112,7 @@ class FileIdentity(ConnectWorld):
         self.run_quietly("moved/app.log*")
         self.expect(numbered(0, 210))
 
+    @long_test
     def test_new_device_number_changes_nothing(self):
         append(self.log, numbered(0, 200))
         self.run_quietly()
@@ -171,6 +174,7 @@ class FileIdentity(ConnectWorld):
         self.run_quietly()
         self.expect(numbered(0, 5000) + ["last"])
 
+    @long_test
     def test_copy_that_lacks_the_last_lines_read_is_no_new_file(self):
         append(self.log, numbered(0, 300))
         self.run_quietly()
@@ -182,6 +186,7 @@ class FileIdentity(ConnectWorld):
         self.assertIn("copytruncate", self.catch_up(self.source()))
         self.expect(numbered(0, 320))
 
+    @long_test
     def test_several_copies_before_a_truncation_are_one_log(self):
         append(self.log, numbered(0, 200))
         self.run_quietly()

@@ -54,6 +54,7 @@ class Files(ConnectWorld):
         self.ok("connect", "run", config, "-e")
         self.expect_lines(count)
 
+    @long_test
     def test_renamed_file_is_finished_while_the_worker_runs(self):
         self.append(range(5))
         self.worker(self.config(self.source()))
@@ -93,6 +94,7 @@ class Files(ConnectWorld):
         self.catch_up(sections)
         self.assertEqual(self.values("open")[2:], ["dois é", "tres"])
 
+    @long_test
     def test_utf16_is_named_and_other_files_are_read(self):
         self.append(range(3))
         Path(self.path("app.log.2.gz")).write_bytes(gzip.compress(b"old\n"))

@@ -43,6 +43,7 @@ class Http(ConnectWorld):
         self.assertEqual(saved, repeated)
         self.assertNotEqual(lost, new)
 
+    @long_test
     def test_a_promotion_changes_no_key_and_later_records_get_new_ones(self):
         self.serve(lambda _: (204, ""))
         self.produce("events", ["copied"])
@@ -63,6 +64,7 @@ class Http(ConnectWorld):
         self.assertEqual(repeated, [copied, new])
         self.assertNotEqual(copied[:22], new[:22])
 
+    @long_test
     def test_empty_key_differs_from_none(self):
         self.serve(lambda _: (204, ""))
         self.put_records("events", ("", "1"), (None, "2"))

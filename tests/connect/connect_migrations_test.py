@@ -33,9 +33,11 @@ class Partitions(CaptureWorld):
     def test_truncated(self):
         self.check_removal("TRUNCATE a", "truncated")
 
+    @long_test
     def test_detached(self):
         self.check_removal("ALTER TABLE p DETACH PARTITION a", "detached or dropped")
 
+    @long_test
     def test_dropped_under_skip_keeps_its_rows_with_a_warning(self):
         self.sql("DROP TABLE a")
         self.assertIn("may keep rows", self.run_with("skip"))
@@ -48,16 +50,19 @@ class Partitions(CaptureWorld):
         self.run_with()
         self.assertCountEqual(self.later_changes(), [("snapshot", 21), ("snapshot", 22), ("snapshot", 31)])
 
+    @long_test
     def test_a_created_partition_needs_no_snapshot(self):
         self.sql("CREATE TABLE c PARTITION OF p DEFAULT; INSERT INTO p VALUES (21)")
         self.run_with()
         self.assertEqual(self.later_changes(), [("insert", 21)])
 
+    @long_test
     def test_vacuum_full_does_not_block(self):
         self.sql("VACUUM FULL a")
         self.run_with()
         self.assertEqual(self.ids("shop.p"), [1, 2, 11])
 
+    @long_test
     def test_one_that_came_and_went_while_no_worker_ran(self):
         self.sql("CREATE TABLE c PARTITION OF p DEFAULT; INSERT INTO p VALUES (21); DROP TABLE c")
         self.is_blocked(self.source(tables="p"), "has 1 row that")
@@ -72,6 +77,7 @@ class Partitions(CaptureWorld):
         self.run_with()
         self.assertEqual(self.ids("shop.p"), [1, 2, 3, 11])
 
+    @long_test
     def test_a_new_one_without_full_identity_is_warned_of_and_loses_nothing(self):
         self.sql("ALTER TABLE p ADD body text, ALTER body SET STORAGE EXTERNAL;"
                  + "".join(f"ALTER TABLE {name} REPLICA IDENTITY FULL;" for name in "pab"))
@@ -118,16 +124,19 @@ class Migrations(CaptureWorld):
     def test_a_rewrite_that_changes_keys(self):
         self.assertEqual(self.after("ALTER TABLE t ALTER id TYPE int USING id + 1"), [{"id": 2, "v": 10}, {"id": 3, "v": 20}])
 
+    @long_test
     def test_under_skip_no_snapshot_writes_tombstones(self):
         self.after("ALTER TABLE t ALTER id TYPE bigint USING id + 1", truncate="skip")
         self.assertEqual(self.ids(), [1, 2, 3])
 
+    @long_test
     def test_a_renamed_label_and_a_column_that_is_no_longer_generated(self):
         self.after("CREATE TYPE mood AS ENUM ('sad'); ALTER TABLE t ADD m mood, ADD g int GENERATED ALWAYS AS (id * 2) STORED;"
                    "UPDATE t SET m = 'sad'")
         self.assertEqual(self.after("ALTER TYPE mood RENAME VALUE 'sad' TO 'blue'")[0], {"id": 1, "v": 10, "m": "blue"})
         self.assertEqual(self.after("ALTER TABLE t ALTER g DROP EXPRESSION")[0], {"id": 1, "v": 10, "m": "blue", "g": 2})
 
+    @long_test
     def test_truncate_under_snapshot_with_expressions(self):
         settings = {"truncate": "snapshot", "key": "'k' || (key->>'id')", "where": "value->>'v' < 50", "topic": "keyed"}
         self.assertIn("a row that changes and stops matching is not deleted", self.catch_up(self.source(**settings)))
@@ -188,6 +197,7 @@ class Migrations(CaptureWorld):
         self.assertEqual(self.ids("shop.copy"), [6])
         self.assertEqual(len(self.changes()), 2)
 
+    @long_test
     def test_a_topic_that_is_deleted_is_filled_again(self):
         self.ok("topic", "delete", "shop.t", "--yes")
         self.after("INSERT INTO t VALUES (3, 30)")
@@ -209,6 +219,7 @@ class Migrations(CaptureWorld):
                        ALTER PUBLICATION {self.database} SET (publish = 'insert, update, delete, truncate')""")
         self.assertEqual(self.ids(), [2])
 
+    @long_test
     def test_a_publication_that_is_created_again(self):
         self.sql(f"DROP PUBLICATION {self.database}; INSERT INTO t VALUES (3, 30)")
         self.check_finds(self.source(), "was dropped, so changes are lost")
@@ -231,6 +242,7 @@ class Migrations(CaptureWorld):
         self.assertEqual(len(self.changes()), 2)
         self.assertNotIn("blocked", worker.log())
 
+    @long_test
     def test_other_tables_go_on_while_a_snapshot_waits_for_a_writer(self):
         both = self.source(tables=["t", "copy"])
         self.catch_up(both)

@@ -19,7 +19,7 @@ from stream_world import Worker
 from world import BINARY, PATIENCE
 
 STEPS = 25
-HISTORIES = int(os.environ.get("PESSOA_HISTORIES", 4 if os.environ.get("PESSOA_SHORT_TIER") else 40))
+HISTORIES = int(os.environ.get("PESSOA_HISTORIES", 2 if os.environ.get("PESSOA_SHORT_TIER") else 40))
 FIRST_SEED = int(os.environ.get("PESSOA_HISTORY_SEED", 1))
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from capture_world import CaptureWorld
 from s3_stand_in import S3StandIn
 from sink_history import SinkHistory
+from tier import long_test
 
 
 class KilledSinks:
@@ -31,6 +32,7 @@ class KilledSinks:
             self.write(first + 2)
         self.assertEqual(self.copied(), list(range(7)))
 
+    @long_test
     def test_older_disks_block_it_without_an_epoch_too(self):
         self.write(0, 1)
         self.set_position("connect.copy", "shop.t", 2)
@@ -58,6 +60,7 @@ class Files(KilledSinks, SinkHistory):
     def reset(self):
         self.ok("connect", "reset", self.config(self.sink()), "copy", "--yes")
 
+    @long_test
     def test_killed_in_the_first_batch_of_a_leader(self):
         self.write(0)
         for number, has_epoch in (1, False), (2, True):
@@ -68,6 +71,7 @@ class Files(KilledSinks, SinkHistory):
         self.write(3)
         self.assertEqual(self.copied(), [0, 1, 2, 3])
 
+    @long_test
     def test_reset_after_a_change_of_leader_with_a_filter_and_deleted_records(self):
         where = "value->>'id' % 2 = 0"
         self.write(0, where=where)
@@ -117,4 +121,4 @@ class Postgres(KilledSinks, SinkHistory, CaptureWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

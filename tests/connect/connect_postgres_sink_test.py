@@ -140,6 +140,7 @@ class OnPostgres(SinkWorld):
         self.assertIn("rounds values: column 'n' would store '2.005' as '2.01'", self.catch_up(self.sink()))
         self.assertEqual(self.sql("SELECT id, n, p FROM t ORDER BY id"), ["0|1.50|2.50", "9||", "10|1.01|", "11|2.01|"])
 
+    @long_test
     def test_rounding_is_noticed_in_floats_money_arrays_times_and_strings(self):
         self.sql("""CREATE DOMAIN price AS numeric(6, 2); CREATE DOMAIN ratios AS real[];
                     CREATE TABLE t (id int PRIMARY KEY, r real, d float8, m money, a numeric(6, 2)[], p price[], rs ratios,
@@ -270,6 +271,7 @@ class OnPostgres(SinkWorld):
             self.check_finds(self.sink(table=table, on_bad_record="skip", **self.writer), cause)
         self.is_blocked(self.sink(table="broken", on_bad_record="skip", **self.writer), "42P01")
 
+    @long_test
     def test_second_unique_index_blocks_a_snapshot_even_with_skip(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, u text UNIQUE); INSERT INTO t VALUES (1, 'a'), (2, 'b')")
         self.put({"id": 1, "u": "b"}, {"id": 2, "u": "a"}, op="snapshot")
@@ -358,6 +360,7 @@ class OnPostgres(SinkWorld):
         self.assertEqual(self.types(), ["id bigint", "n numeric(6,3)", "s_old1 text", "added date", "s integer"])
         self.assertEqual(self.sql("SELECT s_old1 FROM t WHERE id = 1"), ["abc"])
 
+    @long_test
     def test_records_from_before_a_migration_do_not_block_a_new_copy(self):
         self.describe("shop.t", {"id": "integer", "s": "integer"}, former=["gone"], superseded_before=2)
         self.put({"id": 1, "s": "abc", "gone": 1}, {"id": 2, "s": "2", "gone": 1})
@@ -414,6 +417,7 @@ class OnPostgres(SinkWorld):
         self.sql(said.split("run: ")[1].splitlines()[0])
         self.assertNotIn("warning", self.catch_up(self.sink(source="shop")))
 
+    @long_test
     def test_new_types_apply_to_the_next_record_although_the_old_ones_take_it(self):
         columns = {"id": "integer", "x": "real", "zip": "integer", "s": "character varying(5)"}
         self.describe("shop.t", columns)
@@ -440,6 +444,7 @@ class OnPostgres(SinkWorld):
         self.catch_up({**source, **self.sink(source="shop", create=True, table="other")})
         self.assertEqual(self.sql("TABLE other"), ["1|2"])
 
+    @long_test
     def test_create_keeps_wider_types_and_says_how_to_fill_a_new_column(self):
         self.sql("CREATE TABLE t (id bigint PRIMARY KEY, s varchar(9), n smallint); INSERT INTO t VALUES (5000000000, 'long one', 1)")
         self.describe("shop.t", {"id": "integer", "s": "character varying(2)", "n": "integer", "v": "integer"})
@@ -449,6 +454,7 @@ class OnPostgres(SinkWorld):
         self.assertRegex(self.catch_up(sink), "differed from the source's.*" + advice)
         self.assertEqual(self.types(), ["id bigint", "s character varying(9)", "n integer", "v integer"])
 
+    @long_test
     def test_strings_do_not_keep_json_or_longer_strings(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, j text, s varchar(5))")
         self.describe("shop.t", {"id": "integer", "j": "jsonb", "s": "text"})
@@ -463,6 +469,7 @@ class OnPostgres(SinkWorld):
         self.sql("DROP VIEW w")
         self.catch_up(self.sink(source="shop", create=True))
 
+    @long_test
     def test_table_in_another_schema_is_not_created_with_only_the_later_rows(self):
         sink = self.sink(source="shop", create=True)
         self.describe("shop.t", {"id": "integer"})

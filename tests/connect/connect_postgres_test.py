@@ -40,6 +40,7 @@ class OnPostgres(CaptureWorld):
         self.assertEqual([row["f"] for row in rows[2:]], ["NaN", "-Infinity"])
         self.assertEqual(self.differences("typed", "typed_copy"), [])
 
+    @long_test
     def test_settings_of_the_database_change_no_value_and_a_json_null_is_copied(self):
         self.sql(f"""ALTER TABLE t ADD list text[], ADD part xml, ADD j json, REPLICA IDENTITY FULL;
                      ALTER TABLE copy ADD list text[], ADD part xml, ADD j json;
@@ -114,6 +115,7 @@ class OnPostgres(CaptureWorld):
         self.assertEqual([json.loads(value) for value in self.values("shop.docs")],
                          [{"id": 1, "n": n, "body": "x" * 50000} for n in (0, 1, 2)])
 
+    @long_test
     def test_partitioned_table_and_an_added_column(self):
         self.sql("""CREATE TABLE p (id int PRIMARY KEY) PARTITION BY RANGE (id);
                     CREATE TABLE low PARTITION OF p FOR VALUES FROM (0) TO (10);
@@ -213,6 +215,7 @@ class OnPostgres(CaptureWorld):
                          [f'{{"id":{n}}}' for n in range(2, rows + 1)])
         self.assertEqual(self.differences(), [])
 
+    @long_test
     def test_sink_sets_refused_rows_aside(self):
         good = [(None, json.dumps({"id": n, "v": n})) for n in range(40)]
         bad = ['{"id":50,"v":-1}', '{"id":"x"}', '{"id":51,"w":1}', '{"v":1}', "[1]", "{"]
@@ -239,6 +242,7 @@ class OnPostgres(CaptureWorld):
         self.restore_elsewhere()
         self.is_blocked(sink, "(?s)records of topic shop.t from another restore.*delete the row.*only give that row the topic_id")
 
+    @long_test
     def test_source_blocks_after_a_restore_if_its_slot_is_ahead(self):
         self.catch_up(self.source())
         self.back_up()

@@ -83,6 +83,7 @@ class RotatedNames(ConnectWorld):
         self.assertNotIn("warning", self.run_once("web", "app.log"))
         self.expect("a", "b", "c")
 
+    @long_test
     def test_sibling_is_not_read_by_a_running_worker(self):
         self.write("web", "a")
         self.write("web-2", "history")
@@ -110,6 +111,7 @@ class RotatedNames(ConnectWorld):
             self.assertEqual(said.count(f"{missed} matches no glob, and is read"), 1, said)
         self.expect(*(f"{log} first" for log in names), *(f"after {target}" for targets in names.values() for target in targets))
 
+    @long_test
     def test_copy_of_a_log_that_was_last_seen_empty_is_read(self):
         self.write("app.log")
         self.run_once("app.log")
@@ -192,6 +194,7 @@ class RotatedNames(ConnectWorld):
         self.run_once("app*.log")
         self.expect("a", "after 1", "after 2")
 
+    @long_test
     def test_missed_rotations_of_log4j_are_reported(self):
         self.write("app.log", "a")
         worker = self.start_worker("app.log")
@@ -230,6 +233,7 @@ class RotatedNames(ConnectWorld):
         self.run_once(*names)
         self.expect("a", "a", "b", "b")
 
+    @long_test
     def test_old_files_are_not_read_when_their_directory_is_copied(self):
         self.write("app.log.2", "older")
         self.move("app.log.2", "app.log.2.gz")
@@ -245,6 +249,7 @@ class RotatedNames(ConnectWorld):
         self.run_once("*.log", "*.gz")
         self.expect(*identity.numbered(0, 200), *["like a new file"] * 2)
 
+    @long_test
     def test_file_that_the_earlier_release_has_read_is_not_repeated(self):
         self.write("0.log.20240130-100000", "read")
         self.write("0.log", "read too")
@@ -276,6 +281,7 @@ class RotatedNames(ConnectWorld):
         self.run_once("*-json.log")
         self.expect("a", "b", "c")
 
+    @long_test
     def test_logback_compresses_from_a_temporary_name(self):
         self.write("app.log", "a")
         worker = self.start_worker("app*")

@@ -202,6 +202,7 @@ class OnAnyServer(S3World):
         self.server.put(first, content, headers={"x-amz-meta-next-offset": "1"})
         self.check_finds(self.restore(), "has appeared after the restore of its partition began at offset 1")
 
+    @long_test
     def test_bucket_with_object_lock_is_written(self):
         self.server.put("", b"", bucket="locked", headers={"x-amz-bucket-object-lock-enabled": "true"})
         self.server.put("", b"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>"
@@ -243,6 +244,7 @@ class WithFaults(S3World):
     def refuse_oldest_object(self, answer):
         self.server.fault = lambda request: request.path.endswith("0" * 20 + ".jsonl") and request.method == "GET" and answer
 
+    @long_test
     def test_unreadable_oldest_object_blocks_its_chain(self):
         self.archive("ab")
         self.refuse_oldest_object(refusal(403, "InvalidObjectState"))
@@ -263,6 +265,7 @@ class WithFaults(S3World):
         self.is_blocked(self.restore(), "the object for offset 0 is missing")
         self.assertEqual(self.values("back"), [])
 
+    @long_test
     def test_etag_without_quotes_is_the_same(self):
         self.server.put(self.prefix + "a", b"once\n")
         self.catch_up(self.connector("source.lake", topic="lake"))
@@ -429,6 +432,7 @@ class InDirectory(ConnectWorld):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual("".join(path.read_text() for path in sorted(Path(self.path("archive")).rglob("*.jsonl"))), "a\nb\n")
 
+    @long_test
     def test_check_finds_a_lost_attribute_and_changes_nothing(self):
         self.produce("logs", ["a"])
         self.ok("connect", "check", self.sink())

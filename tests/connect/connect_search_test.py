@@ -109,6 +109,7 @@ class OnAnyServer(SearchWorld):
         self.put_records("orders", ("a", "{}"))
         self.check_finds(self.sink(), "offsets do not compare")
 
+    @long_test
     def test_document_that_breaks_a_limit_is_bad_also_in_a_batch_of_its_own(self):
         self.ask("PUT", self.index, {"mappings": {"properties": {"word": {"type": "keyword"}}}})
         bad = ['{"a":[1,"x"]}', json.dumps({"word": "x" * 33_000}), json.dumps({f"f{n}": n for n in range(1100)}), '{"b":[{"c":1},1]}',
@@ -145,6 +146,7 @@ class OnAnyServer(SearchWorld):
         self.catch_up(self.sink(key="NULL"))
         self.assertEqual(self.numbers(), [-1, 1])
 
+    @long_test
     def test_new_sink_on_a_topic_with_expired_records_creates_its_index(self):
         self.begin_topic_at_offset_1()
         self.produce("orders", [{"n": 1}])
@@ -235,11 +237,13 @@ class OnAnyServer(SearchWorld):
         self.catch_up(self.sink())
         self.assertEqual(self.numbers(), [0, 1, 1, 1, 2, 3])
 
+    @long_test
     def test_earlier_release_may_share_its_index_with_a_topic_without_records(self):
         self.run_earlier_release((None, {"n": 0}))
         self.ok("topic", "create", "idle")
         self.ok("connect", "check", self.config(self.sink(topics=["orders", "idle"])))
 
+    @long_test
     def test_earlier_release_keeps_its_claim_also_through_an_alias_until_that_rolls_over(self):
         self.ask("PUT", self.index, {"aliases": {self.index + "-alias": {}}})
         self.run_earlier_release(("a", {"n": 0}), ("b", {"n": 1}))
@@ -326,6 +330,7 @@ class WithFaults(SearchWorld):
         self.catch_up(self.sink(on_bad_record="skip"))
         self.assertEqual(self.numbers(), [0, 1, 2, 4, 6, 7])
 
+    @long_test
     def test_unknown_refusal_blames_the_document_only_if_another_is_stored(self):
         unknown = {"index": Refusal(400, "illegal_argument", "something new").answer}
         script = [[unknown, unknown], [unknown, {"index": {"status": 201}}]]
@@ -335,6 +340,7 @@ class WithFaults(SearchWorld):
         script.pop(0)
         self.assertIn("1 records written, 0 filtered out, 1 bad", self.catch_up(self.sink(on_bad_record="skip")))
 
+    @long_test
     def test_earlier_release_goes_on_with_no_right_but_to_write(self):
         self.run_earlier_release((None, {"n": 0}))
         denied = 403, json.dumps(Refusal(403, "security", "no permissions").answer)

@@ -10,6 +10,7 @@ from framed_records import ORDER, OtherRegistry, avro, binary, bytes_of
 from registry_world import RegistryWorld, avro_record, framed
 from s3_stand_in import S3StandIn
 from secured_world import SecuredWorld
+from tier import long_test
 
 LARGE = 2**63 - 1
 
@@ -108,11 +109,13 @@ class Sinks(FileWorld):
 
 
 class Sources(FileWorld):
+    @long_test
     def test_a_json_schema_is_checked_as_far_as_it_can_be(self):
         self.add_schema("orders-value", {"type": "object", "required": ["id"], "format": "order"}, extension="json")
         self.is_blocked(self.source([{}]), "cannot be encoded.*'id'")
         self.assertIn("in: warning: records are not validated", self.catch_up(self.source([{"id": 1}])))
 
+    @long_test
     def test_a_part_with_new_bytes_loses_its_id_header(self):
         self.add_schema("orders-value", ORDER)
         headers = [{"key": name, "value": binary(7)} for name in ("__key_schema_id", "__value_schema_id")]
@@ -237,6 +240,7 @@ class Postgres(CaptureWorld, RegistryWorld):
                          + [(framed(key, avro(b"\1")), None)])
         self.assertEqual((self.differences("wide", "other"), self.sql("SELECT count(*) FROM other")), ([], ["2"]))
 
+    @long_test
     def test_a_numeric_key_is_deleted_although_the_schema_has_given_it_a_scale(self):
         self.add_schema("shop.priced-value", avro_record("Row", id={"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}))
         self.sql("CREATE TABLE priced (id numeric PRIMARY KEY); ALTER TABLE priced REPLICA IDENTITY FULL; "
@@ -280,4 +284,4 @@ class Postgres(CaptureWorld, RegistryWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -4,6 +4,7 @@ import unittest
 
 from records_world import RecordsWorld, json_lines, parse_lines
 from registry_world import STORE, avro_record
+from tier import long_test
 
 PAY = {"type": "object", "properties": {"amount": {"type": "number"}, "count": {"type": "integer"}}, "required": ["amount"],
        "additionalProperties": False}
@@ -78,6 +79,7 @@ class EncodingChecks(RecordsWorld):
         self.assertIn(b"#/not: pattern", self.ok(*ENCODE, stdin=b'"b"').err)
         self.fails(1, "2 characters", *ENCODE, stdin=b'"bbb"')
 
+    @long_test
     def test_formats_large_integers_and_spaces_are_judged_rightly(self):
         large = 1234567890123456789
         for number, (schema, wrong, right) in enumerate((
@@ -89,6 +91,7 @@ class EncodingChecks(RecordsWorld):
                 self.ok("produce", "t", f"--encode=s{number}", stdin=json_lines([right]))
                 self.fails(1, "does not fit", "produce", "t", f"--encode=s{number}", stdin=json_lines([wrong]))
 
+    @long_test
     def test_a_cell_of_digits_is_refused_by_its_pattern(self):
         self.add_schema("t-value", {"properties": {"zip": {"type": "string", "pattern": r"^\d{5}$"}}}, extension="json")
         self.fails(1, "zip: .*does not match the pattern", *ENCODE, "-f", "csv", stdin=b"zip\n1234\n")
@@ -107,6 +110,7 @@ class EncodingChecks(RecordsWorld):
         self.assertEqual(self.decoded(), [row | dict.fromkeys(counts, 1) for row in rows + rows[::-1]])
         self.fails(1, "does not fit", *ENCODE, "-f", "csv", stdin=b"kind,code\ncard,seven\n")
 
+    @long_test
     def test_a_number_beyond_a_double_passes_as_a_string(self):
         self.add_schema("t-value", {"type": ["number", "string"]}, extension="json")
         self.fails(1, "does not fit", *ENCODE, stdin=b"1e999")
@@ -130,6 +134,7 @@ class EncodingChecks(RecordsWorld):
         self.fails(1, "ID: .*did you mean id", *ENCODE, "-f", "csv", stdin=b"ID\n5\n")
         self.ok(*ENCODE, "-f", "csv", stdin=b"id\n5\n")
 
+    @long_test
     def test_an_empty_cell_is_named_as_such(self):
         decimal = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
         self.add_schema("t-value", avro_record("Sale", id="long", amount=decimal))
@@ -140,4 +145,4 @@ class EncodingChecks(RecordsWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -4,6 +4,7 @@ import subprocess
 import unittest
 
 from registry_world import STORE, RegistryWorld, avro_record, framed
+from tier import long_test
 from world import BINARY, PATIENCE
 
 ORDER = avro_record("Order", amount="long")
@@ -80,6 +81,7 @@ class Import(RegistryWorld):
         self.assertEqual([self.ok("schema", "compatibility", name).out for name in "ab"], [b"NONE\n", b"FULL\n"])
         self.assertEqual(self.add_schema("new", '"long"'), 41)
 
+    @long_test
     def test_a_key_of_an_old_format_does_not_revive_a_deleted_schema(self):
         self.imported(version("a", 1, 1, ORDER, magic=0), version("a", 1, 1, ORDER, deleted=True),
                       version("b", 1, 1, ORDER, magic=0), tombstone("b", 1))
@@ -115,6 +117,7 @@ class Import(RegistryWorld):
         self.imported()
         self.assertEqual(self.versions()["a"], ([1], []))
 
+    @long_test
     def test_a_tombstone_alone_removes_an_imported_version_but_no_later_one(self):
         self.imported(version("a", 1, 1, ORDER), version("b", 1, 2, WIDER))
         self.add_schema("c", '"int"')
@@ -210,4 +213,4 @@ class Import(RegistryWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -5,6 +5,7 @@ import unittest
 from records_world import ORDER, RecordsWorld, Running, avro_string, json_lines, order, parse_lines
 from registry_world import STORE, avro_record, framed
 from secured_world import SecuredWorld
+from tier import long_test
 from world import BINARY
 
 
@@ -24,12 +25,14 @@ class Records(RecordsWorld):
 
 
 class Consume(Records):
+    @long_test
     def test_an_empty_cell_does_not_change_how_later_cells_are_read(self):
         answer = {"type": "enum", "name": "Answer", "symbols": ["TRUE", "FALSE"]}
         self.add_schema("orders-answers", avro_record("Row", n="int", e=["null", answer]))
         self.ok("produce", "orders", "-f", "csv", "--encode=orders-answers", stdin=b"n,e\n1,TRUE\n2,\n3,TRUE\n")
         self.assertEqual(self.consume().split(), ['{"n":1,"e":"TRUE"}', '{"n":2,"e":null}', '{"n":3,"e":"TRUE"}'])
 
+    @long_test
     def test_a_key_gets_the_type_of_its_json_schema(self):
         for kind, printed in (("string", '"123"'), ("integer", "123")):
             self.create(kind)
@@ -106,6 +109,7 @@ class Produce(Records):
             self.ok("produce", "--encode", "orders", "--encode-keys", *flags, stdin=text)
         self.assertEqual(self.stored("orders"), [self.record("Porto", 7)] * len(inputs))
 
+    @long_test
     def test_the_string_null_is_kept_in_a_key_field_and_draws_a_warning_elsewhere(self):
         optional = self.add_schema("orders-optional", ["null", "string"])
         produce = "produce", "orders", "--encode-keys=orders-optional"
@@ -172,6 +176,7 @@ class Produce(Records):
         self.fails(2, "--encode-keys needs keys", "produce", "orders", "--encode-keys")
         self.fails(2, "--registry has no effect", "produce", "orders", "--registry-ca", "ca.pem")
 
+    @long_test
     def test_a_guarded_topic_names_the_remedy(self):
         self.ok("schema", "require", "orders")
         line = b'{"id":1,"shop":"Porto"}\n'
@@ -205,4 +210,4 @@ class Rights(SecuredWorld, RecordsWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

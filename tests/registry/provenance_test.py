@@ -7,6 +7,7 @@ from import_test import lines, version
 from mirror_world import MirrorWorld
 from records_world import Running
 from registry_world import STORE, RegistryWorld, avro_record, framed
+from tier import long_test
 
 ORDER, PAYMENT = avro_record("Order", shop="long", quantity="long"), avro_record("Payment", account="long", cents="long")
 ORDERED, PAID = b'{"shop":7,"quantity":3}\n', b'{"account":7,"cents":3}\n'
@@ -85,6 +86,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.ok("schema", "trust", "orders")
         self.assertEqual(self.ok(*READ).out, ORDERED)
 
+    @long_test
     def test_ids_that_are_given_out_after_a_promotion_do_not_hold_for_the_copies(self):
         self.add_schema("names", '"string"', "-b", self.source.rpc)
         self.write_at_source(framed(2, DATA[5:]))
@@ -119,6 +121,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.move_by_backup("--no-cut")
         self.assert_refused()
 
+    @long_test
     def test_an_unknown_id_is_decoded_after_either_remedy(self):
         self.register_at_source()
         self.ok("produce", "orders", "--create", "-p", "0", stdin=DATA)
@@ -173,6 +176,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.assertEqual(self.ok(*READ, *other).out, ORDERED * 2)
         self.assert_refused()
 
+    @long_test
     def test_the_warning_also_comes_behind_foreign_records(self):
         self.register_at_source()
         self.write_at_source()
@@ -189,6 +193,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.ok("schema", "trust", "orders")
         self.assertNotIn(b"belongs", self.ok(*READ).err)
 
+    @long_test
     def test_an_id_that_the_topics_own_subject_lacks_draws_a_warning(self):
         self.add_schema("shop.Payment", PAYMENT)
         self.ok("produce", "orders", "--create", stdin=DATA)
@@ -219,6 +224,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.copy(also=[STORE])
         self.assertEqual(self.ok(*READ).out, ORDERED)
 
+    @long_test
     def test_the_advice_for_own_topics_beside_a_mirrored_store_ends_their_misreading(self):
         self.register_at_source()
         self.write_at_source()
@@ -229,6 +235,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.fails(1, "not in the registry", "consume", "payments", *READ[2:])
         self.assertEqual(self.ok(*READ, *self.source_registry()).out, ORDERED)
 
+    @long_test
     def test_schemas_that_the_source_gains_after_a_promotion_need_its_registry(self):
         self.add_schema("names", '"string"', "-b", self.source.rpc)
         self.at_source("produce", "first", "--create", stdin=b"x")
@@ -242,6 +249,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.assertNotIn("have changed", self.copy("--no-schemas"))
         self.assertEqual(self.ok(*READ, *self.source_registry()).out, ORDERED)
 
+    @long_test
     def test_a_restore_replaces_a_store_that_its_backup_contains(self):
         self.add_schema("names", '"string"', "-b", self.source.rpc)
         self.register_at_source()
@@ -253,6 +261,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.ok("restore", self.path("saved"))
         self.assertEqual(self.ok(*READ).out, ORDERED)
 
+    @long_test
     def test_schemas_that_a_backup_has_missed_decode_again_after_its_advice(self):
         self.add_schema("names", '"string"')
         self.ok("backup", self.path("saved"))
@@ -264,6 +273,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.ok("schema", "trust", "orders")
         self.assertEqual(self.ok(*READ).out, ORDERED)
 
+    @long_test
     def test_a_connector_that_is_refused_decodes_with_the_setting_that_it_names(self):
         self.register_at_source()
         self.ok("produce", "orders", "--create", "-p", "0", stdin=DATA)
@@ -278,4 +288,4 @@ class Provenance(MirrorWorld, RegistryWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -9,6 +9,7 @@ import unittest
 
 from records_world import ORDER, RecordsWorld, Running, order
 from registry_world import avro_record, framed
+from tier import long_test
 from world import PATIENCE
 
 LINE = b'{"id":1,"shop":"Porto"}\n'
@@ -108,6 +109,7 @@ class Mock(RecordsWorld):
         self.ok(*produce, stdin=LINE)
         self.assertEqual(self.stored("orders")[2:], [(b"c", framed(7, order(1)))])
 
+    @long_test
     def test_a_subject_without_rules_encodes_instead(self):
         self.serve()
         rules = {"ruleSet": {"domainRules": [{"name": "pii", "type": "ENCRYPT"}]}}
@@ -225,4 +227,4 @@ class Mock(RecordsWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

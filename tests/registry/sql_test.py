@@ -3,6 +3,7 @@ import unittest
 
 from records_world import ORDER, RecordsWorld, Running, avro_string, json_lines, order, parse_lines
 from registry_world import avro_record, framed
+from tier import long_test
 
 SALE = {"id": "long", "customer": "long", "amount": {"type": "bytes", "logicalType": "decimal", "precision": 22, "scale": 2},
         "at": {"type": "long", "logicalType": "timestamp-micros"}}
@@ -84,6 +85,7 @@ class Sql(RecordsWorld):
         preview.until(lambda: preview.out == b'a\tnull\na\t{"city":"Faro"}\nb\t{"city":"Beja"}\nb\tnull\n')
         self.assertEqual(preview.stop(), 0)
 
+    @long_test
     def test_streams_are_joined_and_encoded(self):
         self.prepare_orders()
         self.create("returns")
@@ -129,4 +131,4 @@ class Sql(RecordsWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

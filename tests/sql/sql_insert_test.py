@@ -18,6 +18,7 @@ class Insert(SqlWorld):
                          [("1", {"name": "Ana"}), ("1", None), ("2", {"name": "Bo"}), ("3", {"name": "Cy"}), ("3", None)])
         self.assertEqual(self.column("SELECT name FROM portuguese"), ["Bo"])
 
+    @long_test
     def test_a_row_that_is_skipped_as_bad_loses_its_result(self):
         self.table("t", [("a", {"n": 2}), ("a", {"n": 0}), ("b", {"n": 3})])
         self.insert("INSERT INTO out SELECT 6 / n::int AS x FROM t", "--on-bad-record", "dead-letter")
@@ -25,6 +26,7 @@ class Insert(SqlWorld):
         self.assertEqual(self.written("out"), [("a", {"x": 3}), ("a", None), ("b", {"x": 2})])
         self.assertEqual(self.written("sql-out.dead"), [("a", {"n": 0})])
 
+    @long_test
     def test_a_failed_expression_is_not_called_a_failure_to_decode(self):
         self.table("t", [("a", {"n": 0})])
         for topic, select in ("copy", "6 / n::int"), ("total", "sum(6 / n::int)"):
@@ -51,6 +53,7 @@ class Insert(SqlWorld):
             self.await_written(topic, 1)
             self.assertEqual("the result land differs from the GROUP BY key" in worker.log(), key == "land", worker.log())
 
+    @long_test
     def test_records_without_a_row_are_counted(self):
         self.stream("t", [{"id": 1}, {"id": None}, {"id": 2}])
         self.table("people", [("1", {"id": 1, "name": "Ana"})])
@@ -97,6 +100,7 @@ class Insert(SqlWorld):
         self.assertEqual(query.process.wait(PATIENCE), 0)
         self.assertIn("second", query.log())
 
+    @long_test
     def test_a_stream_behind_an_empty_table_sees_the_rows_of_its_transaction(self):
         self.stream("t", [{"id": 1}])
         self.ok("topic", "create", "people", "-c", "cleanup.policy=compact")

@@ -4,6 +4,7 @@ import unittest
 from decimal import Decimal
 
 from sql_world import SqlWorld
+from tier import is_short_tier, long_test
 
 ORDERS = b"id,amount,note,paid\n1,5,,t\n2,,7,\n3,200,gift,f\n"
 
@@ -42,6 +43,7 @@ class EmptyCells(SqlWorld):
         self.assertEqual(self.column("SELECT count(n) FROM rows"), [1])
         self.assertEqual(self.column("SELECT count(*) FROM rows a JOIN rows b USING (n)"), [1])
 
+    @long_test
     def test_a_search_for_empty_text_finds_it_however_it_is_written(self):
         self.load()
         for condition in ("length(amount) = 0", "length(trim(amount)) < 1", "NOT length(amount) > 0", r"amount ~ '^\s*$'",
@@ -58,6 +60,7 @@ class EmptyCells(SqlWorld):
             ended = self.ok("sql", "--output", "csv", "SELECT id FROM t WHERE amount !~ '^[0-9]+$'" + rest)
             self.assertEqual((ended.out.decode().split()[1:], b"find it with IS NULL" in ended.err), (expected, warns))
 
+    @long_test
     def test_a_search_that_keeps_them_among_numbers_warns_and_both_remedies_work(self):
         self.load()
         for test, count, warns in ("length(amount) = 0", 3, True), ("amount IS NULL", 2, False), ("trim(amount) = ''", 3, False):
@@ -132,6 +135,7 @@ class Spellings(SqlWorld):
             self.assertEqual(ended.out.decode().split()[1:], expected)
             self.assertRegex(ended.err.decode(), warning or r"\A(?s:(?!warning).)*\Z")
 
+    @long_test
     def test_the_alternatives_of_a_choice_are_judged_together(self):
         self.stream("v", [{"ver": each, "n": n} for each, n in (("1.0", "1"), ("1.0", "1"), (None, None), ("2.0.1", "2"))])
         for choice in "coalesce(ver, '1.0')", "CASE WHEN ver IS NULL THEN '1.0' ELSE ver END":
@@ -145,6 +149,7 @@ class Spellings(SqlWorld):
         self.check("count(DISTINCT coalesce(sale, price)) FROM s", ["2"], "sale are matched as text")
         self.check("count(DISTINCT coalesce(sale::text, price)) FROM s", ["2"], r"\A(?s:(?!matched as text).)*\Z")
 
+    @long_test
     def test_members_that_are_compared_are_judged_together(self):
         for topic, codes in ("rooms", "1.10 1.11 2.10"), ("short", "1.1 2.1"), ("o", "1.1 1.10"), ("c", "1.1 1.10 2.0.1"):
             self.table(topic, [(each, {"v": each}) for each in codes.split()])
@@ -155,6 +160,7 @@ class Spellings(SqlWorld):
         for join in "o JOIN c ON o.v = c.v", "c JOIN o USING (v)":
             self.check(f"o.v, c.v AS w FROM {join} ORDER BY o.v::text", ["1.1,1.1", "1.10,1.10"], "matched as text")
 
+    @long_test
     def test_text_that_only_looks_like_its_constant_or_sorts_wrongly_draws_a_warning(self):
         self.stream("p", [{"day": "2026-01-05", "span": span, "t": t, "code": "ab   "}
                           for span, t in (("10 days", "09:30:00"), ("2 days", "10:00:00"))])
@@ -179,9 +185,11 @@ class Spellings(SqlWorld):
         self.table("b", [("1", {"v": "1.10"})])
         self.await_log(self.insert("INSERT INTO out SELECT a.v FROM a JOIN b ON a.v = b.v"), "not all such text is a number")
 
+    @long_test
     def test_times_without_a_zone_draw_the_notice(self):
         self.check("count(DISTINCT at) FROM t", ["2"], "read as UTC")
 
+    @long_test
     def test_a_continuous_query_groups_the_spellings_of_a_time_together(self):
         for topic, key, count in ("plain", "at", 3), ("times", "at::timestamptz", 3), ("texts", "at::text", 4):
             worker = self.insert(f"INSERT INTO {topic} SELECT count(*) FROM t GROUP BY {key}")
@@ -211,7 +219,8 @@ class Names(SqlWorld):
         self.stream("t", [{"id": 1}] * 1500)
         self.put("t", [('{"shopId":1}', {"status": 1, "amount": 5, "deviceInfo": {"osName": "x"}, "items": [{"qty": 1}], "line1": "a",
                                          "Größe": 1, "at": "2026-01-05"})])
-        for slip in ("Status", "amont", "amuont", "deviceInfo.osname", "deviceinfo.os_name", "items[0].qyt", "_key.shop_id", "GRÖßE"):
+        slips = ("Status", "amont", "amuont", "deviceInfo.osname", "deviceinfo.os_name", "items[0].qyt", "_key.shop_id", "GRÖßE")
+        for slip in ("Status", "items[0].qyt") if is_short_tier else slips:
             with self.subTest(slip):
                 ended = self.fails(1, "no record of t has the member", "sql", f"SELECT count({slip}) FROM t")
                 right = re.search(r"try: write (\S+);", ended.err.decode())[1]
@@ -222,6 +231,7 @@ class Names(SqlWorld):
             self.assertIn(b"is NULL so far", self.ok("sql", f"SELECT count({absent}) FROM t").err)
         self.fails(1, "write at;", "sql", "SELECT count(*) FROM t WHERE amount > 0 GROUP BY tumble(At, '1 day')")
 
+    @long_test
     def test_advice_quotes_keywords_and_uses_aliases(self):
         self.stream("t", [{"id": 1, "order": {"end": 2}, "user": 3}])
         self.table("group", [("1", {"id": 1})])
@@ -235,6 +245,7 @@ class Names(SqlWorld):
                 right = re.search(advice, self.fails(status, advice, "sql", statement.format(wrong)).err.decode())[1]
                 self.assertEqual(self.column(statement.format(right)), expected)
 
+    @long_test
     def test_a_limit_neither_hides_a_slip_nor_invents_one(self):
         self.stream("t", [{"userId": 1}, {"userid": 2}])
         self.assertEqual(self.column("SELECT userid FROM t LIMIT 1"), [None])
@@ -271,4 +282,4 @@ class Names(SqlWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

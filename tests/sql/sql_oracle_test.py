@@ -9,10 +9,10 @@ from csv_statements import COLUMNS, CsvGenerator, make_csv
 from rows import as_record, make_rows, rows_of
 from sql_world import SqlWorld, parse
 from statements import SCHEMA, Generator, quoted
-from tier import long_test
+from tier import is_short_tier, long_test
 from world import BINARY, PATIENCE, Ended
 
-COUNT = int(os.environ.get("PESSOA_STATEMENTS", "400"))
+COUNT = int(os.environ.get("PESSOA_STATEMENTS", "200" if is_short_tier else "400"))
 SEED = int(os.environ.get("PESSOA_SEED", "1"))
 CLASSES = [r"\w+", r"\W+", r"\S+", r"\s(.)", r"[\w.-]+$", r"[-\w]+$", r"[\W_]+", r"[^\W\d]+", r"[]\w]+\\", r"\\w", r"\[?\w{3,64}",
            r"(?i)é\w+", "[^[:alpha:]]+", *(f"[[:{name}:]]+" for name in "alpha alnum upper lower punct space word graph print".split())]
@@ -138,7 +138,7 @@ class AgainstPostgres(SqlWorld):
         self.assertLessEqual(self.compare_generated(server, [generator.statement() for _ in range(count)]), count / 20)
 
     def test_csv_files_with_empty_cells(self):
-        self.compare_csv_files(200)
+        self.compare_csv_files(100 if is_short_tier else 200)
 
     @long_test
     def test_1000_statements_over_csv_files(self):

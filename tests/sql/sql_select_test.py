@@ -10,6 +10,7 @@ from decimal import Decimal
 from pathlib import Path
 
 from sql_world import SqlWorld
+from tier import long_test
 from world import BINARY, PATIENCE
 
 ORDERS = [{"id": 1, "shop": "Porto", "amount": "121.50", "at": "2026-01-05T10:00:05Z", "items": [{"Sku": "a"}], "my-name": 1},
@@ -54,6 +55,7 @@ REFUSED = [
 
 
 class Select(SqlWorld):
+    @long_test
     def test_a_number_and_its_text_with_zeros_draw_a_warning_as_keys_beside_other_text(self):
         self.stream("t", [{"n": 7.5}, {"n": "7.50"}, {"n": "other"}])
         for rest, warns in (("count(*) FROM t GROUP BY n", True), ("DISTINCT n FROM t", True), ("count(DISTINCT n) FROM t", True),
@@ -189,6 +191,7 @@ class Select(SqlWorld):
         self.assertEqual(self.column("SELECT id FROM orders WHERE 'Q' > shop AND amount < 'a' AND at::text > '2026-01' AND amount > ''"),
                          [1])
 
+    @long_test
     def test_group_by_prefers_a_member_to_the_name_of_a_result(self):
         self.stream("gh.repo", [{"name": name, "repo": {"name": "a"}} for name in ("x", "X")])
         for statement in ("SELECT count(*), repo.name FROM gh.repo e GROUP BY repo.name, name",
@@ -290,4 +293,4 @@ class Select(SqlWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

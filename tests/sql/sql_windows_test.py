@@ -7,6 +7,7 @@ from datetime import datetime, timedelta, timezone
 from zoneinfo import ZoneInfo
 
 from sql_world import SqlWorld
+from tier import is_short_tier, long_test
 from world import BINARY, PATIENCE
 
 BERLIN = ("--time-zone", "Europe/Berlin")
@@ -24,7 +25,7 @@ class Days(SqlWorld):
         times = [datetime(2025, *day, tzinfo=timezone.utc) + timedelta(minutes=30 * i)
                  for day in ((3, 7), (3, 28), (10, 24), (10, 31)) for i in range(200)]
         self.stream("t", [{"at": each.isoformat()} for each in times])
-        for name in ("Europe/Berlin", "America/Havana", "Asia/Kolkata"):
+        for name in ("America/Havana",) if is_short_tier else ("Europe/Berlin", "America/Havana", "Asia/Kolkata"):
             for size in (1, 3):
                 def midnight(day, shift):
                     return int(datetime.fromordinal(day + shift).replace(tzinfo=ZoneInfo(name)).timestamp())
@@ -72,6 +73,7 @@ class Days(SqlWorld):
             self.assertEqual("keeps its windows" in worker.log(), topic == "old")
             self.assertNotIn("another statement", worker.log())
 
+    @long_test
     def test_a_running_application_keeps_its_windows(self):
         self.stream("t", SALES[:3])
         for name, zone in (("old", ()), ("new", BERLIN)):
@@ -150,4 +152,4 @@ class Lateness(SqlWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)
