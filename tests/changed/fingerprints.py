@@ -23,14 +23,14 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "tests/tidy"))
 
+from readers import Reader  # noqa: E402
 from selection import Change, Project, Test, is_below, list_tests  # noqa: E402
-from tree import Tree  # noqa: E402
+from tree import File, Tree  # noqa: E402
 
 # ctest lists these too, but they do not change what a test does.
 SCHEDULING = {"COST", "PROCESSORS", "RUN_SERIAL", "RESOURCE_LOCK", "LABELS"}
 
 
-@functools.cache
 def hash_of(path: str) -> str:
     if not os.path.isfile(path):
         return "missing"
@@ -38,28 +38,40 @@ def hash_of(path: str) -> str:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
+def opens(reader: Reader, file: File) -> bool:
+    """Narrower than may_read(), which would make most results depend on the manual and on files that are named by common words."""
+    name = os.path.basename(file.path)
+    if file.is_code and not file.path.startswith(("tests/", "examples/")):  # it counts as part of a program
+        return False
+    if file.suffix == ".md" and name not in reader.names and ".md" not in reader.suffixes:
+        return False
+    if not file.suffix and os.path.dirname(file.path) not in ("", "scripts", os.path.dirname(reader.path)):
+        return reader.names_its_folder(file.path)
+    return reader.may_read(file.path)
+
+
 class Inputs:
     """A program counts by its bytes, so a change of its sources that leaves it as it was changes no hash."""
 
     def __init__(self, project: Project) -> None:
         self.project, self.root, self.build = project, project.tree.root, project.build
-        self.outputs = {path for path, rule in project.graph.rules.items() if rule != "phony" and "/CMakeFiles/" not in path}
+        self.outputs = {path for path, rule in project.graph.rules.items()
+                        if rule not in ("phony", "CLEAN", "HELP") and "/CMakeFiles/" not in path and not path.endswith(".a")}
         self.scripts = {project.absolute(reader.path): reader for reader in project.readers if reader.path.endswith(".py")}
         self.modules: dict[str, set[str]] = defaultdict(set)
         for path in self.scripts:
             self.modules[Path(path).stem].add(path)
+        self.hash_of = functools.cache(hash_of)
         self.opened = functools.cache(self.files_opened_by)
 
     def files_opened_by(self, script: str) -> set[str]:
         reader = self.scripts[script]
-        # A test that names a C++ file of the product runs it as part of a program, which counts by itself.
-        named = {self.project.absolute(file.path) for file in self.project.tree.files
-                 if reader.may_read(file.path) and (not file.is_code or file.path.startswith(("tests/", "examples/")))}
+        named = {self.project.absolute(file.path) for file in self.project.tree.files if opens(reader, file)}
         return named.union(*(self.modules[name] for name in reader.modules))
 
     def built_files(self, path: str) -> set[str]:
         if path == self.build:
-            beside = {each for each in self.outputs if os.path.dirname(each) == path and not each.endswith(".a")}
+            beside = {each for each in self.outputs if os.path.dirname(each) == path}
             return beside | {f"{path}/client.capnp"} | self.built_files(f"{path}/python/package")
         if path == f"{self.build}/python/package":  # CMake links the modules into it
             modules = {str(each) for each in Path(path, "pessoa").glob("*") if each.is_symlink()}
@@ -94,7 +106,8 @@ class Inputs:
         return sorted(os.path.relpath(path, self.build) for path in files & self.outputs)
 
     def fingerprint(self, definition: str, files: set[str]) -> str:
-        lines = [definition.replace(self.root, ""), *(f"{os.path.relpath(path, self.root)} {hash_of(path)}" for path in sorted(files))]
+        lines = [definition.replace(self.root, "")]
+        lines += [f"{os.path.relpath(path, self.root)} {self.hash_of(path)}" for path in sorted(files)]
         return hashlib.sha256("\n".join(lines).encode()).hexdigest()
 
 

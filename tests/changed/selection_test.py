@@ -1,11 +1,15 @@
 """The choice of tests, on this project's own build. usage: selection_test.py BUILD"""
+import os
 import sys
+import tempfile
 import unittest
+from dataclasses import replace
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/tidy"))
 
+from fingerprints import Inputs, definition_of  # noqa: E402
 from selection import Change, Project, list_tests  # noqa: E402
 from tree import Tree  # noqa: E402
 
@@ -16,6 +20,7 @@ class Selection(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.project = Project(Tree(str(ROOT)), BUILD)
+        cls.inputs = Inputs(cls.project)
         cls.all_tests = list_tests(BUILD, [])
         cls.tests = {test.name: test for test in cls.all_tests}
 
@@ -72,6 +77,32 @@ class Selection(unittest.TestCase):
                 change = Change(self.project, [path], self.all_tests)
                 self.assertTrue(all(map(change.affects, self.all_tests)))
                 self.assertEqual(change.targets([]), ["short_tier"])
+
+    def used_by(self, name):
+        files = self.inputs.of_test(self.tests[name], Change(self.project, [], self.all_tests))
+        return {os.path.relpath(path, BUILD if path.startswith(BUILD + "/") else ROOT) for path in files}
+
+    def test_a_fingerprint_has_the_programs_and_scripts_of_its_test_and_no_others(self):
+        used = self.used_by("chaos: upgrade")
+        self.assertLessEqual({"tests/programs/pessoa/pessoa", "tests/chaos/upgrade_test.py", "tests/chaos/cluster.py",
+                              "scripts/build-release"}, used)
+        unused = ("pessoa-connect", "pessoa-sim", ".cpp", "sql_select_test.py", "hacking.md", "lint.py")
+        self.assertEqual([path for path in used if path.endswith(unused)], [])
+        used = self.used_by("chaos: shop")
+        self.assertLessEqual({"pessoa-connect", "python/package/pessoa/aio.py", "examples/shop/pipeline.py"}, used)
+        self.assertNotIn("clean", used)  # a target of Ninja beside the programs
+        self.assertNotIn("docs/queues.md", self.used_by("interop.kcat"))
+        self.assertIn("docs/queues.md", self.used_by("system.manual"))
+
+    def test_a_fingerprint_changes_with_a_file_and_with_the_definition(self):
+        inputs, test = Inputs(self.project), self.tests["system.topic"]
+        with tempfile.NamedTemporaryFile() as file:
+            before = inputs.fingerprint(definition_of(test), {file.name})
+            self.assertEqual(inputs.fingerprint(definition_of(test), {file.name}), before)
+            self.assertNotEqual(inputs.fingerprint(definition_of(replace(test, command=[*test.command, "-k"])), {file.name}), before)
+            file.write(b"changed")
+            file.flush()
+            self.assertNotEqual(Inputs(self.project).fingerprint(definition_of(test), {file.name}), before)
 
 
 if __name__ == "__main__":

@@ -30,14 +30,14 @@ native = unittest.skipIf(FOREIGN, "only a node of ours can show it")
 
 
 def log_lines():
-    """Real text whose lines end in carriage returns, as [bytes]; without shared data, made from this project's documents."""
+    """Real text whose lines end in carriage returns, as [bytes]; without shared data, made from the sources of these tests."""
     folder = os.path.join(ROOT, "..", "shared", "data", "logs")
     if os.path.isdir(folder):
         texts = [os.path.join(folder, name) for name in sorted(os.listdir(folder)) if name.endswith(".log")]
         end = b""
     else:
-        folder = os.path.join(ROOT, "docs")
-        texts = [os.path.join(folder, name) for name in sorted(os.listdir(folder)) if name.endswith(".md")]
+        folder = os.path.dirname(os.path.abspath(__file__))
+        texts = [os.path.join(folder, name) for name in sorted(os.listdir(folder)) if name.endswith(".py")]
         end = b"\r"
     lines = []
     for path in texts:
