@@ -117,6 +117,9 @@ foreach(folder ${releases})
     if(EXISTS ${sources}/shop) # its SQL files, connectors' files, schema and queue worker together
       released_test(shop STARTS pessoa-streams pessoa-connect ENVIRONMENT ${plugins}
         COMMAND ${pytest} ${tests}/python/python_shop_test.py::test_results_are_exact_and_wrong_ones_are_found)
+      if(release STREQUAL "17c1c2f") # the shop of the next release has all its parts
+        pessoa_long_tests(released.${release}.shop)
+      endif()
     endif()
   endif()
 
