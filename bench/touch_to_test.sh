@@ -8,7 +8,8 @@ usage() {
 usage: bench/touch_to_test.sh [--preset P] [--rounds N]
 Brings build/P (dev) up to date, then touches one file of protocol/ and one of actors/ in turn, N times (3), and prints the
 seconds until the tests of that folder have passed: building, running, together. The last line has the medians. Exit
-status 1 when a test fails or a median is above what is allowed.
+status 1 when a test fails or a median is above what is allowed. The limits are those of a tree without unity batches:
+cmake --preset dev -DPESSOA_UNITY=OFF.
 T
 }
 preset=dev rounds=3
