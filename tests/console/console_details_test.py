@@ -7,6 +7,7 @@ from urllib.parse import quote, urlencode
 from browser import Browser
 from console_world import ConsoleWorld
 from record_history import write_transaction
+from tier import long_test
 
 LONG_ID = "billing-" + "0123456789abcdef" * 8
 
@@ -58,6 +59,7 @@ class Details(ConsoleWorld):
         self.browser.wait(lambda: self.browser.figure("Records") == "≤ 2,005", "the upper bound")
         self.browser.see("at most; counted by offsets", ".stat")
 
+    @long_test
     def test_csv_is_imported_by_its_content_type(self):
         self.ok("topic", "create", "t")
         for route in "topics/t/records", "topics/t/records?format=csv":
@@ -89,6 +91,7 @@ class Details(ConsoleWorld):
                             ("delimiter=,", b"{}"), ("numbers=true", b"{}"), ("format=json", b"a,b\n1,2\n")):
             self.refused(self.api.request("POST", "topics/orders/records?" + query, body), 400, "^(?!.*( -f |--[a-z]))")
 
+    @long_test
     def test_a_time_is_read_as_the_page_shows_it(self):
         self.browser.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Asia/Tokyo"})
         self.ok("topic", "create", "payments", "-c", "retention.ms=-1")
@@ -110,6 +113,7 @@ class Details(ConsoleWorld):
         self.assertEqual(self.browser.script("return getComputedStyle(document.querySelector('.notice.bad strong'), '::first-letter')"
                                              ".textTransform"), "none")
 
+    @long_test
     def test_a_search_finds_every_spelling_of_a_text(self):
         spellings = {"Zürich": [r"Z\u00fcrich", r"Z\u00FCrich", r"\u005a\u00fcrich"], "/shop/pay": [r"\/shop\/pay"], "a&b": [r"a\u0026b"],
                      "1+1": [r"1\u002B1"], "😀€": [r"\ud83d\uDE00\u20ac"], 'say "hi"': [r"say \"hi\""], r"C:\new": [r"C:\\new"]}
@@ -178,4 +182,4 @@ class Details(ConsoleWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -6,6 +6,7 @@ from browser import Browser
 from console_api_test import assert_documented
 from console_login_test import basic
 from console_world import Console, ConsoleWorld
+from tier import long_test
 
 LOAD = "topics/console-sample-load"
 
@@ -97,6 +98,7 @@ class Failover(ConsoleWorld):
         self.assertEqual(api.call("POST", "dev/nodes/1/kill", None, ana)["nodes"][0]["state"], "down")
         self.assertEqual(api.call("POST", "dev/nodes/1/start", None, ana)["nodes"][0]["state"], "up")
 
+    @long_test
     def test_a_node_is_cut_off_and_healed(self):
         api = self.dev_up("3", "--faults")
         self.ok("cluster", "health", "-e")
@@ -114,4 +116,4 @@ class Failover(ConsoleWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

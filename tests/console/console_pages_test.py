@@ -10,6 +10,7 @@ from selenium.webdriver.common.keys import Keys
 
 from browser import Browser
 from console_world import MARKUP, ConsoleWorld
+from tier import is_short_tier
 
 PAGES = ["overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/consumers", "topics/orders/settings",
          "groups", "groups/billing", "queues", "queues/mail", "query", "transactions", "streams", "connectors", "failover", "actors",
@@ -171,7 +172,7 @@ class Pages(ConsoleWorld):
         self.ok("queue", "create", "mail", "--from", "orders")
         self.ok("cluster", "health", "-e")
         self.browser.resize(380, 700)
-        for route in PAGES:
+        for route in ("topics/orders", "groups/billing", "failover", "moves", "access") if is_short_tier else PAGES:
             self.browser.visit(route)
             self.browser.wait(lambda: not self.browser.find_all(".notice.bad"), route + " without an error")
             self.assertLessEqual(self.browser.script("return document.documentElement.scrollWidth"), 380, route)

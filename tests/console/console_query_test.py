@@ -9,6 +9,7 @@ from urllib.parse import urlencode
 
 from browser import Browser
 from console_world import MARKUP, ConsoleWorld
+from tier import long_test
 
 EXACT = '{"id":9223372036854775807123,"price":1.10,"tags":[9007199254740993]}'
 
@@ -154,6 +155,7 @@ class Queries(ConsoleWorld):
         for policy, lines in ("skip", 1), ("report", 3):
             self.assertEqual(len(self.search("faulty", where="n > 1", format="jsonl", onBadRecord=policy).body.splitlines()), lines)
 
+    @long_test
     def test_the_record_browser_has_a_condition(self):
         self.write_faulty_records()
         browser = Browser(self, self.api.url)
@@ -205,4 +207,4 @@ class Queries(ConsoleWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

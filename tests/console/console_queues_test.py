@@ -8,6 +8,7 @@ from console_world import MARKUP, ConsoleWorld
 from queue_client import ACCEPT, REJECT, RELEASE
 from queue_world import QueueWorld
 from secured_world import SecuredWorld
+from tier import long_test
 
 
 class Queues(ConsoleWorld, QueueWorld):
@@ -59,6 +60,7 @@ class Queues(ConsoleWorld, QueueWorld):
         self.until(lambda: self.api.request("DELETE", "queues/mail").status == 200, "the deletion")
         self.assertEqual(self.api.get("queues"), {"queues": []})
 
+    @long_test
     def test_a_retry_without_room_ends_and_counts_the_letters_that_are_left(self):
         self.create_queue(locks=2)
         self.submit(3)
@@ -129,6 +131,7 @@ class Queues(ConsoleWorld, QueueWorld):
         browser.click("Retry")
         browser.wait(lambda: [row.text.split()[0] for row in browser.find_all(".dead-jobs tbody tr")] == ["0", "2"], "the other jobs")
 
+    @long_test
     def test_a_name_stays_text_and_its_queue_can_be_deleted(self):
         self.configure(MARKUP, share_order="key")
         browser = Browser(self, self.api.url)
@@ -161,4 +164,4 @@ class QueueRights(ConsoleWorld, SecuredWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -84,10 +84,12 @@ class Open(SchemaWorld):
         undecoded = self.api.request("GET", RECORDS + "format=jsonl&decode=true&onBadRecord=report").body
         self.refused(self.api.request("POST", "topics/plain/records", undecoded), 400, "could not decode this record")
 
+    @long_test
     def test_a_decoded_table_has_string_keys_without_quotes(self):
         table = self.api.request("GET", RECORDS + "format=csv&decode=keys&offset=0:1").body
         self.assertEqual(table.splitlines()[1].split(b",")[3], b"a")
 
+    @long_test
     def test_an_import_warns_of_the_string_null_and_of_empty_cells(self):
         self.add_schema("orders-optional", ["null", "string"])
         route = RECORDS + "encodeKeys=orders-optional"
@@ -142,6 +144,7 @@ class Open(SchemaWorld):
         self.assertIn("literalTimes=true", str(self.api.request("POST", route, body).json()))
         self.api.call("POST", route + "&literalTimes=true", body)
 
+    @long_test
     def test_a_posted_record_keeps_its_json_types(self):
         text, anything = self.add_schema("text", {"type": "string"}, "--type", "json"), self.add_schema("any", {}, "--type", "json")
         self.api.call("POST", RECORDS + "encode=any&encodeKeys=text", [{"key": "42", "value": 42}])

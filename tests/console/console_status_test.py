@@ -249,6 +249,7 @@ class Troubles(StatusWorld):
 
 
 class Reports(StatusWorld):
+    @long_test
     def test_a_thousand_groups_fit_a_screen_and_a_report_that_is_late_is_not_ok(self):
         node = self.start()
         self.write("orders", ["a", "b"])

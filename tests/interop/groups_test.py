@@ -9,6 +9,7 @@ import time
 import unittest
 
 from broker import FOREIGN, HERE, PATIENCE, Broker, native
+from tier import long_test
 from world import BINARY, World
 
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "chaos"))
@@ -125,12 +126,15 @@ class Groups(Sharing):
         self.until_all_is_seen()
         return topic, members
 
+    @long_test
     def test_two_kcat_share_a_topic_and_one_takes_over(self):
         self.share_and_take_over("kcat", "kcat")
 
+    @long_test
     def test_two_of_kafka_python(self):
         self.share_and_take_over("kafka-python", "kafka-python")
 
+    @long_test
     def test_two_of_confluent(self):
         self.share_and_take_over("confluent", "confluent")
 
@@ -155,6 +159,7 @@ class Groups(Sharing):
                 self.until_all_is_seen()
                 self.assertEqual(len(second.seen), 10, second.seen[:20])
 
+    @long_test
     @native
     def test_members_and_offsets_outlive_the_node(self):
         topic = self.topic("lasting", 4)

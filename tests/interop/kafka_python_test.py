@@ -7,6 +7,7 @@ from kafka.errors import (InvalidPartitionsError, InvalidReplicationFactorError,
                           TopicAlreadyExistsError, UnknownTopicOrPartitionError)
 
 from broker import CODECS, FOREIGN, PATIENCE, Broker, native
+from tier import long_test
 
 LINES = [b"%d a line that compresses well and ends in a carriage return\r" % i for i in range(2000)]
 
@@ -61,6 +62,7 @@ class KafkaPython(Broker):
                     self.assertEqual([(r.offset, r.timestamp, r.key, r.value, r.headers) for r in self.native_read(topic)],
                                      [(r.offset, r.timestamp, r.key, r.value, r.headers) for r in read])
 
+    @long_test
     @native
     def test_every_codec_of_the_native_client_is_read(self):
         for codec in CODECS:
@@ -80,6 +82,7 @@ class KafkaPython(Broker):
         producer.flush(PATIENCE)
         self.assertEqual([(r.key, r.value) for r in self.rest(self.consumer(topic))], wild)
 
+    @long_test
     def test_every_level_of_acknowledgement_delivers(self):
         topic = self.topic("acks")
         for acks in (1, "all", 0):
@@ -92,6 +95,7 @@ class KafkaPython(Broker):
             read += self.rest(consumer)
         self.assertEqual([r.value for r in read], LINES[:100] * 3)
 
+    @long_test
     def test_reading_by_offset_and_by_time(self):
         topic = self.topic("where", 2)
         producer = self.producer()
@@ -141,6 +145,7 @@ class KafkaPython(Broker):
             admin.delete_topics([name])
         self.assertNotIn(name, admin.list_topics())
 
+    @long_test
     def test_settings_and_partitions_of_a_topic_are_changed(self):
         admin, name = self.admin(), self.topic("changed")
 
@@ -159,6 +164,7 @@ class KafkaPython(Broker):
         with self.assertRaises(InvalidPartitionsError):
             admin.create_partitions({name: NewPartitions(2)})
 
+    @long_test
     def test_a_batch_above_the_limit_is_refused_and_the_next_one_passes(self):
         topic = self.topic("large")
         producer = self.producer(max_request_size=10 << 20)

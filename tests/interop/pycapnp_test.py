@@ -10,6 +10,7 @@ import time
 import unittest
 
 from broker import CODECS, PATIENCE, ROOT, World
+from tier import long_test
 
 LIBRARY = os.path.join(ROOT, "third_party", "python")  # of scripts/setup
 sys.path.insert(0, LIBRARY)
@@ -183,6 +184,7 @@ class Rpc(World):
                 position = page.next
             self.assertEqual(read, list(enumerate(lines * len(CODECS))))
 
+    @long_test
     @with_event_loop
     async def test_groups_are_administered_through_every_node(self):
         self.ok("topic", "create", "t", "-p", "1")

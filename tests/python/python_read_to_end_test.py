@@ -221,6 +221,8 @@ READERS = {
 if is_short_tier:
     del READERS["until_end_aio"]  # it shares nearly all its code with the blocking call
 each_reader = pytest.mark.parametrize("reader", READERS.values(), ids=READERS)
+SOME_READERS = ["consume", "select_table", "console_page", "until_end"] if is_short_tier else list(READERS)
+some_readers = pytest.mark.parametrize("reader", [READERS[name] for name in SOME_READERS], ids=SOME_READERS)
 
 
 @pytest.fixture(scope="module")
@@ -280,7 +282,7 @@ def check_whole(outcome, numbers):
     assert not re.search(r"transaction|omitted|offset", outcome.said)
 
 
-@each_reader
+@some_readers
 def test_markers_and_aborted_records_at_the_end(scene, reader, topic, until):
     with scene.cluster.producer(transactional_id=topic) as producer:
         with pytest.raises(KeyError), producer.transaction():
@@ -343,7 +345,7 @@ def test_compaction_that_replaces_unread_records(scene, reader, topic, until):
     check_whole(outcome, [*range(300), *range(350, COUNT), *(range(1300, 1350) if has_successors else [])])
 
 
-@each_reader
+@some_readers
 def test_records_that_arrive_meanwhile(scene, reader, topic):
     outcome = read_around(scene, reader, topic, lambda: scene.write(topic, range(COUNT, COUNT + 50)))
     check_whole(outcome, range(COUNT + 50 if reader.read is console_page and outcome.count > COUNT else COUNT))
@@ -422,7 +424,7 @@ def test_the_consoles_tail_says_how_many_offsets_it_lost(scene, topic):
 
 # -- Readers that show no records, but a conclusion from them ---
 
-EVENTS = ["markers", "open_transaction", "retention", "compaction", "arrival"]
+EVENTS = ["markers", "open_transaction", "retention", "compaction", *([] if is_short_tier else ["arrival"])]
 each_event = pytest.mark.parametrize("event", EVENTS)
 WATCHED = 320  # retention deletes this record before it is read, and compaction replaces it by 1320
 

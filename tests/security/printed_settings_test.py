@@ -6,6 +6,7 @@ from pathlib import Path
 
 from kafka_wire import Connection
 from secured_world import SecuredWorld
+from tier import long_test
 from world import PATIENCE
 
 CREDENTIALS = [("joão", "pássaro-€-😀"), ("a=b,c", "=a,b:c;"), ('"quoted"', '"a" \'b\''), ("'single'", "'single'"),
@@ -45,6 +46,7 @@ class PrintedSettings(SecuredWorld):
                 ended = self.kcat("-F", settings, "-L")
                 self.assertEqual(ended.returncode, 0, ended.stderr)
 
+    @long_test
     @unittest.skipUnless(shutil.which("javac"), "needs a JDK")
     def test_java_reads_what_logs_in(self):
         created = self.create_users("java")

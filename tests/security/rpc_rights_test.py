@@ -4,6 +4,7 @@ import os
 import struct
 import subprocess
 import sys
+import time
 import unittest
 from pathlib import Path
 
@@ -114,13 +115,21 @@ class RpcRights(SecuredWorld):
         self.assertEqual(answer.error.message, "")
         return answer.session
 
-    def grant(self, wanted):
+    async def grant(self, wanted):
         for verb, rights in (("remove", self.granted - wanted), ("add", wanted - self.granted)):
             for operation, resource in map(str.split, rights):
                 self.ok("acl", verb, "app", operation, *RESOURCES[resource])
         self.granted = wanted
-        rules = self.ok("acl", "list").out
-        self.await_everywhere(lambda node: self.ok("acl", "list", "-b", node.rpc).out == rules)
+        rules, deadline = await self.rules_at(self.admins[0]), time.monotonic() + PATIENCE
+        for admin in self.admins[1:]:
+            while await self.rules_at(admin) != rules:
+                self.assertLess(time.monotonic(), deadline)
+                await asyncio.sleep(0.01)
+
+    async def rules_at(self, admin):
+        answer = await admin.access()
+        self.assertEqual(answer.error.message, "")
+        return [rule.to_dict() for rule in answer.all.added]
 
     def test_every_call_has_its_rights(self):
         for interface, rows in ROWS.items():
@@ -135,6 +144,7 @@ class RpcRights(SecuredWorld):
         async def check():
             root = await self.session(self.nodes[0], "root")
             topic = (await root.metadata({"topics": ["orders"]})).metadata.topics[0].id.to_dict()
+            self.admins = [(await (await self.session(node, "root")).admin()).admin for node in self.nodes]
             sessions = [await self.session(node, "app", relayed=True) for node in self.nodes]
 
             async def capability(session, interface):
@@ -154,15 +164,15 @@ class RpcRights(SecuredWorld):
                         for answer in answers]
 
             for interface, rows in ROWS.items():
-                self.grant({"read G", "describe T"})
+                await self.grant({"read G", "describe T"})
                 targets = [await capability(session, interface) for session in sessions]
                 for method, row in rows.items():
                     rights = {right for right in row.split(", ") if right}
                     with self.subTest(call=f"{interface}.{method}"):
                         for missing in rights:
-                            self.grant(rights - {missing})
+                            await self.grant(rights - {missing})
                             self.assertEqual(await denied(targets, method), [True] * 3, missing)
-                        self.grant(rights)
+                        await self.grant(rights)
                         self.assertEqual(await denied(targets, method), [False] * 3)
 
         self.run_async(check)

@@ -11,6 +11,7 @@ import confluent_kafka
 import kafka
 from kafka_wire import Connection
 from secured_world import SecuredWorld
+from tier import is_short_tier
 from world import BINARY, PATIENCE
 
 MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN")
@@ -38,7 +39,7 @@ class SecuredLogin(SecuredWorld):
         logins = [{"security.protocol": "SASL_SSL", "sasl.mechanism": name, "sasl.username": "app", "sasl.password": "password-of-app"}
                   for name in MECHANISMS]
         logins.append({"security.protocol": "SSL", "ssl.certificate.location": certificate, "ssl.key.location": key})
-        for number, login in enumerate(logins):
+        for number, login in enumerate(logins[1:] if is_short_tier else logins):
             with self.subTest(login=login):
                 settings = self.save("settings", "".join(f"{name}={value}\n" for name, value in {**trust, **login}.items()))
                 self.ok("produce", "orders", "--client-settings", settings, stdin=b"native\n")

@@ -7,6 +7,7 @@ import unittest
 from console_world import ConsoleWorld
 from kafka_wire import Connection
 from secured_world import SecuredWorld
+from tier import is_short_tier, long_test
 from world import PATIENCE
 
 ROOT = {"Authorization": "Basic " + base64.b64encode(b"root:password-of-root").decode()}
@@ -57,7 +58,8 @@ class UnmatchedEntries(ConsoleWorld, SecuredWorld):
         for subject, *others in (("/O=shop/CN=app", "CN=app, O=shop", "cn=app,o=shop", "/O=shop/CN=app", "O = shop, CN = app"),
                                  ("/O=shop/CN=joão", "CN=jo\\C3\\A3o,O=shop"),
                                  ("/C=PT/O=Shop, Inc./CN=till 1", 'CN=till 1, O="Shop, Inc.", C=PT'),
-                                 ("/CN=ana/emailAddress=a@b.c", "1.2.840.113549.1.9.1=#16056140622e63,CN=ana", "E=a@b.c, CN=ana")):
+                                 ("/CN=ana/emailAddress=a@b.c", "1.2.840.113549.1.9.1=#16056140622e63,CN=ana", "E=a@b.c, CN=ana")
+                                 )[:1 if is_short_tier else None]:
             certificate, key = self.certificate("client", subject, issuer="ca")
             printed = [subprocess.run(["openssl", "x509", "-noout", "-subject", "-nameopt", form, "-in", certificate], check=True,
                                       capture_output=True, text=True, timeout=PATIENCE).stdout.strip()
@@ -100,6 +102,7 @@ class UnmatchedEntries(ConsoleWorld, SecuredWorld):
                             ("quotas", {"user": "User:intern", "quota": "producer_byte_rate", "rate": 1000})):
             self.refused(api.request("POST", route, body, ROOT), 400, "can never match")
 
+    @long_test
     def test_the_console_warns_of_doubtful_ones(self):
         api = self.start_console()
         for route, field, body in (("acls", "principal", {"operation": "read", "resource": "topic", "name": "orders"}),
@@ -143,4 +146,4 @@ class UnmatchedEntries(ConsoleWorld, SecuredWorld):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)
