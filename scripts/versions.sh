@@ -2,14 +2,15 @@
 
 # Sets `version`, for pip and for the names of files, and `debian_version`. A pre-release sorts below its release.
 choose_version() { # SCRIPT GIVEN
-  version=${2/\~/-} # Debian's mark of a pre-release
+  version=${2/\~\~/.}
+  version=${version/\~/-} # Debian's marks of a snapshot and a pre-release
   if [ -z "$version" ]; then
     # A snapshot leads up to the project's version. By its time a later commit is an upgrade.
     version=$(sed -n 's/^version = "\(.*\)"$/\1/p' python/pyproject.toml)
     version+=$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M --format=.dev%cd+%h 2>/dev/null || true)
   fi
   if ! [[ $version =~ ^([0-9]+(\.[0-9]+)*)([.-]?(a|b|rc|alpha|beta|dev|post)[.-]?([0-9]*))?(\+[0-9A-Za-z]+([.-][0-9A-Za-z]+)*)?$ ]]; then
-    echo "scripts/$1: pip takes a version such as 1.2.3 or 1.2.3-rc1, not $version" >&2
+    echo "scripts/$1: pip takes a version such as 1.2.3 or 1.2.3-rc1, not $2" >&2
     exit 2
   fi
   local stage=${BASH_REMATCH[4]}

@@ -20,6 +20,13 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - name: Compare the tag with the version that the programs print
+        run: |
+          own=$(sed -n 's/^project(pessoa VERSION \([0-9.]*\) .*/\1/p' CMakeLists.txt)
+          case "$GITHUB_REF_NAME" in
+            "v$own" | "v$own"-*) ;;
+            *) echo "This tree is $own. Raise CMakeLists.txt and python/pyproject.toml, and tag again." >&2; exit 1 ;;
+          esac
       - name: Make the downloads
         run: |
           git config --global --add safe.directory "$PWD"

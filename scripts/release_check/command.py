@@ -89,8 +89,6 @@ def run_stages(root: Path, stages: Sequence[Stage], folder: Path, results: Path)
         processes = Processes()
         for stage in stages:
             record = load_record(results / stage.name)
-            if State(stage, record, commit).has_passed:
-                continue
             clone = check_out(root, commit, folder)
             processes.raise_if_stopped()
             say(f"{stage.name} runs on {commit[:8]}, and writes to {record.log}")

@@ -7,11 +7,12 @@ import shutil
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from .records import REPORT
 from .run import Run
 from .skips import Skips
 
 PATTERN_BYTES_MAX = 16_000  # ctest refuses very long regular expressions
-SANITIZER_FINDING = re.compile(rb"^SUMMARY: |runtime error: ", re.M)  # as in scripts/check
+SANITIZER_FINDING = re.compile(rb"(WARNING|ERROR): \w+Sanitizer|^SUMMARY: |runtime error: ", re.M)  # as in scripts/check
 
 
 def pattern_of(names: Sequence[str]) -> str:
@@ -83,10 +84,12 @@ class Batch:
     def add_result(self, name: str, verdict: str, skips: Skips) -> None:
         self.ended.add(name)
         verdict = re.sub(r" [\d.]+ sec$", "", verdict)
+        if report := self.find_report():
+            self.run.record.add_failure(REPORT, f"see {self.run.record.folder / 'reports' / report}", self.job.command)
         if problem := (skips.problem if verdict == "Passed" else verdict):
             self.add_failure(name, problem)
-        elif report := self.find_report():  # it does not name its test, so no test passes from here on
-            self.add_failure(name, f"a sanitizer has written {self.run.record.folder / 'reports' / report}")
+        elif report:  # it does not name its test, so no test passes from here on
+            self.add_failure(name, "it may have caused the report")
         else:
             self.run.record.add_pass(name)
         self.run.count()

@@ -8,6 +8,8 @@ from pathlib import Path
 
 from .repository import Refusal
 
+REPORT = "a sanitizer's report"  # a part that never passes, because a race seldom shows twice
+
 
 @dataclass
 class Failure:
@@ -44,8 +46,10 @@ class Record:
         return self.is_finished and self.done >= self.total > 0 and not self.open_failures
 
     def keep_unchanged(self, fingerprints: Mapping[str, str]) -> None:
-        """Forgets the results of all parts that are gone, or have another fingerprint now."""
+        """Forgets the results of all parts that are gone, or have another fingerprint now. A report stays until any part changes."""
         unchanged = {part for part, fingerprint in fingerprints.items() if self.fingerprints.get(part) == fingerprint}
+        if fingerprints == self.fingerprints:
+            unchanged.add(REPORT)
         self.passed = [part for part in self.passed if part in unchanged]
         self.failures = [failure for failure in self.failures if failure.part in unchanged]
         self.fingerprints = dict(fingerprints)

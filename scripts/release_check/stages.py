@@ -23,11 +23,14 @@ def built(*names: str) -> list[str]:
 
 NODE = built("pessoa")
 WORKERS = built("pessoa-streams", "pessoa-connect")
-PUBLIC_HEADERS = ["client/include", "services/streams/include", "services/connect/include", "testkit/include", "schema"]
+# Users' programs are built with these, beside the libraries.
+INSTALLED = ["cmake", "client/include", "services/streams/include", "services/connect/include", "testkit/include",
+             "testkit/catch2_listener.cpp", "schema"]
 # pip and FetchContent compile the client from these, and the packages and their tests read the rest.
-PACKAGED = ["CMakeLists.txt", "cmake", "client", "python", "packaging", "deploy", "examples", "docs", "README.md", "Containerfile",
-            "compose.yaml", "scripts/package", "scripts/wheel", "scripts/versions.sh", *PUBLIC_HEADERS]
-FOREIGN_SOURCES = ["scripts/interop", *(f"tests/interop/{folder}" for folder in ("go", "java", "npm", "serializers"))]
+PACKAGED = ["CMakeLists.txt", "client", "python", "packaging", "deploy", "examples", "docs", "README.md", "Containerfile",
+            "compose.yaml", "scripts/package", "scripts/wheel", "scripts/versions.sh", "tests/packages", *INSTALLED]
+KAFKA_MESSAGES = ["kafka/definitions", "kafka/generator"]  # tests make requests from them
+FOREIGN_SOURCES = ["scripts/interop", *KAFKA_MESSAGES, *(f"tests/interop/{folder}" for folder in ("go", "java", "npm", "serializers"))]
 
 # One suite for each foreign client and server, with what it uses beside the node.
 REQUIRED_SUITES = {
@@ -86,10 +89,10 @@ STAGES = [
     Stage("programs", "the release build of all programs and libraries",
           Commands(FILES, {"build/release/pessoa --version": ["build/release"]}), SETUP),
     Stage("system", "the system tests at their full length, and the counts of costs",
-          release_tests(r"-R '^system\.|^bench: commit_cost$'"), SETUP),
+          release_tests(r"-R '^system\.|^bench: commit_cost$'", KAFKA_MESSAGES), SETUP),
     Stage("upgrade", "a rolling upgrade from the last release", release_tests("-R '^chaos: upgrade$'"), SETUP),
-    Stage("released", "the data and the programs of all releases",
-          release_tests(r"-R '^released\.' -E '\.queries$'", ["../shared/released", *PUBLIC_HEADERS]), SETUP),
+    Stage("released", "the data and the example programs of all releases",
+          release_tests(r"-R '^released\.' -E '\.queries$'", ["../shared/released", *INSTALLED]), SETUP),
     Stage("packages", "the archive, the packages, the wheel and pip from a git URL, in fresh systems",
           release_tests("-L '^packages$'", PACKAGED), SETUP),
     Stage("tsan", "real nodes under ThreadSanitizer and faults, in each mode of the journal", sanitized_nodes("tsan"),
@@ -103,7 +106,7 @@ STAGES = [
     Stage("seeds", "500 fresh default seeds", seeds(500), SETUP),
 
     Stage("all-tests", "scripts/test --all, except the packages",
-          Ctest(f"{FINGERPRINTS} release tests ../shared/released -LE '^packages$'", "scripts/test --all"),
+          Ctest(f"{FINGERPRINTS} release tests .,../shared/released -LE '^packages$'", "scripts/test --all"),
           (*SETUP, "scripts/build"), is_required=False),
     Stage("tsan-tier", "the short tier under ThreadSanitizer", sanitized_tier("tsan"),
           ("scripts/setup --tsan", "scripts/build --preset tsan short_tier"), is_required=False),

@@ -150,11 +150,13 @@ class ReleaseCheck(unittest.TestCase):
         self.assertEqual(self.check(1, "tests"), [A, B])
         self.behave(B, "report")
         self.assertEqual(self.check(1, "tests"), [A, B, C])
-        self.assertIn("data race", Path(re.search(r"a sanitizer has written (.*)", self.output)[1]).read_text())
+        self.assertIn("data race", Path(re.search(r"a sanitizer's report: see (.*)", self.output)[1]).read_text())
         self.behave(B)
         # A report does not name its test, so A is repeated too if its result was read after the report was written.
-        self.assertIn(self.check(3, "tests"), ([B], [A, B]))
-        self.assertRegex(self.output, r"a sanitizer has written .* \(it passed later\)")
+        self.assertIn(self.check(1, "tests"), ([B], [A, B]))
+        self.assertEqual(self.rows["tests"][0], "FAILED (3 of 3)")  # a lucky run mends no race
+        self.commit({"other": "mended"})
+        self.assertEqual(self.check(3, "tests"), [B])
 
     def test_a_stopped_check_leaves_no_process_and_continues(self):
         process = self.start_until_it_hangs(B)

@@ -78,7 +78,7 @@ def ctest(*options):
         behaviour = begin(name)
         if behaviour == "report":
             report.parent.mkdir(parents=True, exist_ok=True)
-            report.write_text("SUMMARY: ThreadSanitizer: data race\n")
+            report.write_text("WARNING: ThreadSanitizer: data race\n")
         for line in OUTPUTS.get(behaviour, []):
             print(f"{number}: {line}")
         verdict = {"fail": "***Failed  ", "skip": "***Skipped "}.get(behaviour, "   Passed  ")
