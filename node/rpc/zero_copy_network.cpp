@@ -148,6 +148,7 @@ kj::Promise<zero_copy_network::received> zero_copy_network::receive_body(size_t 
   const auto body_bytes = room.size() - spare_words * sizeof(capnp::word);
   return stream_.tryRead(room.begin(), body_bytes, room.size())
       .then([this, body_bytes, words = kj::mv(words)](size_t count) mutable {
+        // NOLINTNEXTLINE(bugprone-suspicious-semicolon): the macro ends with a loop, whose body this semicolon is
         KJ_REQUIRE(count == body_bytes, "the stream has not delivered one whole message", count, body_bytes);
         return received{kj::Own<capnp::IncomingRpcMessage>{kj::heap<incoming>(kj::mv(words), options_)}};
       });
