@@ -4,12 +4,15 @@ find_package(CLI11 REQUIRED)
 # The languages people type: formats, offsets, durations. Nothing here connects.
 pessoa_library(pessoa_cli_words
   SOURCES
+    formats/column_advice.cpp
+    formats/column_types.cpp
     formats/csv_input.cpp
     formats/csv_layout.cpp
     formats/csv_numbers.cpp
     formats/csv_output.cpp
     formats/csv_parser.cpp
     formats/csv_table.cpp
+    formats/document_sniffer.cpp
     formats/embedded_json.cpp
     formats/input_format.cpp
     formats/input_source.cpp
@@ -27,7 +30,7 @@ pessoa_library(pessoa_cli_words
     program/suggestions.cpp
     program/table.cpp
     program/values.cpp
-  LINK pessoa_sql_text pessoa_json fmt::fmt)
+  LINK pessoa_sql_forms pessoa_json fmt::fmt)
 
 pessoa_precompiled(pessoa_cli_headers PRIVATE_LINK pessoa_json fmt::fmt
   HEADERS ${PESSOA_COMMON_HEADERS} <nlohmann/json.hpp> <fmt/format.h>)

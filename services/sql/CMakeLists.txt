@@ -5,6 +5,13 @@ pessoa_library(pessoa_sql_text
     text/time_text.cpp
   LINK pessoa_schema
   PRIVATE_LINK fmt::fmt)
+# Dates and amounts as spreadsheets save them, for CSV input and for the doubts of queries.
+pessoa_library(pessoa_sql_forms
+  SOURCES
+    text/amount_text.cpp
+    text/date_pattern.cpp
+    text/form_survey.cpp
+  LINK pessoa_sql_text)
 # A library of its own, so that a node does not link cctz.
 pessoa_library(pessoa_sql_zones SOURCES text/time_zone.cpp text/local_days.cpp LINK pessoa_sql_text PRIVATE_LINK pessoa_cctz)
 
@@ -48,11 +55,12 @@ pessoa_library(pessoa_sql
     execution/empty_cells.cpp
     execution/member_spellings.cpp
     execution/member_survey.cpp
+    execution/order_watch.cpp
     execution/version_watch.cpp
     parser/duckdb_command.cpp
     planner/comma_joins.cpp
     planner/group_aliases.cpp
     evaluator/retractable_aggregate.cpp
     execution/retractable_group.cpp
-  LINK pessoa_sql_zones pessoa_client
+  LINK pessoa_sql_forms pessoa_sql_zones pessoa_client
   PRIVATE_LINK pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

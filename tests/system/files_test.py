@@ -3,6 +3,7 @@ import csv
 import gzip
 import io
 import json
+import re
 import subprocess
 import threading
 import unittest
@@ -74,7 +75,8 @@ class Files(World):
                 ended = self.ok("produce", "t", "-f", "csv", "--key-field", "customer", self.save(content))
                 self.assertEqual([(r["key"], list(json.loads(r["value"]).items())) for r in self.new_records()],
                                  [(row[1], list(zip(HEADER, row))) for row in ROWS])
-                self.assertEqual(b"warning" in ended.err, name.startswith("title"), ended)
+                of_layout = [line for line in ended.err.splitlines() if b"warning" in line and not re.search(b"'(note|amount)'", line)]
+                self.assertEqual(bool(of_layout), name.startswith("title"), ended)
 
     def test_a_table_that_cannot_be_read_names_the_cause_and_writes_nothing(self):
         saved = {

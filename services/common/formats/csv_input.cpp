@@ -14,6 +14,8 @@ constexpr size_t csv_read_bytes = 64 << 10;
 constexpr size_t csv_sample_bytes = 1 << 20;
 // A slow pipe may never fill the sample. After this time, the rows that have arrived decide.
 constexpr std::chrono::milliseconds csv_sample_timeout{1000};
+// All rows tell more about a column than the first ones, but a pipe may never end.
+constexpr std::chrono::seconds csv_advice_delay{10};
 
 bool begins_as_json(std::string_view text) {
   auto skip_spaces = [&] { text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size())); };
@@ -68,6 +70,7 @@ result<bool> csv_input::try_sample() {
     return csv_error(trial.next_line(),
                      "no header row ends within the first MiB; is a closing quote missing?");
   table_.emplace(std::move(layout), options_);
+  advice_due_ = std::chrono::steady_clock::now() + csv_advice_delay;
   return true;
 }
 
@@ -92,8 +95,13 @@ result<std::optional<json_record>> csv_input::next() {
     auto text = std::string_view{buffer_}.substr(consumed_);
     auto record = table_->parse_record(text, ended_);
     consumed_ = buffer_.size() - text.size();
+    if (record && !*record && ended_) table_->warn_of_columns();
     if (!record || *record || ended_) return record;
     PESSOA_CHECK(read_more());
+    if (advice_due_ && std::chrono::steady_clock::now() >= *advice_due_) {
+      advice_due_.reset();
+      table_->warn_of_columns();
+    }
   }
 }
 

@@ -18,6 +18,8 @@ public:
   result<std::optional<json_record>> next();
   // The line on which the last record began. Requires: next() has returned one.
   [[nodiscard]] uint64_t line() const { return table_->record_line(); }
+  // Requires the same.
+  [[nodiscard]] const std::vector<std::string>& names() const { return table_->names(); }
   std::vector<std::string> take_warnings() {
     return table_ ? table_->take_warnings() : std::vector<std::string>{};
   }
@@ -33,6 +35,7 @@ private:
   std::string buffer_;
   size_t consumed_ = 0; // of buffer_
   bool ended_ = false;
+  std::optional<std::chrono::steady_clock::time_point> advice_due_;
 };
 
 } // namespace pessoa::cli

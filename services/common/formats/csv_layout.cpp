@@ -141,10 +141,12 @@ result<void> check_header(const csv_reading& reading, bool complete, remedy_word
   auto years = std::count_if(cells.begin(), cells.end(), is_year);
   for (auto& cell : cells)
     if (is_numeric(cell) && !(years >= 2 && is_year(cell)))
-      return csv_error(line,
-                       fmt::format("{0} looks like data, not like a column name; add a header row, or give "
-                                   "its line with {2} ({2} {1} takes this one)",
-                                   pessoa::quoted(cell.text), line, option));
+      return csv_error(
+          line, fmt::format("{0} looks like data, not like a column name; {3}, or give the header's "
+                            "line with {2} ({2} {1} takes this one)",
+                            pessoa::quoted(cell.text), line, option,
+                            wording == remedy_wording::command ? "name the columns with --columns A,B,C"
+                                                               : "add a header row"));
   if (complete && at > 0 && reading.matching + reading.ragged == 0)
     return csv_error(line, "only this row has several cells; give the header's line with " + option
                                + ", and quote cells that hold the delimiter");
@@ -156,6 +158,32 @@ result<void> check_header(const csv_reading& reading, bool complete, remedy_word
                                  "{2} {0} or {2} {1}",
                                  line, rows[at + 1].line, option));
   return {};
+}
+
+bool has_numbers_below_header(const csv_reading& reading) {
+  return std::any_of(reading.rows.begin() + static_cast<ptrdiff_t>(reading.header) + 1, reading.rows.end(),
+                     has_numbers);
+}
+
+// The delimiter is the one that gives the first row a cell for each name, and leaves the fewest ragged rows.
+result<csv_layout> fit_to_names(csv_layout layout, const std::vector<csv_reading>& readings, size_t names) {
+  const csv_reading* fitting = nullptr;
+  for (const auto& reading : readings) {
+    if (reading.rows[0].cells.size() < names || reading.columns() > names) continue;
+    if (fitting != nullptr && reading.ragged > fitting->ragged) continue;
+    if (fitting != nullptr && reading.ragged == fitting->ragged)
+      return csv_error(
+          reading.header_line(),
+          fmt::format("the delimiter may be '{0}' or '{1}'; give --delimiter '{0}' or --delimiter '{1}'",
+                      show_literal({&fitting->delimiter, 1}), show_literal({&reading.delimiter, 1})));
+    fitting = &reading;
+  }
+  if (fitting == nullptr && !readings.empty()) fitting = &readings.front(); // its first row gets reported
+  if (fitting == nullptr) return layout;
+  layout.delimiter = fitting->delimiter;
+  layout.is_first_row_in_doubt = !has_numbers(fitting->rows[0]) && fitting->rows.size() > 1
+                                 && std::all_of(fitting->rows.begin() + 1, fitting->rows.end(), has_numbers);
+  return layout;
 }
 
 } // namespace
@@ -170,11 +198,16 @@ result<csv_layout> detect_csv_layout(std::string_view sample, bool complete, con
   auto given = options.delimiter ? options.delimiter : declared;
   csv_layout layout{given.value_or(','), options.header_line.value_or(declared ? 2 : 1)};
   auto read_with = [&](char delimiter) {
-    return read_sample(sample, complete, delimiter, layout.header_line, !options.header_line);
+    return read_sample(sample, complete, delimiter, layout.header_line,
+                       !options.header_line && options.column_names.empty());
   };
   std::vector<csv_reading> readings;
   for (char delimiter : given ? std::string_view{&*given, 1} : usual_delimiters)
-    if (auto reading = read_with(delimiter); reading.columns() > 1) readings.push_back(std::move(reading));
+    if (auto reading = read_with(delimiter);
+        reading.columns() > 1
+        || (!options.column_names.empty() && !reading.rows.empty() && reading.rows[0].cells.size() > 1))
+      readings.push_back(std::move(reading));
+  if (!options.column_names.empty()) return fit_to_names(layout, readings, options.column_names.size());
   if (readings.empty()) {
     // One column, perhaps with empty ones behind it; or a header whose quoting the parser will report.
     if (!given) layout.delimiter = delimiter_after_first_cell(sample).value_or(',');
@@ -187,6 +220,7 @@ result<csv_layout> detect_csv_layout(std::string_view sample, bool complete, con
   if (options.header_line) return layout;
   PESSOA_CHECK(check_header(reading, complete, options.wording));
   layout.header_line = reading.header_line();
+  layout.is_first_row_in_doubt = reading.matching > 0 && !has_numbers_below_header(reading);
   if (reading.header > 0) layout.first_title = reading.rows.front();
   return layout;
 }

@@ -16,10 +16,13 @@ struct csv_layout {
   uint64_t header_line = 1;
   std::optional<csv_row> first_title; // the first row that detection skipped
   bool single_column = false;         // no row of the sample has a delimiter, and none was given
+  // No number below the first row shows that it is a header; or, if the columns are named, numbers suggest that it is one.
+  bool is_first_row_in_doubt = false;
 };
 
 // `sample` is the start of the input in UTF-8; `complete`: it is all of it. A delimiter or header line in `options`
-// is taken as it is. Error: invalid_argument, with the line and a remedy.
+// is taken as it is; if they name the columns, the layout's header line is where the table begins.
+// Error: invalid_argument, with the line and a remedy.
 result<csv_layout> detect_csv_layout(std::string_view sample, bool complete, const input_options& options);
 
 // The first of the usual delimiters that occurs in `text`.

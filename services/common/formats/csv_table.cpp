@@ -3,10 +3,12 @@
 #include "schema/base/json_string.hpp"
 #include "schema/remedies.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/formats/column_advice.hpp"
 #include "services/common/formats/csv_numbers.hpp"
 #include "services/common/formats/record_format.hpp"
 #include "services/common/formats/record_json.hpp"
 #include "services/common/formats/text_encoding.hpp"
+#include "services/common/program/values.hpp"
 #include "services/sql/text/number_text.hpp"
 
 #include <fmt/format.h>
@@ -59,9 +61,10 @@ bool looks_like_totals(const csv_row& row, size_t columns) {
   auto is_label = [&](std::string_view known) {
     return known.size() == label.size() && ::strncasecmp(known.data(), label.data(), known.size()) == 0;
   };
-  auto cells = std::span{row.cells}.first(columns);
+  auto cells = std::span{row.cells}.first(std::min(columns, row.cells.size()));
   return std::any_of(std::begin(labels), std::end(labels), is_label)
-         && std::any_of(cells.begin(), cells.end(), [](auto& cell) { return cell.blank(); });
+         && (cells.size() < columns
+             || std::any_of(cells.begin(), cells.end(), [](auto& cell) { return cell.blank(); }));
 }
 
 // An empty first cell, and a few characters without digits in the others: ",kg,$".
@@ -71,6 +74,22 @@ bool looks_like_units(const csv_row& row) {
            return cell.text.size() <= unit_bytes_max
                   && cell.text.find_first_of("0123456789") == std::string::npos;
          });
+}
+
+// Scripts that use only the flags of earlier releases keep such a row, with a warning.
+bool refuses_totals(const input_options& options) {
+  if (options.totals) return options.totals == totals_policy::refuse;
+  return options.style.decimal_mark || !options.style.currencies.empty() || !options.column_names.empty()
+         || std::ranges::any_of(options.declared,
+                                [](auto& each) { return each.type != column_type::number; });
+}
+
+std::string list_columns(const std::vector<std::string>& names) {
+  constexpr size_t listed_max = 8;
+  std::vector<std::string> listed;
+  for (const auto& name : std::span{names}.first(std::min(names.size(), listed_max)))
+    listed.push_back(quote_cell(name));
+  return join(listed, ", ") + (names.size() > listed_max ? ", ..." : "");
 }
 
 // DOS programs end a file with Ctrl-Z.
@@ -94,7 +113,11 @@ result<std::optional<json_record>> csv_table::parse_record(std::string_view& tex
     PESSOA_CHECK(check_encoding(row));
     if (!has_header()) {
       PESSOA_CHECK(read_header(row));
-    } else if (!repeats_header(row)) {
+      if (options_.column_names.empty() || options_.header_line) continue;
+    }
+    if (!repeats_header(row)) {
+      PESSOA_TRY(const bool is_skipped, skips_totals(row));
+      if (is_skipped) continue;
       PESSOA_CHECK(check_cell_count(row));
       warn_unless_data(row);
       PESSOA_TRY(auto record, to_record(row));
@@ -107,7 +130,9 @@ result<std::optional<json_record>> csv_table::parse_record(std::string_view& tex
 
 result<void> csv_table::read_header(const csv_row& row) {
   layout_.header_line = row.line;
-  padded_ = is_padded(row);
+  names_ = options_.column_names;
+  if (names_.empty() || options_.header_line) padded_ = is_padded(row);
+  if (!names_.empty()) return find_flagged_columns(row.line);
   std::map<std::string_view, size_t> columns;
   for (size_t i = 0, width = row.width(); i < width; ++i) {
     auto name = column_name(row.cells[i]);
@@ -117,18 +142,12 @@ result<void> csv_table::read_header(const csv_row& row) {
       return csv_error(row.line, fmt::format("columns {} and {} are both named {}; rename one of them",
                                              added.first->second + 1, i + 1, pessoa::quoted(name)));
   }
-  if (options_.key_field) {
-    auto& wanted = *options_.key_field;
-    if (auto found = columns.find(wanted); found != columns.end())
-      key_column_ = found->second;
-    else if (wanted == index_column_name && names_.front().empty())
-      key_column_ = 0;
-    else
-      return csv_error(row.line, "the header has no column " + pessoa::quoted(wanted) + " "
-                                     + remedy_text(remedy_code::for_key_field, options_.wording) + "; "
-                                     + suggest_field(wanted, {names_.begin(), names_.end()}));
-  }
-  PESSOA_CHECK(find_number_columns(row.line));
+  PESSOA_CHECK(find_flagged_columns(row.line));
+  if (layout_.is_first_row_in_doubt && !layout_.single_column && options_.wording == remedy_wording::command)
+    warnings_.push_back(
+        fmt::format("line {0} is taken as the header ({1}); if it is data, name the columns with "
+                    "--columns, and if not, --header-line {0} says so",
+                    row.line, list_columns(names_)));
   if (auto& title = layout_.first_title) {
     auto cell = std::find_if(title->cells.begin(), title->cells.end(), [](auto& c) { return !c.blank(); });
     warnings_.push_back(fmt::format("line {} is taken as the header, and the text above it ({}) is skipped; "
@@ -142,26 +161,43 @@ result<void> csv_table::read_header(const csv_row& row) {
   return {};
 }
 
-result<void> csv_table::find_number_columns(uint64_t line) {
-  types_.resize(names_.size());
-  for (const auto& wanted : options_.number_columns) {
-    const bool is_index = wanted == index_column_name && names_.front().empty();
-    auto found = std::ranges::find(names_, wanted);
-    if (found == names_.end() && is_index) found = names_.begin();
-    if (found == names_.end())
-      return csv_error(line, "the header has no column " + pessoa::quoted(wanted) + " for --number-column; "
-                                 + suggest_field(wanted, {names_.begin(), names_.end()}));
-    types_[static_cast<size_t>(found - names_.begin())].needs_numbers = true;
+result<size_t> csv_table::column_for(const std::string& wanted, const std::string& purpose,
+                                     uint64_t line) const {
+  const std::vector<std::string_view> names{names_.begin(), names_.end()};
+  if (const auto found = find_column(wanted, names)) return *found;
+  if (wanted == index_column_name && names_.front().empty()) return size_t{0};
+  return csv_error(line, fmt::format("{} has no column {} {}; {}",
+                                     options_.column_names.empty() ? "the header" : "--columns",
+                                     pessoa::quoted(wanted), purpose, suggest_field(wanted, names)));
+}
+
+result<void> csv_table::find_flagged_columns(uint64_t line) {
+  columns_.resize(names_.size());
+  if (options_.key_field) {
+    PESSOA_TRY(key_column_, column_for(*options_.key_field,
+                                       remedy_text(remedy_code::for_key_field, options_.wording), line));
+  }
+  for (const auto& each : options_.declared) {
+    PESSOA_TRY(const auto at,
+               column_for(each.name, each.pattern ? "for --date-column" : "for --number-column", line));
+    auto& declared = columns_[at].declared;
+    if (declared
+        && (declared->type != each.type
+            || (each.pattern && each.pattern->format() != declared->pattern->format())))
+      return csv_error(line, "two flags give column " + pessoa::quoted(names_[at])
+                                 + " different types or formats; remove one");
+    declared = each;
   }
   return {};
 }
 
 bool csv_table::repeats_header(const csv_row& row) const {
   if (names_.size() < 2 || row.width() != names_.size()) return false;
-  for (size_t i = 0; i < names_.size(); ++i)
-    if (auto name = column_name(row.cells[i]);
-        name != names_[i] && !(i == 0 && name.empty() && names_[0] == index_column_name))
-      return false;
+  for (size_t i = 0; i < names_.size(); ++i) {
+    const auto name = column_name(row.cells[i]);
+    if (name == names_[i] || (i == 0 && name.empty() && names_[0] == index_column_name)) continue;
+    if (options_.column_names.empty() || has_records_ || !find_column(name, {names_[i]})) return false;
+  }
   return true;
 }
 
@@ -176,6 +212,12 @@ result<void> csv_table::check_cell_count(const csv_row& row) const {
   bool too_few = row.cells.size() < names_.size();
   if (!too_few && row.width() <= names_.size()) return {};
   auto count = too_few ? row.cells.size() : row.width();
+  if (!options_.column_names.empty())
+    return csv_error(row.line,
+                     fmt::format("the row has {} {}, but --columns names {} (delimiter '{}'); correct one of "
+                                 "them, or give --delimiter",
+                                 count, count == 1 ? "cell" : "cells", names_.size(),
+                                 show_literal({&layout_.delimiter, 1})));
   return csv_error(
       row.line,
       fmt::format("the row has {} {}, but the header in line {} has {} (delimiter '{}'); {}, or give "
@@ -188,18 +230,62 @@ result<void> csv_table::check_cell_count(const csv_row& row) const {
                   remedy_text(remedy_code::delimiter, options_.wording)));
 }
 
+result<bool> csv_table::skips_totals(const csv_row& row) {
+  is_in_totals_ = looks_like_totals(row, names_.size());
+  if (!is_in_totals_) return false;
+  if (refuses_totals(options_))
+    return csv_error(
+        row.line,
+        "this looks like a row of totals; give --totals skip to leave such rows out, or --totals keep");
+  if (options_.totals != totals_policy::skip) return false;
+  if (!std::exchange(warned_of_totals_, true))
+    warnings_.push_back(fmt::format("line {} looks like a row of totals; such rows are skipped", row.line));
+  return true;
+}
+
 // Such a row may be data after all, so it becomes a record.
 void csv_table::warn_unless_data(const csv_row& row) {
-  bool units = !has_records_ && !names_[0].empty() && looks_like_units(row);
-  if (units || (looks_like_totals(row, names_.size()) && !std::exchange(warned_of_totals_, true)))
-    warnings_.push_back(fmt::format("line {} looks like a row of {}, and is read as a record like the others",
-                                    row.line, units ? "units" : "totals"));
+  const auto warn = [&](std::string_view kind, std::string_view remedy) {
+    warnings_.push_back(fmt::format("line {} looks like a {}, and is read as a record like the others{}",
+                                    row.line, kind,
+                                    options_.wording == remedy_wording::command ? remedy : ""));
+  };
+  const bool is_first = !has_records_ && row.line == layout_.header_line;
+  if (is_first && layout_.is_first_row_in_doubt)
+    warn("header", fmt::format("; --header-line {} skips it", row.line));
+  else if (!has_records_ && !names_[0].empty() && looks_like_units(row))
+    warn("row of units", "");
+  else if (!options_.totals && is_in_totals_ && !std::exchange(warned_of_totals_, true))
+    warn("row of totals", "; --totals skip leaves it out");
+}
+
+void csv_table::warn_of_columns() {
+  if (options_.is_typed_later) return;
+  std::vector<std::string> with_gaps;
+  std::vector<surveyed_column> surveyed;
+  for (size_t i = 0; i < columns_.size(); ++i) {
+    auto& column = columns_[i];
+    if (auto form = column.survey.form())
+      surveyed.push_back({names_[i], std::move(*form)});
+    else if (column.has_empty_text && column.survey.has_words() && !options_.null_text
+             && !std::exchange(column.has_warned_of_gaps, true))
+      with_gaps.push_back(names_[i]);
+  }
+  if (!with_gaps.empty())
+    warnings_.push_back(
+        fmt::format("the empty cells in {} are stored as empty text, which coalesce and IS NULL "
+                    "do not find; {}",
+                    list_columns(with_gaps), remedy_text(remedy_code::store_gaps_as_null, options_.wording)));
+  auto advice = advise_on_columns(std::move(surveyed), layout_.delimiter, options_);
+  for (const auto& each : advice)
+    if (std::ranges::count(advice_, each) == 0) warnings_.push_back(each);
+  advice_ = std::move(advice);
 }
 
 void csv_table::warn_of_gaps(size_t column, std::string_view text, uint64_t line) {
-  auto& types = types_[column];
+  auto& types = columns_[column];
   (text.empty() ? types.has_gaps : sql::split_number(text) ? types.has_digits : types.has_words) = true;
-  warned_of_gaps_ = types.has_gaps && types.has_digits;
+  warned_of_gaps_ = types.has_warned_of_gaps = types.has_gaps && types.has_digits;
   if (warned_of_gaps_)
     warnings_.push_back(fmt::format("line {}: column {} has empty cells among numbers, which are stored as "
                                     "empty text; {}",
@@ -208,24 +294,33 @@ void csv_table::warn_of_gaps(size_t column, std::string_view text, uint64_t line
 }
 
 result<void> csv_table::append_cell(std::string& out, size_t column, std::string_view text, uint64_t line) {
-  auto& types = types_[column];
-  if (types.needs_numbers) {
-    const auto digits = trim_blanks(text);
-    const auto number = digits.empty() ? std::optional<std::string>{"null"} : to_json_number(digits);
-    if (!number)
-      return csv_error(line, fmt::format("{} in column {} is not a number such as -1234.5; remove units and "
-                                         "separators, or name the text that stands for null with -Z",
-                                         pessoa::quoted(text, 40), pessoa::quoted(names_[column])));
-    out += *number;
+  auto& types = columns_[column];
+  // Without a decimal mark, even a plain 1.234 may have been misread.
+  const auto survey_unless_converted = [&](bool is_converted) {
+    if (!types.survey.is_ordinary()
+        && (!is_converted || (!options_.style.decimal_mark && is_plain_number(text))) && !is_in_totals_)
+      types.survey.add(text);
+  };
+  if (types.declared) {
+    const auto json = types.converter.convert(text, *types.declared, options_.style);
+    if (!json)
+      return csv_error(line, fmt::format("{} in column {} {}", quote_cell(text), quote_cell(names_[column]),
+                                         json.error().message));
+    if (types.declared->type == column_type::number) survey_unless_converted(true);
+    out += *json;
     return {};
   }
   if (!options_.numbers && !options_.is_typed_later && !types.has_words && !warned_of_gaps_)
     warn_of_gaps(column, text, line);
-  const bool is_number = options_.numbers && is_plain_number(text);
+  const auto number =
+      options_.numbers ? types.converter.convert_if_number(text, options_.style) : std::nullopt;
+  const bool is_number = number.has_value();
   if (is_number)
-    out += text;
+    out += *number;
   else
     append_json_string(out, text);
+  types.has_empty_text = types.has_empty_text || (text.empty() && !is_in_totals_);
+  survey_unless_converted(is_number);
   const bool is_new_type = !std::exchange(is_number ? types.has_numbers : types.has_strings, true);
   if (is_new_type && types.has_numbers && types.has_strings)
     warnings_.push_back(fmt::format("line {}: column {} has numbers and strings, as {} is stored as a {}; {}",

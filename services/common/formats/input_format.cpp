@@ -1,10 +1,13 @@
 #include "services/common/formats/input_format.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "schema/remedies.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/formats/csv_parser.hpp"
 #include "services/common/formats/record_format.hpp"
 
+#include <algorithm>
 #include <cctype>
 
 namespace pessoa::cli {
@@ -28,6 +31,30 @@ result<char> parse_delimiter(std::string_view text) {
   if (text.size() == 1 && is_valid_delimiter(text.front())) return text.front();
   return error{ec::invalid_argument,
                pessoa::quoted(text) + " is not a delimiter: give one character such as ';' or '|', or tab"};
+}
+
+result<std::vector<std::string>> parse_column_names(std::string_view text) {
+  csv_parser parser{',', 1};
+  auto rest = text;
+  const auto parsed = parser.parse_row(rest, true);
+  if (!parsed || !*parsed || !rest.empty() || parser.row().width() == 0 || !is_utf8(text))
+    return error{ec::invalid_argument,
+                 pessoa::quoted(text) + " is not a list of names such as id,customer,amount"};
+  std::vector<std::string> out;
+  for (const auto& cell : parser.row().cells) {
+    const auto name = trim_blanks(cell.text);
+    if (!name.empty() && std::ranges::count(out, name) > 0)
+      return error{ec::invalid_argument, "two columns would be named " + pessoa::quoted(name)};
+    out.emplace_back(name);
+  }
+  return out;
+}
+
+result<totals_policy> parse_totals_policy(std::string_view text) {
+  if (text == "keep") return totals_policy::keep;
+  if (text == "skip") return totals_policy::skip;
+  if (text == "refuse") return totals_policy::refuse;
+  return error{ec::invalid_argument, pessoa::quoted(text) + " is not one of keep, skip, refuse"};
 }
 
 result<input_format> input_format::parse(std::string_view spec) {
@@ -80,9 +107,20 @@ result<input_format> input_format::choose(const std::optional<input_format>& giv
     return error{ec::invalid_argument,
                  joined(text(remedy_code::delimiter), " and ", text(remedy_code::header_line), " need ",
                         text(remedy_code::format_csv))};
-  if ((options.numbers || !options.number_columns.empty()) && !(given && given->is(syntax::csv)))
+  const bool has_numbers =
+      options.numbers
+      || std::ranges::count(options.declared, column_type::number, &declared_column::type) > 0;
+  if (has_numbers && !(given && given->is(syntax::csv)))
     return error{ec::invalid_argument,
                  joined(text(remedy_code::numbers_need), ' ', text(remedy_code::format_csv))};
+  const bool has_style = options.style.decimal_mark || !options.style.currencies.empty();
+  if ((has_style || !options.declared.empty() || !options.column_names.empty() || options.totals)
+      && !(given && given->is(syntax::csv)))
+    return error{ec::invalid_argument,
+                 "--columns, --date-column, --decimal-mark, --currency and --totals need -f csv"};
+  if (has_style && !has_numbers)
+    return error{ec::invalid_argument,
+                 "--decimal-mark and --currency need --number-column NAME or --numbers"};
   if (!options.key_field) return given ? *given : parse("%v\\n");
   if (!given || given->is(syntax::json)) return parse("jsonl");
   if (given->is(syntax::text))

@@ -4,6 +4,7 @@
 #include "schema/base/result.hpp"
 #include "schema/limits.hpp"
 #include "schema/remedy_wording.hpp"
+#include "services/common/formats/column_types.hpp"
 
 #include <optional>
 #include <string>
@@ -14,14 +15,20 @@ namespace pessoa::cli {
 // No batch can hold a longer record, so every format stops reading one at this size.
 inline constexpr size_t input_record_bytes_max = message_bytes_max + (1 << 20);
 
+// What becomes of a table's row that looks like a row of totals.
+enum class totals_policy : uint8_t { keep, skip, refuse };
+
 struct input_options {
-  std::optional<std::string> null_text;         // a key, value or cell that is exactly this text is null
-  std::optional<std::string> key_field;         // of jsonl and csv
-  std::optional<char> delimiter;                // of csv; detected if absent
-  std::optional<uint64_t> header_line;          // of csv, from 1; detected if absent
-  bool numbers = false;                         // of csv: every cell that is a plain number is stored as one
-  std::vector<std::string> number_columns = {}; // of csv: their cells must be numbers, or empty for null
-  bool is_typed_later = false;                  // of csv: a schema will decide what an empty cell means
+  std::optional<std::string> null_text;       // a key, value or cell that is exactly this text is null
+  std::optional<std::string> key_field;       // of jsonl and csv
+  std::optional<char> delimiter;              // of csv; detected if absent
+  std::optional<uint64_t> header_line;        // of csv, from 1; detected if absent
+  bool numbers = false;                       // of csv: every cell that is a plain number is stored as one
+  std::vector<declared_column> declared = {}; // of csv: their cells must have the type, or be empty for null
+  number_style style = {};                    // of csv
+  std::vector<std::string> column_names = {}; // of csv; then only `header_line` is a header, and is skipped
+  std::optional<totals_policy> totals = {};   // of csv
+  bool is_typed_later = false;                // of csv: a schema will decide what an empty cell means
   remedy_wording wording = remedy_wording::command;
 };
 
@@ -29,6 +36,10 @@ struct input_options {
 bool is_valid_delimiter(char c);
 // One such character, \t or the word tab. Error: invalid_argument.
 result<char> parse_delimiter(std::string_view text);
+// Names between commas, quoted as in a row of CSV. Error: invalid_argument.
+result<std::vector<std::string>> parse_column_names(std::string_view text);
+// keep, skip or refuse. Error: invalid_argument.
+result<totals_policy> parse_totals_policy(std::string_view text);
 
 // How input is cut into records.
 class input_format {

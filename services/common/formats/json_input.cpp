@@ -134,6 +134,41 @@ result<void> decode_member(json_record& record, const json_member& member, remed
   return {};
 }
 
+bool has_member(const std::vector<json_member>& members, std::string_view name) {
+  return std::ranges::count(members, name, &json_member::name) > 0;
+}
+
+// kcat lists the names and the values of headers in turn.
+result<std::vector<json_record::header>> decode_kcat_headers(std::string_view list) {
+  std::vector<json_record::header> headers;
+  const auto elements = json_elements(list);
+  for (size_t i = 0; i < elements.size(); i += 2) {
+    if (i + 1 == elements.size() || !elements[i].starts_with('"'))
+      return invalid_json("headers is not a list of names and values in turn, as kcat prints it");
+    PESSOA_TRY(auto content, decode_bytes(elements[i + 1], "a header's value"));
+    headers.push_back({json_text(elements[i]), std::move(content)});
+  }
+  return headers;
+}
+
+result<json_record> decode_kcat_envelope(std::vector<json_member> members, remedy_wording wording) {
+  json_record record;
+  for (auto& member : members) {
+    if (member.name == "tstype" || member.name == "broker") continue;
+    if (member.name.ends_with("_error") || member.name.ends_with("_schema_id"))
+      return invalid_json("kcat has decoded this record, as its " + pessoa::quoted(member.name)
+                          + " shows; dump the topic without kcat's -s");
+    if (member.name == "payload") member.name = "value";
+    if (member.name == "ts") member.name = "timestamp";
+    if (member.name == "headers" && member.text.starts_with('[')) {
+      PESSOA_TRY(record.headers, decode_kcat_headers(member.text));
+    } else {
+      PESSOA_CHECK(decode_member(record, member, wording));
+    }
+  }
+  return record;
+}
+
 result<std::string_view> find_key_field(std::string_view object, std::string_view path,
                                         remedy_wording wording) {
   auto members = json_members(object);
@@ -159,7 +194,10 @@ result<std::string_view> find_key_field(std::string_view object, std::string_vie
 result<json_record> parse_json_record(std::string_view text, remedy_wording wording) {
   PESSOA_TRY(auto object, validate_json_object(text));
   auto members = distinct_members(object);
-  if (std::none_of(members.begin(), members.end(), [](auto& m) { return m.name == "value"; }))
+  if (!has_member(members, "value") && has_member(members, "payload") && has_member(members, "topic")
+      && has_member(members, "partition") && has_member(members, "offset"))
+    return decode_kcat_envelope(std::move(members), wording);
+  if (!has_member(members, "value"))
     return invalid_json("there is no \"value\" (null stands for none) in " + pessoa::quoted(object)
                         + plain_json_hint(wording));
   json_record record;

@@ -28,7 +28,8 @@ struct json_record {
 
 // Reads {"key","value","headers","timestamp","partition"}; "topic" and "offset" are ignored. A key or value is a
 // string, null, {"base64":"..."}, or any other JSON, which keeps its bytes. Strict, so that a slip ("vlaue") does
-// not become a null: unknown fields and a missing value are errors. Error: invalid_record.
+// not become a null: unknown fields and a missing value are errors. It also reads a line of `kcat -J`.
+// Error: invalid_record.
 result<json_record> parse_json_record(std::string_view text,
                                       remedy_wording wording = remedy_wording::command);
 

@@ -38,6 +38,8 @@ public:
   [[nodiscard]] uint64_t count() const { return count_; }
   // For messages about the last record: "record 7", or "line 9" of a table. Requires: count() > 0.
   [[nodiscard]] std::string position() const;
+  // The names of a table's columns. Requires: the format is csv, and count() > 0.
+  [[nodiscard]] const std::vector<std::string>& column_names() const { return csv_->names(); }
   // Warnings about a table's layout, since the last call.
   std::vector<std::string> take_warnings() {
     return csv_ ? csv_->take_warnings() : std::vector<std::string>{};

@@ -4,6 +4,7 @@
 #include "schema/base/crypto.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
+#include "services/common/formats/column_types.hpp"
 
 #include <algorithm>
 #include <map>
@@ -109,7 +110,15 @@ result<std::vector<json_member>> csv_writer::fields_of(const record_view& record
 
 std::optional<std::string> csv_writer::field_text(const std::vector<json_member>& fields,
                                                   const std::string& name) {
-  const auto found = find_field(fields, name);
+  auto found = find_field(fields, name);
+  if (!found && is_chosen_) {
+    std::vector<std::string_view> names;
+    for (const auto& field : fields)
+      names.push_back(field.name);
+    const auto alike = find_column(name, names);
+    if (alike && std::ranges::count(columns_, names[*alike], &csv_column::name) == 0)
+      found = fields[*alike].text;
+  }
   if (found && is_chosen_) seen_.insert(name);
   if (!found || *found == "null") return std::nullopt;
   return json_text(*found);

@@ -54,6 +54,10 @@ void finite_query::map(const source_row& first) {
 }
 
 void finite_query::end_source(size_t source) {
+  std::vector<const order_watch*> watches;
+  for (auto at = source; at < tables_.size(); ++at)
+    watches.push_back(&(tables_[at] ? tables_[at]->reader() : *stream_).order());
+  order_watch::check(watches);
   if (!tables_[source]) return;
   tables_[source]->settle();
   if (source > 0) return;

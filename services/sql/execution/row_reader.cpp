@@ -113,7 +113,7 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
     : source_(of.sources[source]), index_(source), wording_(of.wording), decode_(std::move(decode)),
       found_(source_.fields.size()), refuses_repeats_(!source_.is_table && !of.only_lists),
       empty_cells_(source_, find_content), spellings_(of, source, std::move(find_content)),
-      similar_(source_.fields.size()), hidden_members_(source_.hidden_members),
+      order_(of, source), similar_(source_.fields.size()), hidden_members_(source_.hidden_members),
       versions_(make_version_watch(of, source_)) {
   for (const auto& name : hidden_members_)
     in_value_.add({path_step{name}}, std::nullopt);
@@ -149,6 +149,7 @@ void row_reader::read_unchanged(const client::received& record, source_row& out)
 bool row_reader::read(const client::received& record, source_row& out) {
   read_unchanged(record, out);
   empty_cells_.replace(out.columns);
+  order_.add(record.key, out.columns);
   spellings_.respell(out.columns);
   if (!all_hold(source_.filter, alone(out))) return false;
   if (refuses_repeats_) refuse_repeated_row(record, source_);
@@ -198,6 +199,8 @@ std::vector<std::string> row_reader::take_warnings(bool at_end) {
   auto out = empty_cells_.take_warnings();
   if (auto warning = std::exchange(version_warning_, std::nullopt)) out.push_back(std::move(*warning));
   for (auto& each : spellings_.take_warnings())
+    out.push_back(std::move(each));
+  for (auto& each : order_.take_warnings(at_end))
     out.push_back(std::move(each));
   std::erase_if(hidden_members_, [&](const std::string& name) {
     if (!in_value_.has_met(name)) return false;

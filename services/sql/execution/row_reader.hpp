@@ -5,6 +5,7 @@
 #include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/execution/empty_cells.hpp"
 #include "services/sql/execution/member_spellings.hpp"
+#include "services/sql/execution/order_watch.hpp"
 #include "services/sql/execution/version_watch.hpp"
 #include "services/sql/planner/plan.hpp"
 
@@ -48,6 +49,9 @@ public:
   [[nodiscard]] bool watches_versions() const { return versions_.has_value(); }
   void watch_version(const client::received& record);
 
+  void note_deleted_row(std::string_view key) { order_.remove(key); }
+  [[nodiscard]] const order_watch& order() const { return order_; }
+
   // One for each member that the first 1,000 records lack. With `at_end` fewer records suffice. They are given once.
   std::vector<std::string> take_warnings(bool at_end);
   [[nodiscard]] bool has_found(size_t slot) const { return found_[slot]; }
@@ -72,6 +76,7 @@ private:
   bool refuses_repeats_;
   empty_cells empty_cells_;
   member_spellings spellings_;
+  order_watch order_;
   std::vector<std::string> similar_;        // by slot; empty: none
   std::vector<std::string> hidden_members_; // without a warning so far
   std::optional<version_watch> versions_;

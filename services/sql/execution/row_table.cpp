@@ -57,6 +57,7 @@ void row_table::fill(entry& into, const client::received& record) {
   into.timestamp_ms = record.timestamp_ms;
   into.is = entry::state::absent;
   std::string{}.swap(into.bytes);
+  if (!record.value && record.key) reader_.note_deleted_row(*record.key);
   try {
     if (!record.value || !reader_.read(record, scratch_)) return;
     if (const auto in = reader_.alone(scratch_); !source_.keys.empty()) {

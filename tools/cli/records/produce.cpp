@@ -2,6 +2,8 @@
 #include "schema/base/text.hpp"
 #include "schema/id_headers.hpp"
 #include "schema/limits.hpp"
+#include "schema/topic_config.hpp"
+#include "services/common/formats/document_sniffer.hpp"
 #include "services/common/formats/input_source.hpp"
 #include "services/common/program/interrupt.hpp"
 #include "services/common/program/json.hpp"
@@ -44,7 +46,16 @@ struct produce_options {
   std::optional<std::chrono::milliseconds> delivery_timeout;
   std::vector<std::string> files;
   bool as_json = false;
+  bool doubts_lines = false; // no format was given, and no file's name has drawn a warning
 };
+
+// Without -f every line is a record, which is hardly meant for a table or a JSON document.
+void warn_of_lines(console& term, const produce_options& o, const std::string& name, document_kind kind) {
+  term.warn(fmt::format("each line of {} is {}{}; -f '%v\\n' says that lines are meant", name,
+                        o.schemas.encode.values ? "encoded as one record" : "stored as it is",
+                        kind == document_kind::json ? "; -f jsonl stores each JSON object"
+                                                    : ", its header too; -f csv reads it as a table"));
+}
 
 // One run: reads, sends, and knows how far it came.
 class produce_run {
@@ -87,6 +98,7 @@ private:
   result<void> send_from(int descriptor, const std::string& name, const interrupts& signals) {
     auto source = make_source(descriptor, name, {signals.descriptor(), log_.stop_descriptor()});
     record_input input{*o_.format, *source, o_.input};
+    document_sniffer sniffer;
     while (!signals.raised() && !log_.stopped()) {
       auto next = input.next();
       if (!warned_of_bytes_ && input.keeps_unusual_bytes()) warn_of_kept_bytes(name, input);
@@ -95,6 +107,10 @@ private:
       if (!next && next.error().code == ec::timed_out) return {};
       if (!next) return error{next.error().code, name + ": " + next.error().message, next.error().reason};
       if (!*next) return {};
+      if (o_.doubts_lines) sniff(name, sniffer, **next);
+      if (input.count() == 1 && o_.format->is(input_format::syntax::csv) && term_.error_is_terminal())
+        term_.say(fmt::format("{} has the columns {}", name,
+                              pessoa::quoted(join(input.column_names(), ", "), 400)));
       if (is_blank_line(**next)) continue;
       if (skipped_ < o_.skip) {
         ++skipped_;
@@ -110,6 +126,13 @@ private:
       }
     }
     return {};
+  }
+
+  void sniff(const std::string& name, document_sniffer& sniffer, const input_record& line) {
+    if (warned_of_lines_ || !line.record.value) return;
+    const auto kind = sniffer.add_line(as_text(*line.record.value));
+    warned_of_lines_ = kind.has_value();
+    if (kind) warn_of_lines(term_, o_, name, *kind);
   }
 
   // Between lines of JSON it is no record.
@@ -257,6 +280,7 @@ private:
   steady::time_point first_;
   bool told_of_partitions_ = false;
   bool warned_of_bytes_ = false;
+  bool warned_of_lines_ = false;
   bool warned_of_timestamp_ = false;
   bool last_record_refused_ = false;
   bool read_to_the_end_ = false;
@@ -300,21 +324,20 @@ int conclude(console& term, const produce_options& o, const summary& s, const st
   return status;
 }
 
-// Without -f every line is a record, which is hardly meant for a table or a JSON document.
-void warn_of_file_types(console& term, const std::vector<std::string>& files, bool is_encoded) {
-  for (const auto& file : files) {
+// False if no name has drawn a warning.
+bool warn_of_file_types(console& term, const produce_options& o) {
+  for (const auto& file : o.files) {
     std::error_code unknown;
     const auto path =
         file == "-" ? std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(term.input()), unknown)
                     : std::filesystem::path{file};
     const auto extension = lower_case(path.extension().string());
     if (extension != ".csv" && extension != ".tsv" && extension != ".json") continue;
-    term.warn(fmt::format("each line of {} is {}{}; -f '%v\\n' says that lines are meant",
-                          path.filename().string(), is_encoded ? "encoded as one record" : "stored as it is",
-                          extension == ".json" ? "; -f jsonl stores each JSON object"
-                                               : ", its header too; -f csv reads it as a table"));
-    return;
+    warn_of_lines(term, o, path.filename().string(),
+                  extension == ".json" ? document_kind::json : document_kind::table);
+    return true;
   }
+  return false;
 }
 
 // The rest of --delivery-timeout. It bounds all of the command, so every step gets what the ones before it
@@ -373,8 +396,7 @@ int produce(console& term, produce_options& o) {
   o.input.is_typed_later = o.schemas.encode.values.has_value();
   auto format = input_format::choose(o.format, o.input);
   if (!format) return term.usage(format.error().message, "pessoa produce");
-  if (!o.format && format->is(input_format::syntax::text))
-    warn_of_file_types(term, o.files, o.schemas.encode.values.has_value());
+  o.doubts_lines = !o.format && format->is(input_format::syntax::text) && !warn_of_file_types(term, o);
   o.format = *format;
   if (o.key && (o.format->is(input_format::syntax::json) || o.format->reads('k') || o.input.key_field))
     return term.usage("-k gives every record one key, but the format reads keys from the input",
@@ -506,7 +528,7 @@ void add_produce(command parent, invocation& inv) {
       "jsonl stores each JSON object as a value. Both also read an array of objects.\n"
       "csv stores each row of a table as a JSON object, with fields named by the header row. The delimiter "
       "and\n"
-      "the header's line are detected.\n"
+      "the header's line are detected. The flags for columns that look like dates or amounts are printed.\n"
       "Examples: pessoa produce orders -f '%k\\t%v\\n' < orders.tsv\n"
       "          pessoa produce orders --key-field customer orders.jsonl\n"
       "          pessoa produce orders -f csv --key-field customer orders.csv");
@@ -526,8 +548,36 @@ void add_produce(command parent, invocation& inv) {
       "The line of the CSV header; lines above it are skipped (detected)");
   app.add_flag("--numbers", o->input.numbers,
                "Store CSV cells such as 7 and -21.50 as numbers; 007 stays a string");
-  app.add_texts("--number-column", o->input.number_columns,
-                "Store this CSV column as numbers, and refuse other text in it; may be repeated");
+  app.add_each_taken(
+      "--number-column",
+      [o](const std::string& name) -> result<void> {
+        o->input.declared.push_back({name, column_type::number});
+        return {};
+      },
+      "Store this CSV column as numbers, and refuse other text in it; may be repeated");
+  app.add_parsed("--decimal-mark", o->input.style.decimal_mark, parse_decimal_mark,
+                 "point or comma, in the numbers of CSV; the other mark then separates thousands");
+  app.add_each_taken(
+      "--currency",
+      [o](const std::string& text) -> result<void> {
+        PESSOA_TRY(auto sign, parse_currency(text));
+        o->input.style.currencies.push_back(std::move(sign));
+        return {};
+      },
+      "Drop this sign or code from the numbers of CSV, such as '$' or EUR; may be repeated");
+  app.add_each_taken(
+      "--date-column",
+      [o](const std::string& text) -> result<void> {
+        PESSOA_TRY(auto column, parse_date_column(text));
+        o->input.declared.push_back(std::move(column));
+        return {};
+      },
+      "NAME=FORMAT, such as 'day=DD.MM.YYYY HH24:MI': store this CSV column as dates or times; may be "
+      "repeated");
+  app.add_parsed("--columns", o->input.column_names, parse_column_names,
+                 "The names of the columns, such as id,name, for CSV without a header row");
+  app.add_parsed("--totals", o->input.totals, parse_totals_policy,
+                 "keep, skip or refuse a row of CSV that looks like a row of totals");
   app.add_parsed(
       "--skip", o->skip,
       [](const std::string& t) { return parse_integer(t, 0, INT64_MAX, "a number of records"); },

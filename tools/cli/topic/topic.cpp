@@ -27,6 +27,9 @@ void add_topic_config(command app, std::map<std::string, std::string>& target, b
         if (equals == std::string::npos || equals == 0)
           return error{ec::invalid_argument, pessoa::quoted(entry) + " is not KEY=VALUE"};
         auto key = entry.substr(0, equals);
+        if (key == "replication.factor")
+          return error{ec::invalid_argument,
+                       "replication.factor is not a setting here; give the number with -r (--replicas)"};
         PESSOA_TRY(auto value, setting_without_unit(key, entry.substr(equals + 1)));
         // Checked here with the table that the node uses, so that a slip costs no round trip.
         topic_config scratch;

@@ -1,0 +1,18 @@
+// Words the flags that would convert a table's dates and amounts, ready to paste.
+#pragma once
+
+#include "services/common/formats/input_format.hpp"
+#include "services/sql/text/form_survey.hpp"
+
+namespace pessoa::cli {
+
+struct surveyed_column {
+  std::string name;
+  sql::local_form form;
+};
+
+// The warnings about these columns. Where their values can be read in several ways, there is a line of flags for each.
+std::vector<std::string> advise_on_columns(std::vector<surveyed_column> columns, char delimiter,
+                                           const input_options& given);
+
+} // namespace pessoa::cli

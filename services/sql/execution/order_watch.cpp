@@ -1,0 +1,156 @@
+#include "services/sql/execution/order_watch.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
+#include "services/sql/execution/memory_budget.hpp"
+#include "services/sql/parser/parser.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+std::string string_constant(std::string_view text) {
+  std::string out = "'";
+  for (const char c : text)
+    out.append(c == '\'' ? 2 : 1, c);
+  return out + "'";
+}
+
+std::string amount_conversion(std::string text, const form_survey& survey, const local_form& form,
+                              char mark) {
+  const auto replace = [&](std::string_view from, std::string_view to) {
+    if (!from.empty() && survey.may_have_seen(from))
+      text = joined("replace(", text, ", ", string_constant(from), ", ", string_constant(to), ")");
+  };
+  replace(form.currency, "");
+  for (const std::string_view dropped :
+       {mark == '.' ? "," : ".", " ", "\u00a0", "\u202f", "'", "\u2019", ")"})
+    replace(dropped, "");
+  replace("(", "-");
+  replace("\u2212", "-");
+  if (mark == ',') replace(",", ".");
+  return text + "::numeric";
+}
+
+// An expression for each reading, with its condition if there are several. Empty if no expression fits all values.
+std::string list_conversions(std::string text, const form_survey& survey, const local_form& form) {
+  if (form.has_trailing_minus) return {};
+  for (const auto& each : form.placeholders) {
+    if (!is_printable_line(each)) return {};
+    text = joined("nullif(", text, ", ", string_constant(each), ")");
+  }
+  std::string out;
+  for (const auto& reading : form.date_readings) {
+    out += joined(out.empty() ? "" : ", or ", reading.has_time ? "to_timestamp(" : "to_date(", text, ", ",
+                  string_constant(reading.format), ")");
+    if (form.date_readings.size() > 1) out += joined(" if the ", reading.first, " is first");
+  }
+  const auto marks = form.decimal_marks.substr(0, form.depends_on_mark ? 2 : 1);
+  for (const char mark : marks) {
+    out += (out.empty() ? "" : ", or ") + amount_conversion(text, survey, form, mark);
+    if (marks.size() > 1) out += joined(" if the decimal mark is a ", mark == '.' ? "point" : "comma");
+  }
+  return out;
+}
+
+} // namespace
+
+order_watch::order_watch(const plan& of, size_t source)
+    : plan_(of), source_(of.sources[source]), follows_rows_(of.ends && source_.is_table) {
+  for (size_t slot = 0; slot < source_.fields.size(); ++slot)
+    if (source_.fields[slot].use.is_ordered) members_.push_back({slot});
+}
+
+void order_watch::add(const std::optional<std::string_view>& key, const values& columns) {
+  bool has_ordinary = false;
+  for (auto& member : members_) {
+    const auto& cell = columns[member.slot];
+    const auto* text = text_in(cell);
+    if (text == nullptr && !is_null(cell)) member.survey.give_up();
+    const bool is_local = text != nullptr && member.survey.add(*text);
+    if (follows_rows_ && key && is_local)
+      member.local_rows.insert(std::hash<std::string_view>{}(*key));
+    else if (key && !member.local_rows.empty())
+      member.local_rows.erase(std::hash<std::string_view>{}(*key));
+    has_ordinary = has_ordinary || member.survey.is_ordinary();
+  }
+  if (has_ordinary) std::erase_if(members_, [](const auto& member) { return member.survey.is_ordinary(); });
+}
+
+void order_watch::remove(std::string_view key) {
+  for (auto& member : members_)
+    member.local_rows.erase(std::hash<std::string_view>{}(key));
+}
+
+std::optional<local_form> order_watch::find_misordered(const watched_member& member,
+                                                       std::span<const order_watch* const> watches) const {
+  const auto kind = member.survey.local_kind();
+  if (!kind || (follows_rows_ && member.local_rows.empty())) return std::nullopt;
+  bool meets_others = false;
+  for (const auto* watch : watches)
+    for (const auto& other : watch->members_)
+      meets_others = meets_others || (&other != &member && other.survey.local_kind() == kind);
+  if (!member.survey.bytes_misorder(source_.fields[member.slot].use.bounds, meets_others))
+    return std::nullopt;
+  return member.survey.form();
+}
+
+std::string order_watch::name_in_statement(const watched_member& member) const {
+  const auto& watched = source_.fields[member.slot];
+  if (watched.from != field::origin::member) return watched.name;
+  const bool is_qualified = plan_.sources.size() > 1 && !source_.qualifiers.empty();
+  return (is_qualified ? to_sql({{*source_.qualifiers.begin()}}) + "." : "") + to_sql(watched.path);
+}
+
+std::string order_watch::describe_fault(const watched_member& member, const local_form& form) const {
+  return joined(name_in_statement(member),
+                form.is == local_form::likelihood::certain ? " has " : " seems to have ",
+                form.of == local_form::kind::dates ? "dates" : "amounts", " such as ",
+                is_printable_line(form.example) ? string_constant(form.example) : describe(form.example),
+                ", whose order as text is wrong");
+}
+
+std::string order_watch::describe_remedy(const watched_member& member, const local_form& form) const {
+  const auto name = name_in_statement(member);
+  const auto conversions = list_conversions(name, member.survey, form);
+  const auto keeps_bytes = joined("; ", name, "::text keeps the order of bytes");
+  if (conversions.empty())
+    return joined("no one conversion fits all values of ", name,
+                  ", so load them into an empty topic with the flags that 'pessoa produce -f csv' prints",
+                  keeps_bytes);
+  const bool has_bounds = !source_.fields[member.slot].use.bounds.empty();
+  return joined("write ", conversions,
+                !has_bounds                          ? ""
+                : form.of == local_form::kind::dates ? ", with constants such as '2026-12-31'"
+                                                     : ", with constants such as 1234.5",
+                keeps_bytes);
+}
+
+std::vector<std::string> order_watch::take_warnings(bool at_end) {
+  std::vector<std::string> out;
+  if (plan_.ends && !at_end) return out;
+  const order_watch* const alone[] = {this};
+  for (auto& member : members_) {
+    const auto form = member.has_warned ? std::nullopt : find_misordered(member, alone);
+    if (!form || (plan_.ends && form->is == local_form::likelihood::certain)) continue;
+    member.has_warned = true;
+    out.push_back(describe_fault(member, *form) + "; " + describe_remedy(member, *form));
+  }
+  return out;
+}
+
+void order_watch::check(std::span<const order_watch* const> watches) {
+  std::string faults, remedies;
+  for (const auto* watch : watches)
+    for (const auto& member : watch->members_)
+      if (const auto form = watch->find_misordered(member, watches);
+          form && form->is == local_form::likelihood::certain) {
+        faults += (faults.empty() ? "" : "; ") + watch->describe_fault(member, *form);
+        remedies += (remedies.empty() ? "" : ". Also ") + watch->describe_remedy(member, *form);
+      }
+  if (!faults.empty()) throw query_failure{ec::invalid_argument, faults, remedies};
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,50 @@
+// Notices that a query orders dates or amounts in a local form, such as 9/9/2026 or $9.75, by their bytes.
+//
+// It looks at the members that the statement orders without a cast, in all records that it reads. A query that ends then
+// fails. A continuous one only warns, as does any query over text that could also be versions or codes.
+#pragma once
+
+#include "services/sql/planner/plan.hpp"
+#include "services/sql/text/form_survey.hpp"
+
+#include <span>
+#include <unordered_set>
+
+namespace pessoa::sql {
+
+class order_watch {
+public:
+  // `of` outlives it.
+  order_watch(const plan& of, size_t source);
+
+  void add(const std::optional<std::string_view>& key, const values& columns);
+  // A table's row is deleted.
+  void remove(std::string_view key);
+
+  // One for each member, once.
+  std::vector<std::string> take_warnings(bool at_end);
+  // For a query that ends, with the watches of the sources that it has read. Throws query_failure.
+  static void check(std::span<const order_watch* const> watches);
+
+private:
+  struct watched_member {
+    size_t slot = 0;
+    form_survey survey = {};
+    // Of a table in a query that ends: the hashes of the keys whose latest value has a local form.
+    std::unordered_set<size_t> local_rows = {};
+    bool has_warned = false;
+  };
+
+  [[nodiscard]] std::optional<local_form> find_misordered(const watched_member& member,
+                                                          std::span<const order_watch* const> watches) const;
+  [[nodiscard]] std::string name_in_statement(const watched_member& member) const;
+  [[nodiscard]] std::string describe_fault(const watched_member& member, const local_form& form) const;
+  [[nodiscard]] std::string describe_remedy(const watched_member& member, const local_form& form) const;
+
+  const plan& plan_;
+  const source_plan& source_;
+  bool follows_rows_;
+  std::vector<watched_member> members_; // without those that have ordinary text
+};
+
+} // namespace pessoa::sql
