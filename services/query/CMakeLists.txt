@@ -4,6 +4,7 @@ pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers
     query.cpp
     topic_reader.cpp
     look_ahead.cpp
+    name_check.cpp
   LINK pessoa_cli_reports pessoa_cli_schemas pessoa_sql)
 
 # Continuous queries. A library of its own, so that the console does not link them.

@@ -2,6 +2,7 @@
 
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/row_headers.hpp"
 #include "services/common/program/values.hpp"
 #include "services/common/reports/partition_choice.hpp"
 #include "services/query/part_decoder.hpp"
@@ -42,6 +43,10 @@ bool expects_misses(const sql::source_plan& table) {
 }
 
 } // namespace
+
+bool is_captured_row(const client::received& record) {
+  return !captured_row::header_of(record, "lsn").empty() && !captured_row::header_of(record, "op").empty();
+}
 
 client::result<std::unique_ptr<followed_tables>> followed_tables::start(const client::cluster& cluster,
                                                                         planned_query query, options given) {
@@ -114,11 +119,13 @@ bool followed_tables::may_wait(const client::received& record) const {
   return row_wait_.count() > 0 && (end == waited_.end() || record.offset >= end->second);
 }
 
-void followed_tables::note_unmatched(size_t source, const client::received& record) {
-  if (reported_unmatched_ > 0 && expects_misses(query_.plan->sources[source])) return;
+bool followed_tables::note_unmatched(size_t source, const client::received& record) {
+  const bool is_expected = expects_misses(query_.plan->sources[source]);
+  if (reported_unmatched_ > 0 && is_expected) return false;
   ++unmatched_;
   unmatched_source_ = source;
   last_unmatched_ = {record.partition, record.offset};
+  return !is_expected;
 }
 
 void followed_tables::request_round() {
@@ -163,6 +170,11 @@ std::vector<std::string> followed_tables::take_warnings() {
                row_wait_.count() > 0 ? "" : ", but --grace lets them wait for it"));
   }
   return std::exchange(warnings_, {});
+}
+
+std::string followed_tables::captured_topic() const {
+  const auto held = lock();
+  return captured_topic_;
 }
 
 std::optional<client::error> followed_tables::failure() const {
@@ -244,6 +256,7 @@ client::result<void> followed_tables::catch_up(table& behind, const std::stop_to
   auto apply = [this, &behind, &stop](const client::received& record) {
     if (stop.stop_requested() || !decoding_.await(record, [&stop] { return !stop.stop_requested(); })) return;
     const auto held = lock();
+    if (captured_topic_.empty() && is_captured_row(record)) captured_topic_ = record.topic;
     behind.rows->apply(record);
   };
   PESSOA_CHECK(reader.note_ends());

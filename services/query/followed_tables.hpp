@@ -20,6 +20,9 @@
 
 namespace pessoa::cli {
 
+// Whether it has the headers of the PostgreSQL source.
+bool is_captured_row(const client::received& record);
+
 class followed_tables {
 public:
   struct options {
@@ -40,8 +43,8 @@ public:
   bool admits(const client::received& record);
   // Whether an admitted record may still wait for a matching row. Requires: the lock.
   [[nodiscard]] bool may_wait(const client::received& record) const;
-  // The record has gone on without a row of this source. Requires: the lock.
-  void note_unmatched(size_t source, const client::received& record);
+  // The record has gone on without a row of this source. False: the statement expects such records. Requires: the lock.
+  bool note_unmatched(size_t source, const client::received& record);
 
   // For the sources behind the first. They may be read only with the lock.
   [[nodiscard]] std::vector<const sql::row_table*> tables() const;
@@ -54,6 +57,8 @@ public:
   void report_long_wait();
 
   std::vector<std::string> take_warnings();
+  // A table that has had a captured row; empty if none has.
+  [[nodiscard]] std::string captured_topic() const;
   // After it, no further record is admitted.
   [[nodiscard]] std::optional<client::error> failure() const;
 
@@ -113,7 +118,7 @@ private:
   uint64_t bad_records_ = 0, reported_bad_records_ = 0;
   std::string wait_reason_; // empty after a round has ended
   std::chrono::steady_clock::time_point round_ended_at_;
-  std::string last_bad_record_;
+  std::string last_bad_record_, captured_topic_;
   std::vector<std::string> warnings_;
   std::optional<client::error> failure_;
 

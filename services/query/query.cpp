@@ -5,6 +5,7 @@
 #include "schema/base/text.hpp"
 #include "schema/remedies.hpp"
 #include "services/query/look_ahead.hpp"
+#include "services/query/name_check.hpp"
 #include "services/query/part_decoder.hpp"
 #include "services/query/topic_reader.hpp"
 #include "services/sql/evaluator/similar_names.hpp"
@@ -131,13 +132,9 @@ private:
 
   void check_names(bool has_read_all) {
     const auto source = readers_.size() - 1;
-    for (const auto& [slot, written, found] : query_.misspellings(source))
-      if (has_read_all || !ahead(source).has_member(slot))
-        throw sql::query_failure{
-            ec::invalid_argument,
-            joined("no record of ", plan_.sources[source].topic, " has the member ", written,
-                   ", but some have ", found),
-            joined("write ", found, "; or, if the absent member is meant, also test it with IS NULL")};
+    for (const auto& each : query_.misspellings(source))
+      if (has_read_all || !ahead(source).has_member(each.slot))
+        throw fail_misspelling(plan_.sources[source].topic, each);
   }
 
   // Streams come first, so that their records find the rows that were written before them.

@@ -1,6 +1,7 @@
 #include "services/query/query_topology.hpp"
 
 #include "schema/base/crc32c.hpp"
+#include "schema/base/joined.hpp"
 #include "services/query/part_decoder.hpp"
 #include "services/sql/execution/result_row.hpp"
 #include "services/streams/core/statement_tag.hpp"
@@ -21,16 +22,20 @@ query_topology::query_topology(const sql::plan& of, const std::string& applicati
   if (of.stream_join) readers_.emplace_back(of, 1, make_part_decoder(schemas.decoding));
 }
 
-void query_topology::record_statement(std::string_view text, sql::rule_set rules) {
-  rules_ = rules;
+std::string statement_checksum(std::string_view text) {
   bool is_quoted = false;
   std::string compact;
   for (const char c : text) {
     is_quoted = is_quoted != (c == '\'');
     if (is_quoted || (c != ';' && std::isspace(static_cast<unsigned char>(c)) == 0)) compact += c;
   }
-  app_.tag(streams::statement_tag, std::to_string(crc32c(as_bytes(compact)))
-                                       + (rules == sql::rule_set::current ? current_rules_suffix : ""));
+  return std::to_string(crc32c(as_bytes(compact)));
+}
+
+void query_topology::record_statement(std::string_view text, sql::rule_set rules) {
+  rules_ = rules;
+  app_.tag(streams::statement_tag,
+           statement_checksum(text) + (rules == sql::rule_set::current ? current_rules_suffix : ""));
 }
 
 std::vector<std::string> query_topology::take_warnings(bool at_end) {
@@ -80,10 +85,12 @@ void query_topology::check_group_key(const std::string& key) {
                           + " bytes"};
 }
 
-void query_topology::check_one_result(size_t results_of_row) {
-  if (results_of_row > 1)
-    throw sql::data_error{"the join gives " + std::to_string(results_of_row)
-                          + " rows, and a table has one for each key"};
+void query_topology::check_one_result(size_t results_of_row) const {
+  if (results_of_row <= 1) return;
+  throw sql::data_error{
+      joined("the join gives ", results_of_row,
+             " rows, and a table has one for each key; swap the tables, so that FROM begins with ",
+             plan_.sources.size() == 2 ? plan_.sources.back().topic : "the one that has the many rows")};
 }
 
 } // namespace pessoa::cli

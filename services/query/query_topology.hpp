@@ -15,6 +15,9 @@ inline constexpr const char* current_rules_suffix = "; rules 2";
 // The names of stored state.
 inline constexpr const char *groups_name = "groups", *totals_name = "totals";
 
+// It ignores spaces. The recorded one goes on with a semicolon if it has a suffix.
+std::string statement_checksum(std::string_view text);
+
 class query_topology {
 public:
   query_topology(const query_topology&) = delete;
@@ -26,6 +29,8 @@ public:
   // Workers of one application must have the same statement, apart from its spaces.
   void record_statement(std::string_view text, sql::rule_set rules);
   std::vector<std::string> take_warnings(bool at_end);
+  // Something that its user should know, and that is no fault.
+  virtual std::optional<std::string> take_notice() { return std::nullopt; }
 
 protected:
   // `tables` is null unless the query joins some; it, `of` and `schemas` outlive this.
@@ -42,7 +47,7 @@ protected:
   }
   // Both throw sql::data_error.
   static void check_group_key(const std::string& key);
-  static void check_one_result(size_t results_of_row);
+  void check_one_result(size_t results_of_row) const;
 
   // Holds a record of an input back until the joined tables and its schemas are there.
   [[nodiscard]] std::function<bool(const client::received&)> gate_of(size_t source);

@@ -82,10 +82,22 @@ table_topology::table_topology(const sql::plan& of, const std::string& statement
       target, stale_id_headers(of.grouping.has_value(), true));
 }
 
+std::optional<std::string> table_topology::take_notice() {
+  if (!plan_.grouping || has_given_notice_) return std::nullopt;
+  auto topic = tables_ != nullptr ? tables_->captured_topic() : std::string{};
+  if (has_captured_rows_) topic = plan_.sources.front().topic;
+  if (topic.empty()) return std::nullopt;
+  has_given_notice_ = true;
+  return topic
+         + " is captured from PostgreSQL, and this query applies a transaction row by row, so its totals can "
+           "pass through values that never existed there; they are exact once the tables are quiet";
+}
+
 // -- rows ---
 
 bool table_topology::read(const client::received& record, std::string& columns) {
   if (!record.key) throw sql::data_error{"it has no key, which a table's row needs"};
+  has_captured_rows_ = has_captured_rows_ || (plan_.grouping && is_captured_row(record));
   if (!record.value || !readers_.front().read(record, row_)) return false;
   sql::append_values(columns, row_.columns);
   return true;

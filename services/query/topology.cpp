@@ -59,6 +59,7 @@ sql_topology::items sql_topology::read_first_source() {
                                                .skips_null_values = !plan_.sources.front().is_table,
                                                .gate = gate_of(0),
                                                .is_table = plan_.sources.front().is_table};
+  if (tables_ != nullptr) options.is_unmatched = &decoded<item>::is_unmatched;
   if (tables_ != nullptr)
     options.gate = [this, admits = options.gate](const client::received& record) {
       return admits(record) && !awaits_row(record);
@@ -111,7 +112,7 @@ sql_topology::decoded<sql_topology::item> sql_topology::decode_first_source(cons
                               + " MiB"};
     });
     if (const auto source = mapper_.unmatched_source(); source && !is_table)
-      tables_->note_unmatched(*source, record);
+      out.is_unmatched = tables_->note_unmatched(*source, record);
   }
   if (window != nullptr && out.items.empty()) out.time = time_of_dropped(window->time, 0, record);
   if (is_table) check_one_result(out.items.size());

@@ -1,5 +1,5 @@
-// The stream application of a continuous query that takes nothing back: one that begins with a stream, or copies a table.
-// Before feature level 4 it also joins tables.
+// The stream application of a continuous query that takes nothing back: one that begins with a stream. It also runs the
+// queries over tables that store no rows (tools/cli/sql/continuous.cpp).
 //
 // The work on one record is done while it is decoded, where a failure makes it a bad record: conversions, WHERE, joins
 // with tables, and the select list or the inputs of aggregates. Groups and joins of streams always repartition.
@@ -34,7 +34,8 @@ public:
   template <class Item>
   struct decoded {
     int64_t time = 0;
-    std::vector<Item> items;
+    std::vector<Item> items = {};
+    bool is_unmatched = false;
   };
 
 private:

@@ -53,6 +53,9 @@ pessoa_library(pessoa_streams PLANTED
     core/row_operator.cpp
     core/row_refresh.cpp
     core/row_reread.cpp
+    core/group_row_operator.cpp
+    core/result_row_operator.cpp
+    core/comparing_row_operator.cpp
     core/task_tables.cpp
     table_graph.cpp
     worker/table_topics.cpp

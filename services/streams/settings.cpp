@@ -111,6 +111,8 @@ std::string to_prometheus(const metrics& values, std::string_view application) {
       {"records_read_total", values.records_read, "Records read from input and repartition topics."},
       {"records_written_total", values.records_written, "Records written to output topics."},
       {"late_records_total", values.late_records, "Records that came after their grace."},
+      {"unmatched_records_total", values.unmatched_records,
+       "Records of a stream that found no row in a joined table."},
       {"null_records_total", values.null_records, "Records skipped for a null key or value."},
       {"bad_records_total", values.bad_records,
        "Bad records that were skipped or sent to the dead-letter topic."},

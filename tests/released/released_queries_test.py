@@ -83,6 +83,15 @@ class ReleasedQueries(TableWorld):
         self.end([new])
         self.check_written_once(count + 4)
 
+    def test_a_changed_copy_of_a_table_writes_the_results_that_differ(self):
+        count = self.begin(COPY)
+        self.upgrade_node()
+        changed = COPY.replace("amount > 0", "amount > 0 AND id >= 10")
+        new = self.start_query(BINARY, changed)
+        self.await_results(changed)
+        self.end([new])
+        self.check_written_once(count + 10)
+
     def test_a_copy_of_a_table_keeps_the_result_of_a_skipped_row_and_says_so(self):
         count = self.begin(COPY)
         self.upgrade_node()

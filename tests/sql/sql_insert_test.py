@@ -32,19 +32,34 @@ class Insert(SqlWorld):
         for topic, select in ("copy", "6 / n::int"), ("total", "sum(6 / n::int)"):
             self.fails(1, "offset 0: division by zero", "sql", f"INSERT INTO {topic} SELECT {select} AS x FROM t")
 
-    def test_a_query_over_a_table_warns_when_it_has_lost_its_offsets(self):
-        def run(results):
-            worker = self.insert("INSERT INTO out SELECT n FROM t")
-            self.await_written("out", results)
-            self.assertEqual(worker.stop(), 0)
-            return worker.log()
+    def test_a_new_or_changed_query_refuses_a_misspelt_member(self):
+        self.stream("t", [{"id": 1, "amount": 1}, "no JSON", {"id": 2, "amounts": [2]}])
+        self.table("people", [("1", {"id": 1, "name": "Ana"})])
+        self.fails(1, "(?s)no record of t has the member Amount, but some have amount.*write amount", "sql",
+                   "INSERT INTO out SELECT Amount FROM t")
+        self.fails(1, "no record of people has the member nmae", "sql",
+                   "INSERT INTO out SELECT p.nmae FROM t JOIN people p ON p.id = t.id")
+        self.assertNotIn(b"out", self.ok("topic", "list").out)
+        # Only the last record has `amounts`, and none has a name like `note`.
+        statement = "INSERT INTO out SELECT amounts, note, Id IS NULL AS is_new FROM t"
+        worker = self.insert(statement, "--on-bad-record", "skip")
+        self.await_written("out", 2)
+        self.assertEqual(worker.stop(), 0)
+        self.fails(1, "the member amuonts", "sql", statement.replace("amounts", "amuonts"))
 
-        self.table("t", [("a", {"n": 1})])
-        self.assertNotIn("warning", run(1))
-        self.put("t", [("b", {"n": 2})])
-        self.assertNotIn("warning", run(2))
-        self.ok("group", "delete", "sql-out", "--yes")
-        self.assertRegex(run(4), "warning: .* no offsets in the table t, .*pessoa streams reset sql-out")
+        # A query that has begun goes on.
+        self.produce("t", [{"notes": "none"}])
+        worker = self.insert(statement)
+        self.await_written("out", 3)
+        self.await_log(worker, "did you mean notes?")
+
+    @long_test
+    def test_the_names_of_a_new_query_are_checked_beyond_the_sample(self):
+        self.stream("t", [{"amounts": 1}] * 120_000)
+        self.fails(1, "but some have amounts", "sql", "INSERT INTO out SELECT amount FROM t WHERE amount > 0")
+        self.produce("t", [{"amount": 1}])
+        self.insert("INSERT INTO out SELECT amount FROM t WHERE amount > 0")
+        self.await_written("out", 1)
 
     def test_a_result_that_has_the_name_of_another_key_draws_a_warning(self):
         self.table("t", [("1", {"land": "SE"})])
@@ -234,8 +249,10 @@ class Insert(SqlWorld):
     def test_a_row_of_a_table_with_several_matches_is_bad(self):
         self.table("people", [("1", {"land": "PT"})])
         self.table("cities", [("Porto", {"land": "PT"}), ("Faro", {"land": "PT"})])
-        self.fails(1, "topic people, partition 0, offset 0: .*the join gives 2 rows", "sql",
-                   "INSERT INTO out SELECT c._key FROM people p JOIN cities c ON c.land = p.land")
+        self.fails(1, "topic people, partition 0, offset 0: .*the join gives 2 rows.*swap the tables, so that FROM begins with cities",
+                   "sql", "INSERT INTO out SELECT c._key FROM people p JOIN cities c ON c.land = p.land")
+        self.insert("INSERT INTO out SELECT c._key FROM cities c JOIN people p ON c.land = p.land")
+        self.assertEqual(sorted(key for key, _ in self.await_written("out", 2)), ["Faro", "Porto"])
 
     def test_a_query_continues_after_a_restore(self):
         self.stream("t", [{"n": 1}])

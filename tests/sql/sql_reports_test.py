@@ -1,6 +1,8 @@
 """Workers leave their statement, their errors and their counts in the cluster, and `pessoa streams describe` shows them."""
 import json
+import re
 import signal
+import time
 import unittest
 from pathlib import Path
 
@@ -47,6 +49,59 @@ class Reports(SqlWorld):
     def await_reports(self, application, workers):
         self.until(lambda: sum(each.get("state") == "running" for each in self.reports(application).values()) == workers,
                    f"{workers} workers have reported")
+
+
+class Status(Reports):
+    def findings(self):
+        return self.ok("status", "--timeout", "30s", "--output", "json").json()["findings"]
+
+    def await_finding(self, pattern):
+        found = []
+
+        def is_found():
+            found[:] = [each for each in self.findings() if re.search(pattern, each["message"])]
+            return found
+
+        self.until(is_found, f"the status has {pattern!r}")
+        self.assertEqual([(each["severity"], each["part"]) for each in found], [("warning", "queries")])
+        return found[0]
+
+    def test_late_and_unmatched_records_are_warnings_for_a_day(self):
+        self.table("shops", [("Porto", {"name": "Porto"})])
+        self.stream("orders", [{"shop": shop, "at": f"2026-01-05T10:0{minute}:00Z"}
+                               for shop, minute in (("Porto", 0), ("Faro", 1), ("Porto", 5), ("Beja", 5))])
+        worker = self.insert("INSERT INTO out SELECT count(*) FROM orders o JOIN shops s ON s.name = o.shop "
+                             "GROUP BY tumble(o.at, '1 minute')", "--grace", "0s")
+        self.await_written("out", 1)
+        self.produce("orders", [{"shop": "Porto", "at": "2026-01-05T10:00:30Z"}])
+        self.until(lambda: self.counts("sql-out") == (1, 0), "the record is late")
+        self.assertEqual(worker.stop(), 0)
+        self.assertIn("dead-letter", self.await_finding("query sql-out has had 1 late record, .*the latest at")["remedy"])
+        self.assertIn("--grace", self.await_finding("query sql-out has had 2 unmatched records, .*the latest at")["remedy"])
+        self.assertIn("unmatched:  2 records", self.text("describe", "sql-out"))
+
+        self.produce("orders", [GOOD])
+        self.await_finding("query sql-out has no workers")
+        self.put("sql-out._reports.changelog", [("latest/late", {"version": 1, "time": int(time.time() - 25 * 3600) * 1000})])
+        self.assertEqual([kind for kind in ("late record", "unmatched record") if kind in str(self.findings())], ["unmatched record"])
+
+    @long_test
+    def test_unmatched_records_outlast_a_kill_and_are_not_counted_where_they_are_expected(self):
+        def unmatched(application):
+            return (self.describe(application).get("counts") or {}).get("unmatchedRecords")
+
+        self.table("shops", [("Faro", {"name": "Faro"})])
+        self.stream("orders", [GOOD, GOOD])
+        join = "SELECT o.shop FROM orders o LEFT JOIN shops s ON s.name = o.shop"
+        self.insert(f"INSERT INTO unknown {join} WHERE s.name IS NULL")
+        for count in 2, 3:
+            worker = self.insert(f"INSERT INTO out {join}")
+            self.until(lambda count=count: unmatched("sql-out") == count, f"{count} records are unmatched")
+            worker.process.kill()
+            worker.process.wait(PATIENCE)
+            self.produce("orders", [GOOD])
+        self.await_written("unknown", 4)
+        self.until(lambda: unmatched("sql-unknown") == 0, "the other query has reported, and counts none")
 
 
 class Conditions(Reports):

@@ -1,4 +1,5 @@
 """Continuous queries over tables: bad rows, withdrawn results, limits, changed statements and topics, notices and previews."""
+import json
 import signal
 import unittest
 
@@ -9,6 +10,7 @@ from world import BINARY, PATIENCE, suspend
 SOURCE = "FROM orders o JOIN customers c ON c.id = o.customer"
 TOTALS = "INSERT INTO out SELECT g, count(*) AS n FROM t GROUP BY g"
 JOIN = f"INSERT INTO out SELECT c.land {SOURCE}"
+COPY = "INSERT INTO out SELECT n FROM t WHERE land = '{}'"
 
 
 def totals(**counts):
@@ -70,6 +72,79 @@ class Faults(TableWorld):
             self.fails(1, "(?s)totals was: .*--name", "sql", refused)
         self.insert(select("window_start AS minute, sum(n) * 10 AS tens", "WHERE n > 2"))
         self.await_output("out", {keys[1]: second | {"tens": 30}})
+
+    def run_copy(self, statement, **expected):
+        worker = self.insert(statement)
+        self.await_output("out", {key: {"n": n} for key, n in expected.items()})
+        self.await_groups({"sql-out": 1})
+        self.end([worker])
+        return worker.log()
+
+    def start_copy(self):
+        self.ok("topic", "create", "t", "-p", "2", *COMPACTED_SOON)
+        self.put("t", [(key, {"n": n, "land": land}) for key, n, land in (("a", 1, "PT"), ("b", 2, "SE"), ("c", 3, "PT"))])
+        self.assertNotIn("warning", self.run_copy(COPY.format("PT"), a=1, c=3))
+
+    def start_copy_of_release_0_5(self):
+        """That release stored no rows, and recorded no output."""
+        self.start_copy()
+        stages = dict(self.written("sql-out.topology"))["#stages"]
+        del stages["tableOutputs"]
+        self.put("sql-out.topology", [("#stages", json.dumps(stages, default=int))])
+        self.ok("topic", "delete", "sql-out.rows.changelog", "--yes")
+
+    def test_a_changed_query_over_one_table_applies_to_all_rows(self):
+        self.start_copy()
+        self.run_copy(COPY.format("SE"), b=2)
+        self.run_copy(COPY.format("SE").replace("SELECT n", "SELECT n * 10 AS n"), b=20)
+
+    def test_a_copy_of_release_0_5_stores_rows_once_its_statement_changes(self):
+        self.start_copy_of_release_0_5()
+        self.put("t", [("d", {"n": 4, "land": "PT"})])
+        self.run_copy(COPY.format("PT"), a=1, c=3, d=4)
+        self.fails(4, "sql-out.rows.changelog", "topic", "describe", "sql-out.rows.changelog")
+        self.run_copy(COPY.format("SE") + " OR n = 1", a=1, b=2)
+        self.assertEqual(len(self.written("out")), 4 + 3)
+
+    @long_test
+    def test_rows_that_are_too_large_to_store_follow_a_changed_statement(self):
+        self.start_copy_of_release_0_5()
+        long_key = "k" * 5000
+        self.put("t", [(long_key, {"n": 4, "land": "PT"})])
+        self.run_copy(COPY.format("PT"), a=1, c=3, **{long_key: 4})
+        self.run_copy(COPY.format("SE"), b=2)
+        self.assertIn("stays if the query misses its deletion", self.run_copy(COPY.format("PT"), a=1, c=3, **{long_key: 4}))
+
+    @long_test
+    def test_a_copy_recovers_from_lost_offsets(self):
+        self.start_copy()
+        self.delete_unseen("t", [("a", None)])
+        self.ok("group", "delete", "sql-out", "--yes")
+        self.assertNotIn("warning", self.run_copy(COPY.format("PT"), c=3))
+
+    @long_test
+    def test_a_copy_of_release_0_5_warns_of_lost_offsets_and_stops_at_missed_deletions(self):
+        self.start_copy_of_release_0_5()
+        self.ok("group", "delete", "sql-out", "--yes")
+        self.assertRegex(self.run_copy(COPY.format("PT"), a=1, c=3), "warning: .* no offsets in the table t, .*streams reset sql-out")
+        self.delete_unseen("t", [("a", None)])
+        for land in "PT", "SE":
+            self.assertIn(b"may keep deleted keys", self.run_command("sql", COPY.format(land)).err)
+        self.ok("streams", "reset", "sql-out", "--yes")
+        self.ok("topic", "delete", "out", "--yes")
+        self.run_copy(COPY.format("PT"), c=3)
+
+    @long_test
+    def test_only_aggregates_of_captured_tables_say_that_totals_may_never_have_existed(self):
+        headers = [{"key": "op", "value": "insert"}, {"key": "lsn", "value": "0/1"}]
+        self.table("orders", [("1", {"customer": 1})])
+        self.table("customers", [{"key": "1", "value": '{"id":1,"land":"PT"}', "headers": headers}])
+        for target, (select, says) in enumerate(((f"count(*) {SOURCE}", True), ("count(*) FROM customers", True),
+                                                 (f"c.land {SOURCE}", False), ("count(*) FROM orders", False))):
+            worker = self.insert(f"INSERT INTO out{target} SELECT {select}")
+            self.await_groups({f"sql-out{target}": 1})
+            self.end([worker])
+            self.assertEqual(worker.log().count("is captured from PostgreSQL"), int(says), worker.log())
 
     @long_test
     def test_a_worker_warns_of_joined_tables_that_lose_rows_or_tombstones(self):

@@ -106,4 +106,12 @@ TEST_CASE_METHOD(reports_fixture, "reports: foreign records and metadata are ign
     CHECK(!count_series::from_metadata(metadata));
 }
 
+TEST_CASE("reports: the counts of release 0.5 have no unmatched records") {
+  const count_series earlier{"1.0.0", {1, 2, 3, 4, 5, 6}};
+  CHECK(count_series::from_metadata("pessoa counts=1.0.0,1,2,3,4,5,6 backlog=7") == earlier);
+  CHECK(!count_series::from_metadata("pessoa counts=1.0.0,1,2,3,4,5"));
+  CHECK(count_series::from_metadata("pessoa counts=1.0.0,1,2,3,4,5,6,7").value().counts.unmatched_records
+        == 7);
+}
+
 } // namespace pessoa::streams::test

@@ -162,7 +162,7 @@ part_findings judge_groups_and_queues(const examination& exam, const client::res
         exam.unexamined(status_part::groups, "groups and queues", list.error(), list_groups))}};
   std::set<std::pair<status_part, std::string>> reported;
   for (const auto& finding : others.findings)
-    if (finding.name) reported.emplace(finding.part, *finding.name);
+    if (finding.name && !finding.is_about_past) reported.emplace(finding.part, *finding.name);
   part_findings out;
   unexamined_subjects groups, queues;
   const client::error hidden_topics{ec::topic_denied, "the lag leaves out topics that you may not describe"};

@@ -36,6 +36,7 @@ struct status_finding {
   int64_t size = 0;                     // of the trouble, such as the number of dead jobs
   std::vector<status_part> unseen = {}; // further parts that are unknown or hidden for this reason
   std::string remedy = {};              // one line; unlike `command`, it may advise a change. May be empty
+  bool is_about_past = false;           // it does not tell whether its subject works now
 };
 
 struct status_report {

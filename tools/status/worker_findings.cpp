@@ -1,12 +1,14 @@
 // The findings about programs that report to the cluster: mirrors, connectors and queries.
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "services/common/program/values.hpp"
 #include "services/common/reports/application_conditions.hpp"
 #include "services/common/reports/mirror_status.hpp"
 #include "services/connect/command/description.hpp"
 #include "tools/status/examination.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <set>
 #include <utility>
@@ -107,6 +109,30 @@ std::optional<trouble> query_trouble(const streams::application_status& status) 
   return trouble{status_severity::warning, text};
 }
 
+// The counts never fall, so a warning ends a day after its latest record. Workers of release 0.5 report no time.
+void judge_passed_records(const examination& exam, const status_subject& query,
+                          const streams::application_status& status, part_findings& into) {
+  if (!status.counts) return;
+  const auto day_ago = std::chrono::system_clock::now().time_since_epoch() - std::chrono::hours{24};
+  const auto warn = [&](uint64_t count, std::optional<int64_t> latest_ms, const char* noun, const char* fate,
+                        std::string remedy) {
+    if (count == 0 || (latest_ms && *latest_ms < day_ago / std::chrono::milliseconds{1})) return;
+    const auto size = static_cast<int64_t>(count);
+    const auto text = joined("has had ", counted_things(size, noun), ", ", fate,
+                             latest_ms ? "; the latest at " + format_time(timestamp{*latest_ms}) : "");
+    auto& added = into.findings.emplace_back(exam.finding(status_severity::warning, query, text, size));
+    added.remedy = std::move(remedy);
+    added.is_about_past = true;
+  };
+  warn(status.counts->late_records, status.latest.late_ms, "late record", "which its results lack",
+       "run it with --on-bad-record dead-letter, which keeps further ones; or reset it, delete its output "
+       "topic, and run it with a longer --grace");
+  warn(status.counts->unmatched_records, status.latest.unmatched_ms, "unmatched record",
+       "for which a joined table had no row",
+       "write each row before its records, or let them wait for it with a longer --grace; to join them "
+       "again, reset the query and delete its output topic");
+}
+
 } // namespace
 
 part_findings examine_mirrors(const examination& exam, const std::vector<client::topic_info>& topics) {
@@ -176,6 +202,7 @@ part_findings examine_queries(const examination& exam, const std::vector<client:
     out.group_owners.emplace(each.application, query);
     if (const auto found = query_trouble(each.status))
       out.findings.push_back(exam.finding(found->severity, query, found->predicate));
+    judge_passed_records(exam, query, each.status, out);
     if (each.status.condition == streams::condition::unknown || !each.status.problem.empty())
       unexamined.add(query, {each.is_denied ? ec::denied : ec::timed_out, each.status.problem});
   }

@@ -136,6 +136,7 @@ json application_status_as_json(const streams::application_status& status) {
                         {"statement", text_or_null(error->statement)}};
   if (const auto& counts = status.counts)
     out["counts"] = {{"lateRecords", counts->late_records},
+                     {"unmatchedRecords", counts->unmatched_records},
                      {"badRecords", counts->bad_records},
                      {"badRows", counts->bad_rows},
                      {"withdrawnResults", counts->withdrawn_results},

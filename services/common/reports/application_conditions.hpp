@@ -30,8 +30,8 @@ gather_application_conditions(const client::cluster& cluster, const std::vector<
 std::string explain_condition(const streams::application_status& status);
 
 // {condition, since, statement, lastError: {message, remedy, time, endedWorker, atStart, past, statement}, counts: {lateRecords,
-// badRecords, badRows, withdrawnResults, missingRows, missingResults, missingRowCause, missingResultCause}, problem};
-// unknown parts are null.
+// unmatchedRecords, badRecords, badRows, withdrawnResults, missingRows, missingResults, missingRowCause, missingResultCause},
+// problem}; unknown parts are null.
 json application_status_as_json(const streams::application_status& status);
 
 } // namespace pessoa::cli

@@ -59,7 +59,7 @@ detail::state_type row_progress::type() {
     for (const auto number : {of.position, of.group_offset, of.generation, of.rows, of.bad_rows,
                               of.read_until, static_cast<int64_t>(of.at)})
       append_number(out, number);
-    append_flags(out, {of.compares, of.is_first, of.lacks_output});
+    append_flags(out, {of.comparison.is_on, of.comparison.trusts_output, of.comparison.lacks_output});
     append_sized(out, of.statement);
     append_sized(out, of.output_ids);
     return true;
@@ -70,7 +70,7 @@ detail::state_type row_progress::type() {
          {&of.position, &of.group_offset, &of.generation, &of.rows, &of.bad_rows, &of.read_until})
       *number = take_number(in);
     of.at = static_cast<step>(take_number(in));
-    take_flags(in, {&of.compares, &of.is_first, &of.lacks_output});
+    take_flags(in, {&of.comparison.is_on, &of.comparison.trusts_output, &of.comparison.lacks_output});
     of.statement = take_sized(in);
     of.output_ids = take_sized(in);
     return detail::make_box(std::move(of));

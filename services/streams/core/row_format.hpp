@@ -28,6 +28,15 @@ struct row_entry {
   static detail::state_type type();
 };
 
+// See comparing_row_operator.hpp.
+struct output_comparison {
+  bool is_on = false;
+  bool trusts_output = false; // results that cannot be compared are taken as written
+  bool lacks_output = false;  // the output topic could not be read, or had lost records
+
+  friend bool operator==(const output_comparison&, const output_comparison&) = default;
+};
+
 // Of a row task, as of a commit.
 struct row_progress {
   enum class step : uint8_t { following, rereading, comparing };
@@ -41,10 +50,8 @@ struct row_progress {
 
   // -- of the latest reread ---
   step at = step::following;
-  int64_t read_until = 0;    // earlier records have been read before
-  bool compares = false;     // with the output topic
-  bool is_first = false;     // the output's results are from a run that stored no rows
-  bool lacks_output = false; // that topic could not be read, or had lost records
+  int64_t read_until = 0; // earlier records have been read before
+  output_comparison comparison;
 
   friend bool operator==(const row_progress&, const row_progress&) = default;
   static detail::state_type type();

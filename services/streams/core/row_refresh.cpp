@@ -7,7 +7,6 @@
 namespace pessoa::streams {
 
 std::optional<std::unique_lock<std::mutex>> row_operator::begin_work() {
-  if (awaits_output()) return std::nullopt;
   if (!joins_) return std::unique_lock<std::mutex>{};
   auto held = joins_->use_tables();
   if (!held.owns_lock()) return std::nullopt;
@@ -22,11 +21,7 @@ void row_operator::count_bad_joined_rows() {
   if (bad_joined_rows_ > before) context_.counts.last_bad_row = printable(node_.joins->missing_cause());
 }
 
-bool row_operator::refresh_next(timestamp wall) {
-  if (!std::exchange(has_opened_, true) && node_.only_group) {
-    send_change({}, {.group = *node_.only_group, .values = {}}, wall.value());
-    return true;
-  }
+bool row_operator::refresh_next(timestamp) {
   if (is_rereading()) return false;
   // A sweep that has begun ends first. Otherwise frequent sweeps would never get to the last rows.
   if (!sweep_from_ && joins_ && joins_->take_sweep()) begin_sweep();
@@ -86,7 +81,7 @@ void row_operator::refresh(store::slot at) {
     contribute({key_of(at), row.columns, context_.options.partition, at->extra});
   else if (!row.columns.empty())
     made_.bad = row.columns.substr(0, row.columns.size() - 1);
-  replace_contribution(at, nullptr);
+  send_refreshed(at);
 }
 
 } // namespace pessoa::streams

@@ -82,7 +82,7 @@ std::unique_ptr<stream_operator> task::make_operator(size_t node, time_origins& 
   auto& state = *stores.at(node);
   if (const auto* of = std::get_if<table_node>(&kind)) return make_table(context_, *of, state);
   if (const auto* of = std::get_if<row_node>(&kind)) {
-    auto rows = std::make_unique<row_operator>(context_, *of, state);
+    auto rows = make_rows(*of, state);
     rows_ = rows.get();
     return rows;
   }

@@ -2,8 +2,8 @@
 // committed_state.
 #pragma once
 
+#include "services/streams/core/comparing_row_operator.hpp"
 #include "services/streams/core/group_operator.hpp"
-#include "services/streams/core/row_operator.hpp"
 #include "services/streams/core/task_input.hpp"
 
 #include <deque>
@@ -57,7 +57,12 @@ public:
   // -- tables ---
   // Null unless the stage reads a table's rows.
   [[nodiscard]] row_operator* rows() const { return rows_; }
-  // Passes records of the output topic to rows().
+  // The same operator, if its rows have no aggregates; otherwise null.
+  [[nodiscard]] comparing_row_operator* result_rows() const { return result_rows_; }
+  [[nodiscard]] bool awaits_output() const {
+    return result_rows_ != nullptr && result_rows_->awaits_output();
+  }
+  // Passes records of the output topic to result_rows().
   result<void> compare_with(const client::records& results, size_t cache_bytes);
   // One of the operators that apply the changes in this input; null if it has none.
   [[nodiscard]] const group_operator* groups_of(size_t input) const;
@@ -72,6 +77,7 @@ private:
   bool close_due(size_t& budget);
   bool step(timestamp wall);
   void trim_between_steps(size_t cache_bytes);
+  std::unique_ptr<row_operator> make_rows(const detail::row_node& node, store& state);
   size_t run_rows(timestamp wall, const limits& limit);
   bool step_rows(timestamp wall);
   void take_results(const client::records& results, size_t cache_bytes);
@@ -84,6 +90,7 @@ private:
   std::vector<std::unique_ptr<stream_operator>> operators_; // each behind its inputs
   std::vector<timed_operator*> timed_;                      // likewise
   row_operator* rows_ = nullptr;
+  comparing_row_operator* result_rows_ = nullptr;
   std::vector<std::pair<size_t, group_operator*>> groups_; // each with the number of its input
   std::deque<task_input> inputs_;
   std::vector<std::optional<int64_t>> committed_positions_;

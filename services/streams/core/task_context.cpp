@@ -56,6 +56,7 @@ void record_counts::add_to(metrics& totals) const {
   totals.records_read += read;
   totals.records_written += written;
   totals.late_records += late.count;
+  totals.unmatched_records += unmatched;
   totals.null_records += nulls.count;
   totals.bad_records += bad.count;
   totals.withdrawn_results += withdrawn_results;

@@ -38,7 +38,7 @@ struct record_counts {
     uint64_t count = 0;
     origin last;
   };
-  uint64_t read = 0, written = 0;
+  uint64_t read = 0, written = 0, unmatched = 0;
   skipped late, nulls, bad;
   std::string last_bad_reason;
   int64_t last_late_time = 0;  // its record's timestamp, which in a repartition is its event time

@@ -109,6 +109,7 @@ void task_input::process_next() {
     if (marks_ && marks_->apply(*upstream)) quiet_since_.reset();
   } else {
     ++context_.counts.read;
+    if (head_->is_unmatched) ++context_.counts.unmatched;
     if (head_->value) {
       time_ = std::max(time_, head_->time);
       quiet_since_.reset();

@@ -18,12 +18,20 @@ void task::trim_between_steps(size_t cache_bytes) {
     each.trim(std::max(cache_bytes / stores_.size(), scan_cache_bytes_min));
 }
 
+std::unique_ptr<row_operator> task::make_rows(const detail::row_node& node, store& state) {
+  if (!context_.stage().row_output) return make_group_rows(context_, node, state);
+  auto rows = std::make_unique<comparing_row_operator>(context_, node, state);
+  result_rows_ = rows.get();
+  return rows;
+}
+
 // Refreshes and records take turns, so neither holds the other up.
 size_t task::run_rows(timestamp wall, const limits& limit) {
   is_held_ = false;
+  if (awaits_output()) return 0;
   const auto tables_in_use = rows_->begin_work();
   size_t steps = 0;
-  while (tables_in_use && !rows_->awaits_output() && steps < limit.steps
+  while (tables_in_use && !awaits_output() && steps < limit.steps
          && uncommitted_bytes() < limit.uncommitted_bytes) {
     const auto before = steps;
     context_.original = nullptr;
@@ -58,7 +66,7 @@ bool task::step_rows(timestamp wall) {
 
 void task::take_results(const client::records& results, size_t cache_bytes) {
   for (const auto& each : results) {
-    rows_->compare_with(each);
+    result_rows_->compare_with(each);
     trim_between_steps(cache_bytes);
   }
 }

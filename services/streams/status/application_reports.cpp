@@ -16,7 +16,8 @@ using nlohmann::json;
 
 constexpr std::string_view statement_key = "statement", error_key = "error", retired_key = "counts",
                            worker_prefix = "worker/", series_prefix = "counts/", row_cause_key = "cause/row",
-                           result_cause_key = "cause/result";
+                           result_cause_key = "cause/result", late_key = "latest/late",
+                           unmatched_key = "latest/unmatched";
 constexpr int report_version = 1;
 constexpr size_t statement_bytes_max = 32 << 10, error_bytes_max = 4 << 10;
 
@@ -51,12 +52,16 @@ json encode_counts(const problem_counts& of) {
   return {{"lateRecords", of.late_records},
           {"badRecords", of.bad_records},
           {"badRows", of.bad_rows},
-          {"withdrawnResults", of.withdrawn_results}};
+          {"withdrawnResults", of.withdrawn_results},
+          {"unmatchedRecords", of.unmatched_records}};
 }
 
 problem_counts decode_counts(const json& value) {
-  return {value.at("lateRecords").get<uint64_t>(), value.at("badRecords").get<uint64_t>(),
-          value.at("badRows").get<uint64_t>(), value.at("withdrawnResults").get<uint64_t>()};
+  return {.late_records = value.at("lateRecords").get<uint64_t>(),
+          .bad_records = value.at("badRecords").get<uint64_t>(),
+          .bad_rows = value.at("badRows").get<uint64_t>(),
+          .withdrawn_results = value.at("withdrawnResults").get<uint64_t>(),
+          .unmatched_records = value.value("unmatchedRecords", uint64_t{0})};
 }
 
 // A state of a newer release is taken for running.
@@ -130,6 +135,8 @@ void application_reports::apply(const client::received& record) {
       retired = retired_counts{decode_counts(value), value.at("series").get<std::set<std::string>>()};
     } else if (key == row_cause_key || key == result_cause_key) {
       (key == row_cause_key ? causes.row : causes.result) = value.at("text").get<std::string>();
+    } else if (key == late_key || key == unmatched_key) {
+      (key == late_key ? latest.late_ms : latest.unmatched_ms) = value.at("time").get<int64_t>();
     } else if (key.starts_with(series_prefix)) {
       // A former owner's copy may arrive after its successor's.
       const auto counts = decode_counts(value);
@@ -158,6 +165,8 @@ void application_reports::remove(std::string_view key) {
   if (key == retired_key) retired = {};
   if (key == row_cause_key) causes.row.clear();
   if (key == result_cause_key) causes.result.clear();
+  if (key == late_key) latest.late_ms.reset();
+  if (key == unmatched_key) latest.unmatched_ms.reset();
   if (key.starts_with(series_prefix)) series.erase(std::string{key.substr(series_prefix.size())});
   if (!key.starts_with(worker_prefix)) return;
   const std::string member{key.substr(worker_prefix.size())};
@@ -208,6 +217,13 @@ std::vector<client::record> application_reports::cause_records(const missing_cau
     out.push_back(report_record(row_cause_key, {{"text", cut_text(of.row, error_bytes_max)}}));
   if (!of.result.empty())
     out.push_back(report_record(result_cause_key, {{"text", cut_text(of.result, error_bytes_max)}}));
+  return out;
+}
+
+std::vector<client::record> application_reports::time_records(const latest_records& of) {
+  std::vector<client::record> out;
+  if (of.late_ms) out.push_back(report_record(late_key, {{"time", *of.late_ms}}));
+  if (of.unmatched_ms) out.push_back(report_record(unmatched_key, {{"time", *of.unmatched_ms}}));
   return out;
 }
 

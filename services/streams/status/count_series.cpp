@@ -15,9 +15,10 @@ namespace {
 // The first word tells the node that the offset is a native client's.
 constexpr std::string_view native_word = "pessoa", counts_label = " counts=";
 
-constexpr std::array stored_counts{&problem_counts::late_records, &problem_counts::bad_records,
-                                   &problem_counts::bad_rows,     &problem_counts::withdrawn_results,
-                                   &problem_counts::missing_rows, &problem_counts::missing_results};
+constexpr std::array stored_counts{&problem_counts::late_records,     &problem_counts::bad_records,
+                                   &problem_counts::bad_rows,         &problem_counts::withdrawn_results,
+                                   &problem_counts::missing_rows,     &problem_counts::missing_results,
+                                   &problem_counts::unmatched_records};
 
 } // namespace
 
@@ -28,7 +29,8 @@ std::optional<count_series> count_series::from_metadata(std::string_view metadat
   count_series out{std::string{metadata.substr(0, metadata.find_first_of(", "))}};
   metadata.remove_prefix(out.id.size());
   for (const auto field : stored_counts) {
-    if (!metadata.starts_with(',')) return std::nullopt;
+    // Release 0.5 does not write the last.
+    if (!metadata.starts_with(',')) return field == stored_counts.back() ? std::optional{out} : std::nullopt;
     const auto read =
         std::from_chars(metadata.data() + 1, metadata.data() + metadata.size(), out.counts.*field);
     if (read.ec != std::errc{}) return std::nullopt;
@@ -50,12 +52,14 @@ problem_counts& operator+=(problem_counts& to, const problem_counts& more) {
 }
 
 problem_counts events_of(const problem_counts& counts) {
-  return {counts.late_records, counts.bad_records, counts.bad_rows, counts.withdrawn_results};
+  auto events = counts;
+  events.missing_rows = events.missing_results = 0;
+  return events;
 }
 
 bool is_newer(const problem_counts& a, const problem_counts& b) {
-  return std::tie(a.late_records, a.bad_records, a.bad_rows, a.withdrawn_results)
-         > std::tie(b.late_records, b.bad_records, b.bad_rows, b.withdrawn_results);
+  return std::tie(a.late_records, a.bad_records, a.bad_rows, a.withdrawn_results, a.unmatched_records)
+         > std::tie(b.late_records, b.bad_records, b.bad_rows, b.withdrawn_results, b.unmatched_records);
 }
 
 } // namespace pessoa::streams

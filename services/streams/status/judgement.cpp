@@ -92,7 +92,8 @@ application_status judge(const application_reports& reports, const client::group
   application_status out{.condition = found,
                          .statement = reports.statement ? reports.statement->text : "",
                          .last_error = reports.last_error,
-                         .counts = total_counts(reports, group)};
+                         .counts = total_counts(reports, group),
+                         .latest = reports.latest};
   if (out.counts && out.counts->missing_rows > 0) out.causes.row = reports.causes.row;
   if (out.counts && out.counts->missing_results > 0) out.causes.result = reports.causes.result;
   if (cause != nullptr && found != condition::lost) out.since_ms = cause->since_ms;

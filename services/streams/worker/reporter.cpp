@@ -223,6 +223,9 @@ std::vector<client::record> reporter::collect_counts(const application_reports& 
     if (const auto copy = stored.series.find(id); copy == stored.series.end() || copy->second != counts)
       unconfirmed_counts_[id] = counts;
   auto records = application_reports::cause_records(std::exchange(findings_.latest_causes, {}));
+  // A new time comes with a new count, so has_news() need not ask for it.
+  for (auto& each : application_reports::time_records(std::exchange(findings_.latest_times, {})))
+    records.push_back(std::move(each));
   for (const auto& [id, counts] : unconfirmed_counts_)
     records.push_back(application_reports::series_record(id, counts));
   if (!records.empty()) counts_due_ = cluster_.now() + counts_interval;

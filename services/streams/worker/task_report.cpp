@@ -40,7 +40,8 @@ void task_report::begin_commit(const metrics& counted, std::vector<client::group
   if (works()) failures_ = 0;
   committing_since_ = cluster_.now();
   const problem_counts change{counted.late_records,      counted.bad_records,  counted.bad_rows,
-                              counted.withdrawn_results, counted.missing_rows, counted.missing_results};
+                              counted.withdrawn_results, counted.missing_rows, counted.missing_results,
+                              counted.unmatched_records};
   if (!series_ && change == problem_counts{}) return;
   if (!series_) series_ = count_series{joined(cluster_.core()->wall().value(), id_suffix_)};
   series_->counts = events_of(series_->counts);

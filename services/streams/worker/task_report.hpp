@@ -22,6 +22,7 @@ struct task_findings {
   std::map<std::string, const task_report*> tasks;     // by name
   std::map<std::string, problem_counts> latest_counts; // of the series that have changed; by id
   missing_causes latest_causes;                        // since they were last collected
+  latest_records latest_times;                         // likewise
 };
 
 class task_report {

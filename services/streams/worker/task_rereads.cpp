@@ -43,7 +43,8 @@ routine<void> task_runner::resume_rows(session& at) {
     if (leads_to(*worker_.of, stage_index_, each.name)) outputs.push_back(each);
   const auto from = at.core->rows()->resume(
       group_offset, std::exchange(reread_from_, std::nullopt) == group_offset, outputs);
-  if (from.adopts_output) PESSOA_AWAIT_CHECK(check_earlier_deletions(at));
+  if (const auto* results = at.core->result_rows(); results != nullptr && results->adopts_output())
+    PESSOA_AWAIT_CHECK(check_earlier_deletions(at));
   const auto input = at.readers.front().at();
   if (!from.reread_cause.empty())
     worker_.options.log(joined("topic ", input.topic, ", partition ", partition_, " is read again, because ",
@@ -72,7 +73,8 @@ routine<void> task_runner::check_earlier_deletions(session& at) {
 // The error makes the task open again. If a successor has moved the offset meanwhile, it may have read the tombstones.
 result<void> task_runner::reread_after(const session& at, const client::missed_deletions& missed) {
   // The output may have results of rows that this reread has not stored yet.
-  if (at.core->rows()->compares() && missed.to > at.committed.front())
+  const auto* results = at.core->result_rows();
+  if (results != nullptr && results->compares() && missed.to > at.committed.front())
     return on_missed_deletions(at, 0, missed);
   reread_from_ = at.committed.front();
   if (++missed_deletion_rereads_ > 1)
@@ -96,7 +98,7 @@ routine<void> task_runner::compare_with_output(session& at) {
   const raised_flag reading{worker_.is_reading_output};
   PESSOA_AWAIT_TRY(const auto output, find_topic(cluster, *stage_.row_output));
   std::string obstacle;
-  const bool is_first = at.core->rows()->is_first_comparison();
+  const bool is_trusted = at.core->result_rows()->trusts_output();
   for (int32_t i = 0; i < std::ssize(output.info.partitions); ++i) {
     PESSOA_AWAIT(const auto is_whole, read_results(at, output, i));
     if (!is_whole && is_whole.error().code != ec::topic_denied) co_return is_whole.error();
@@ -105,13 +107,14 @@ routine<void> task_runner::compare_with_output(session& at) {
       obstacle = "this worker may not read topic " + output.info.name;
       break;
     }
-    if (!*is_whole && is_first) obstacle = "old records of topic " + output.info.name + " have been deleted";
+    if (!*is_whole && is_trusted)
+      obstacle = "old records of topic " + output.info.name + " have been deleted";
   }
   if (!obstacle.empty())
     worker_.log_sparingly(
         "unreadable output",
         joined("warning: ", obstacle, ", so ",
-               is_first
+               is_trusted
                    ? joined("results that cannot be compared stay as they are, even if joined rows have "
                             "changed since; to "
                             "write all results again, stop the workers and run: pessoa group seek ",
@@ -120,7 +123,7 @@ routine<void> task_runner::compare_with_output(session& at) {
                    : std::string{
                        "it writes all results again; with the right to read it, only those that differ"}));
   at.readers.front().pause(false);
-  at.core->rows()->end_comparison(obstacle.empty());
+  at.core->result_rows()->end_comparison(obstacle.empty());
   cluster.step_within(duration::zero());
   co_return result<void>{};
 }

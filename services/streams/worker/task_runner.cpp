@@ -86,7 +86,7 @@ routine<void> task_runner::serve() {
   running_ = true;
   auto gate_interval = gate_interval_min;
   for (auto commit_due = cluster.now();;) {
-    if (stage_.has_rows && at.core->rows()->awaits_output()) PESSOA_AWAIT_CHECK(compare_with_output(at));
+    if (at.core->awaits_output()) PESSOA_AWAIT_CHECK(compare_with_output(at));
     const auto limit = limits();
     PESSOA_CO_CHECK(feed(at));
     const auto steps = at.core->run(cluster.core()->wall(), limit);
@@ -255,6 +255,9 @@ result<void> task_runner::apply_to_tables(const commit_batch& batch, const std::
 void task_runner::report(const session& at, const record_counts& counts) {
   auto& totals = worker_.totals;
   counts.add_to(totals);
+  auto& times = worker_.findings.latest_times;
+  if (counts.late.count > 0) times.late_ms = worker_.cluster.core()->wall().value();
+  if (counts.unmatched > 0) times.unmatched_ms = worker_.cluster.core()->wall().value();
   auto& causes = worker_.findings.latest_causes;
   if (counts.withdrawn_results > 0) causes.result = counts.last_withdrawal;
   if (counts.bad.count > 0 && at.core->tables().missing_rows > 0)

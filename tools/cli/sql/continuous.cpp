@@ -4,6 +4,7 @@
 #include "client/scan.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/common/program/values.hpp"
+#include "services/query/name_check.hpp"
 #include "services/query/table_topology.hpp"
 #include "services/query/topology.hpp"
 #include "services/streams/core/remedies.hpp"
@@ -53,15 +54,24 @@ void warn_of_compacted_target(const client::cluster& cluster, const std::string&
           "the keys of their input records");
 }
 
-// Released joins of tables must go on before feature level 4. The worker refuses aggregates there itself.
-client::result<bool> can_revise(const client::cluster& cluster, const sql::plan& plan, console& term) {
-  if (!plan.revises_results()) return false;
+// Whether an INSERT stores the rows of its first table. Released queries must go on before feature level 4. The worker
+// refuses aggregates there itself.
+client::result<bool> stores_rows(const client::cluster& cluster, const sql::plan& plan,
+                                 const continuous_options& options, console& term) {
+  if (!plan.sources.front().is_table) return false;
   if (plan.grouping) return true;
+  const bool joins = plan.sources.size() > 1;
+  // A query over one table that began without stored rows goes on without them, until its statement changes.
+  if (!joins && !options.is_new && !options.has_rows && !options.has_changed) return false;
   PESSOA_TRY(const bool is_allowed, client::has_feature_level_4(cluster));
-  if (!is_allowed)
+  if (!is_allowed && joins)
     term.warn(
         "a change of a joined table does not revise earlier results, because that needs feature level 4; "
         "upgrade all nodes, and start the query again");
+  else if (!is_allowed && options.has_changed)
+    term.warn(
+        "the changed statement applies only to later records, because the earlier ones need feature level 4; "
+        "to apply it to all rows, delete the output topic and reset the query");
   return is_allowed;
 }
 
@@ -77,8 +87,10 @@ public:
   }
 
   client::result<void> run(const std::optional<std::string>& target) {
-    const auto revises =
-        target ? can_revise(cluster_, plan_, term_) : client::result<bool>{plan_.revises_results()};
+    if (const auto checked = target ? check_names() : client::result<void>{}; !checked)
+      return report_failed_start(cluster_, target, options_, checked.error());
+    const auto revises = target ? stores_rows(cluster_, plan_, options_, term_)
+                                : client::result<bool>{plan_.revises_results()};
     if (!revises) return report_failed_start(cluster_, target, options_, revises.error());
     if (const auto loaded = load_tables(*revises); !loaded)
       return report_failed_start(cluster_, target, options_, loaded.error());
@@ -100,6 +112,12 @@ public:
   }
 
 private:
+  // A query that began under earlier rules only warns, and so does one that goes on with its statement.
+  client::result<void> check_names() {
+    if (!options_.is_new && !(options_.has_changed && options_.rules == sql::rule_set::current)) return {};
+    return check_member_names(cluster_, query_, schemas_.decoding, [this] { return !signals_.raised(); });
+  }
+
   client::result<void> load_tables(bool reports_changes) {
     if (plan_.sources.size() < 2 || plan_.stream_join) return {};
     const followed_tables::options wanted{memory_bytes_,
@@ -209,6 +227,7 @@ private:
   void report(bool at_end) {
     for (const auto& each : topology_->take_warnings(at_end))
       term_.warn(each);
+    if (const auto notice = topology_->take_notice()) term_.say(*notice);
     if (const auto notice = plan_.zone.take_notice()) term_.say(*notice);
   }
 
@@ -236,6 +255,9 @@ client::result<void> recall_earlier_runs(const client::cluster& cluster, const s
   PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application, term));
   options.is_new = earlier.stages.empty();
   options.has_groups = earlier.names.contains(totals_name);
+  options.has_rows = !earlier.table_outputs.empty();
+  const auto checksum = earlier.statement.substr(0, earlier.statement.find(';'));
+  options.has_changed = !checksum.empty() && checksum != statement_checksum(options.statement);
   if (options.is_new || earlier.statement.ends_with(current_rules_suffix)) return {};
   term.say(
       application

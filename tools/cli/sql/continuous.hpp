@@ -13,8 +13,10 @@ struct continuous_options {
   std::optional<std::chrono::milliseconds> grace;
   std::string statement = {}; // with the flags that decide its results
   sql::rule_set rules = sql::rule_set::current;
-  bool is_new = true;      // it has never run, or was reset
-  bool has_groups = false; // it has run with aggregates
+  bool is_new = true;       // it has never run, or was reset
+  bool has_groups = false;  // it has run with aggregates
+  bool has_rows = false;    // its last run has stored the rows of a table
+  bool has_changed = false; // its last run had another statement
 };
 
 // Sets whether an INSERT is new, and otherwise the rules under which it has begun.

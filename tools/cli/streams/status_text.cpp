@@ -43,6 +43,9 @@ std::string counts_as_lines(const streams::problem_counts& counts, const streams
                                            + counted_noun(counts.bad_records, "bad record") + ", "
                                            + counted_noun(counts.bad_rows, "row") + " turned bad, "
                                            + counted_noun(counts.withdrawn_results, "withdrawn result"));
+  if (counts.unmatched_records > 0)
+    out += labelled_lines("unmatched:", counted_noun(counts.unmatched_records, "record")
+                                            + " found no row in a joined table");
   if (counts.missing_rows > 0)
     out += labelled_lines("missing:", counted_noun(counts.missing_rows, "row") + ", left out as bad"
                                           + latest(causes.row));

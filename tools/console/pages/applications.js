@@ -70,6 +70,7 @@ function countTiles(counts) {
   const tile = (label, number, note) => stat(label, count(number), note, number ? 'warn' : '');
   return stats(
     tile('Late records', counts.lateRecords, 'came after their window had closed'),
+    tile('Unmatched records', counts.unmatchedRecords, 'found no row in a joined table'),
     tile('Bad records', counts.badRecords, 'skipped, or kept as dead letters'),
     tile('Rows turned bad', counts.badRows, 'after they had been read'),
     tile('Withdrawn results', counts.withdrawnResults, 'could not be computed'));

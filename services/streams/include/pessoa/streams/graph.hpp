@@ -67,6 +67,7 @@ struct source_node {
   struct decoded {
     box value; // null: the record has no value, and the stream's type cannot say so
     int64_t time = 0;
+    bool is_unmatched = false;
   };
   std::string topic;
   std::string repartition; // the name of the key_by() that writes the topic, if one does

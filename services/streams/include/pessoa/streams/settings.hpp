@@ -35,6 +35,8 @@ struct metrics {
   // -- of tables, now, in the running tasks; these are stored, so they outlast a restart ---
   uint64_t missing_results = 0; // groups whose result is withdrawn
   uint64_t missing_rows = 0;    // rows that are left out as bad, at once or later
+
+  uint64_t unmatched_records = 0; // since the worker's start; see read_options::is_unmatched
 };
 
 // In Prometheus's text format.

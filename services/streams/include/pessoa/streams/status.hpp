@@ -39,6 +39,8 @@ struct problem_counts {
   // -- as of the last commits ---
   uint64_t missing_rows = 0;    // rows of tables that are left out as bad
   uint64_t missing_results = 0; // groups whose result is withdrawn
+  // -- like the first four ---
+  uint64_t unmatched_records = 0; // of a stream, that have found no row in a joined table
 
   friend bool operator==(const problem_counts&, const problem_counts&) = default;
 };
@@ -46,6 +48,11 @@ struct problem_counts {
 // Why the latest row was left out, and why the latest result was withdrawn. Untrusted text; each may be empty.
 struct missing_causes {
   std::string row, result;
+};
+
+// When the latest such record was committed: since 1970, by the worker's clock. None: no worker has reported one.
+struct latest_records {
+  std::optional<int64_t> late_ms = {}, unmatched_ms = {};
 };
 
 struct application_status {
@@ -56,6 +63,7 @@ struct application_status {
   std::optional<problem_counts> counts = {}; // none: no worker has reported, or the reports could not be read
   std::string problem = {};                  // why the reports could not be read
   missing_causes causes = {};                // only of those that are missing now
+  latest_records latest = {};
 };
 
 } // namespace pessoa::streams

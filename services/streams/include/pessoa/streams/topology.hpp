@@ -56,6 +56,8 @@ struct read_options {
   // The results depend on every deletion, as those of a copy do. The application then stops if compaction has removed
   // tombstones that it has not read. An input of to_table() does so anyway.
   bool is_table = false;
+  // For a `decode` that looks rows up itself: whether the record has found none. Such records are counted as unmatched.
+  std::function<bool(const V&)> is_unmatched = {};
 };
 
 template <class K, class V>
@@ -91,7 +93,8 @@ source_node make_source(std::string topic, read_options<V> options) {
       return {{}, options.time ? 0 : in.timestamp_ms};
     auto value = make_box<V>(options.decode ? options.decode(in) : decode<V>(in.value));
     const auto time = options.time ? options.time(as<V>(value.get())) : in.timestamp_ms;
-    return {std::move(value), time};
+    const bool is_unmatched = options.is_unmatched && options.is_unmatched(as<V>(value.get()));
+    return {std::move(value), time, is_unmatched};
   };
   return {std::move(topic),
           {},
