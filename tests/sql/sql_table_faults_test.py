@@ -73,10 +73,21 @@ class Faults(TableWorld):
         self.insert(select("window_start AS minute, sum(n) * 10 AS tens", "WHERE n > 2"))
         self.await_output("out", {keys[1]: second | {"tens": 30}})
 
+    def await_no_lag(self, application):
+        """The group's own lag leaves out the partitions without an offset."""
+        def lag():
+            described = self.run_command("streams", "describe", application, "--output", "json")
+            if described.status != 0:
+                return str(described)
+            lags = {task["lag"] for stage in described.json()["stages"] for task in stage["tasks"]}
+            return (lags, described.json()["workers"]) != ({0}, 1) and str(described)
+
+        self.wait(lag)
+
     def run_copy(self, statement, **expected):
         worker = self.insert(statement)
         self.await_output("out", {key: {"n": n} for key, n in expected.items()})
-        self.await_groups({"sql-out": 1})
+        self.await_no_lag("sql-out")
         self.end([worker])
         return worker.log()
 
@@ -142,7 +153,7 @@ class Faults(TableWorld):
         for target, (select, says) in enumerate(((f"count(*) {SOURCE}", True), ("count(*) FROM customers", True),
                                                  (f"c.land {SOURCE}", False), ("count(*) FROM orders", False))):
             worker = self.insert(f"INSERT INTO out{target} SELECT {select}")
-            self.await_groups({f"sql-out{target}": 1})
+            self.await_no_lag(f"sql-out{target}")
             self.end([worker])
             self.assertEqual(worker.log().count("is captured from PostgreSQL"), int(says), worker.log())
 
