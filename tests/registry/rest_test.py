@@ -7,6 +7,7 @@ import subprocess
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from unittest.mock import ANY
 from urllib.parse import quote
 
@@ -21,6 +22,29 @@ BREAKING = avro_record("Order", id="long", price="double")
 PROTO = 'syntax = "proto3";\n// a comment\nmessage M { string a = 1; }\n'
 # The same, as a FileDescriptorProto of the file m.proto.
 DESCRIPTOR = base64.b64encode(b'\n\x07m.proto"\x11\n\x01M\x12\x0c\n\x01a\x18\x01 \x01(\tR\x01ab\x06proto3').decode()
+
+
+class Scales(RestWorld):
+    def test_a_changed_scale_is_logged_or_refused_as_the_setting_says(self):
+        def price(scale):
+            return avro_record("Order", price={"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": scale})
+
+        def command(verb, schema):
+            return self.run_command("schema", verb, "s", "-", "--type", "avro", stdin=json.dumps(schema).encode())
+
+        self.node = self.start()
+        api = self.start_registry()
+        self.assertEqual([api.register("s", price(2)), api.register("s", price(3))], [1, 2])
+        self.assertRegex(Path(self.path("registry.log")).read_text(), "warning: version 2 of subject 's' changes Order.price")
+        self.assertEqual(self.ok("schema", "scales", "--set", "fixed").out, b"FIXED\n")
+        refused = api.request("POST", "subjects/s/versions", schema_body(price(4)))
+        self.assert_error(409, refused, "scales are FIXED: Order.price")
+        self.assertFalse(api.call("POST", "compatibility/subjects/s/versions/latest", schema_body(price(4)))["is_compatible"])
+        self.assertEqual([command(verb, price(4)).status != 0 for verb in ("check", "add")], [True, True])
+        self.assertEqual(api.register("s", price(2)), 1)  # serializers of earlier versions still start
+        self.ok(*re.search("'pessoa (.*)'", refused.json()["message"])[1].replace("SUBJECT", "s").split())
+        self.assertEqual(api.register("s", price(4)), 3)
+        self.assertEqual(self.ok("schema", "scales", "s", "--unset").out, b"FIXED\n")
 
 
 class Routes(RestWorld):

@@ -71,6 +71,9 @@ struct step_writer {
   json operator()(const set_validation& s) const {
     return {{"step", "validation"}, {"subject", s.subject}, {"validates", flag_or_null(s.validates)}};
   }
+  json operator()(const set_fixed_scales& s) const {
+    return {{"step", "scales"}, {"subject", s.subject}, {"fixed", flag_or_null(s.are_fixed)}};
+  }
   json operator()(const set_provenance& s) const {
     auto ranges = json::array();
     for (const auto& each : s.known.ranges)
@@ -93,6 +96,7 @@ std::optional<step> read_note(const json& in) try {
   };
   if (in.at("step") == "validation")
     return set_validation{in.at("subject").get<std::string>(), flag("validates")};
+  if (in.at("step") == "scales") return set_fixed_scales{in.at("subject").get<std::string>(), flag("fixed")};
   if (in.at("step") != "provenance") return std::nullopt;
   topic_provenance known{{}, in.at("foreignIds").get<std::set<int32_t>>(), flag("trusted")};
   for (const auto& each : in.at("ranges"))
@@ -211,8 +215,9 @@ std::string encode_change(const change& what) {
            {"token", what.token},
            {"steps", json::array()}};
   for (const auto& each : what.steps) {
-    const bool is_note =
-        std::holds_alternative<set_validation>(each) || std::holds_alternative<set_provenance>(each);
+    const bool is_note = std::holds_alternative<set_validation>(each)
+                         || std::holds_alternative<set_fixed_scales>(each)
+                         || std::holds_alternative<set_provenance>(each);
     out[is_note ? "notes" : "steps"].push_back(std::visit(step_writer{}, each));
   }
   return json_io::print(out);

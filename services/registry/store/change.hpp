@@ -97,12 +97,16 @@ struct set_validation { // whether new schemas are checked strictly
   std::string subject;  // empty: the global setting
   std::optional<bool> validates;
 };
+struct set_fixed_scales { // whether a new version must keep the scales of decimals and the units of times
+  std::string subject;    // empty: the global setting
+  std::optional<bool> are_fixed;
+};
 struct set_provenance {
   std::string topic; // its id; or its name, if it did not exist yet
   topic_provenance known;
 };
 using step = std::variant<put_schema, put_version, remove_version, set_compatibility, set_mode, set_guarded,
-                          set_validation, set_provenance>;
+                          set_validation, set_fixed_scales, set_provenance>;
 
 struct change {
   int64_t revision = 0;

@@ -3,6 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
+#include "services/registry/formats/doubts.hpp"
 #include "services/registry/store/matching.hpp"
 #include "services/registry/store/provenance.hpp"
 #include "services/registry/store/written_alike.hpp"
@@ -84,6 +85,33 @@ std::vector<std::string> compare_by_level(const store_view& store, const std::st
     reasons.push_back(joined("and ", count - reasons_max, " more"));
   }
   return reasons;
+}
+
+// Against the versions that the level compares, and against the newest one at the level NONE.
+std::vector<std::string> find_changed_scales(const store_view& store, const std::string& subject,
+                                             const parsed_schema& next, std::optional<int32_t> only = {}) {
+  const auto& entry = store.state.subject(subject);
+  auto versions = only ? std::vector{*only} : entry.version_numbers(false);
+  std::vector<std::string> changes;
+  for (; next.format() == schema_format::avro && !versions.empty() && changes.empty(); versions.pop_back()) {
+    const auto earlier = store.cache.parsed(store.state, entry.versions.at(versions.back()).id);
+    if (earlier && (*earlier)->format() == schema_format::avro)
+      changes = changed_avro_scales(next, **earlier);
+    if (!is_transitive(store.state.level_of(subject))) break;
+  }
+  return changes;
+}
+
+outcome<> check_scales(const store_state& state, const std::string& subject,
+                       const std::vector<std::string>& changes) {
+  if (changes.empty() || !state.has_fixed_scales(subject)) return {};
+  auto message = joined("The schema is incompatible with subject ", pessoa::quoted(subject, 300),
+                        ", whose scales are FIXED");
+  for (const auto& change : changes)
+    message.append(&change == &changes.front() ? ": " : "; ").append(change);
+  return refusal{
+      refusal_code::incompatible,
+      message + ". It passes after 'pessoa schema scales SUBJECT --set FREE', which protects no consumer"};
 }
 
 outcome<> check_new_schema(const store_state& state, const std::string& subject, const parsed_schema& next) {
@@ -253,7 +281,9 @@ outcome<std::vector<std::string>> incompatibilities(const store_view& store, con
   PESSOA_TRY(const auto wanted, parse_candidate(store.state, schema));
   if (!version && find_repeated(store, {subject, {}}, wanted)) return std::vector<std::string>{};
   PESSOA_CHECK(check_new_schema(store.state, subject, *wanted.parsed));
-  return compare_by_level(store, subject, *wanted.parsed, store.state.level_of(subject), version);
+  auto reasons = compare_by_level(store, subject, *wanted.parsed, store.state.level_of(subject), version);
+  if (!reasons.empty() || !store.state.has_fixed_scales(subject)) return reasons;
+  return find_changed_scales(store, subject, *wanted.parsed, version);
 }
 
 outcome<decision<registered>> decide_registration(const store_view& store, const registration& request) {
@@ -269,11 +299,16 @@ outcome<decision<registered>> decide_registration(const store_view& store, const
   PESSOA_CHECK(check_mode_fits(state, request));
   PESSOA_CHECK(wanted);
   if (!request.id) PESSOA_CHECK(check_new_schema(state, subject, *wanted->parsed));
-  if (!request.id && !request.is_forced) PESSOA_CHECK(check_compatible(store, subject, *wanted->parsed));
+  std::vector<std::string> changed_scales;
+  if (!request.id && !request.is_forced) {
+    PESSOA_CHECK(check_compatible(store, subject, *wanted->parsed));
+    changed_scales = find_changed_scales(store, subject, *wanted->parsed);
+    PESSOA_CHECK(check_scales(state, subject, changed_scales));
+  }
   PESSOA_TRY(const auto id, choose_id(store, request, *wanted));
   PESSOA_TRY(const auto version, choose_version(state, request));
 
-  decision<registered> out{{id, version, true}};
+  decision<registered> out{{id, version, true, std::move(changed_scales)}};
   if (!state.schemas().contains(id))
     out.steps.emplace_back(
         put_schema{id, wanted->source, request.id ? id_origin::imported : id_origin::assigned});
@@ -304,6 +339,7 @@ outcome<decision<std::vector<int32_t>>> decide_deletion(const store_state& state
     if (entry.level) out.steps.emplace_back(set_compatibility{subject, std::nullopt});
     if (entry.mode) out.steps.emplace_back(set_mode{subject, std::nullopt});
     if (entry.validates) out.steps.emplace_back(set_validation{subject, std::nullopt});
+    if (entry.has_fixed_scales) out.steps.emplace_back(set_fixed_scales{subject, std::nullopt});
   }
   return out;
 }
@@ -329,6 +365,16 @@ outcome<decision<compatibility>> decide_config(const store_state& state, const s
   if ((level || removes) && level != own.level) out.steps.emplace_back(set_compatibility{subject, level});
   if ((validates || removes) && validates != own.validates)
     out.steps.emplace_back(set_validation{subject, validates});
+  return out;
+}
+
+outcome<decision<>> decide_fixed_scales(const store_state& state, const std::string& subject,
+                                        std::optional<bool> are_fixed) {
+  const auto own = state.subject(subject).has_fixed_scales;
+  PESSOA_CHECK(check_setting_change(subject, !are_fixed, own.has_value()));
+  PESSOA_CHECK(check_writable(state, subject));
+  decision<> out;
+  if (are_fixed != own) out.steps.emplace_back(set_fixed_scales{subject, are_fixed});
   return out;
 }
 

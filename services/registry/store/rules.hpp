@@ -28,6 +28,8 @@ struct registration {
 struct registered {
   int32_t id = 0, version = 0;
   bool is_new = false; // the version
+  std::vector<std::string> changed_scales =
+      {}; // of a new version whose subject allows that; each is "PATH: REASON"
 };
 
 // Refusal: invalid_subject.
@@ -40,7 +42,7 @@ outcome<> check_subject_name(const std::string& subject);
 outcome<subject_version> look_up(const store_view& store, const std::string& subject,
                                  const schema_text& schema, bool with_deleted);
 
-// Why the subject's level refuses the schema; empty if it does not. It is compared with `version`, or without one as a
+// Why the subject's level or its fixed scales refuse the schema; empty if they do not. It is compared with `version`, or without one as a
 // registration would. Refusals: those of parse_candidate(); with a version also those of find_version().
 outcome<std::vector<std::string>> incompatibilities(const store_view& store, const std::string& subject,
                                                     const schema_text& schema,
@@ -64,6 +66,9 @@ outcome<decision<compatibility>> decide_compatibility(const store_state& state, 
 outcome<decision<compatibility>> decide_config(const store_state& state, const std::string& subject,
                                                std::optional<compatibility> level,
                                                std::optional<bool> validates);
+// As decide_compatibility(), without an answer.
+outcome<decision<>> decide_fixed_scales(const store_state& state, const std::string& subject,
+                                        std::optional<bool> are_fixed);
 // As decide_compatibility(). IMPORT needs `force` where there are versions.
 outcome<decision<write_mode>> decide_mode(const store_state& state, const std::string& subject,
                                           std::optional<write_mode> mode, bool force);

@@ -60,6 +60,9 @@ void store_state::take(const set_compatibility& next) { subjects_[next.subject].
 void store_state::take(const set_mode& next) { subjects_[next.subject].mode = next.mode; }
 void store_state::take(const set_guarded& next) { subjects_[next.subject].guarded = next.guarded; }
 void store_state::take(const set_validation& next) { subjects_[next.subject].validates = next.validates; }
+void store_state::take(const set_fixed_scales& next) {
+  subjects_[next.subject].has_fixed_scales = next.are_fixed;
+}
 void store_state::take(const set_provenance& next) { provenance_[next.topic] = next.known; }
 
 const subject_entry& store_state::subject(const std::string& name) const {
@@ -78,6 +81,10 @@ write_mode store_state::mode_of(const std::string& name) const {
 
 bool store_state::validates_new_schemas(const std::string& name) const {
   return subject(name).validates.value_or(subject("").validates.value_or(true));
+}
+
+bool store_state::has_fixed_scales(const std::string& name) const {
+  return subject(name).has_fixed_scales.value_or(subject("").has_fixed_scales.value_or(false));
 }
 
 int32_t store_state::id_of_guid(const std::string& guid) const {

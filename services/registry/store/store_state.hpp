@@ -22,6 +22,7 @@ struct subject_entry {
   std::optional<write_mode> mode;
   bool guarded = false;
   std::optional<bool> validates;
+  std::optional<bool> has_fixed_scales;
 
   // Ascending.
   [[nodiscard]] std::vector<int32_t> version_numbers(bool with_deleted) const;
@@ -61,6 +62,7 @@ public:
   [[nodiscard]] compatibility level_of(const std::string& subject) const;
   [[nodiscard]] write_mode mode_of(const std::string& subject) const;
   [[nodiscard]] bool validates_new_schemas(const std::string& subject) const;
+  [[nodiscard]] bool has_fixed_scales(const std::string& subject) const;
 
   // Requires: schemas() has the id.
   [[nodiscard]] const id_entry& about(int32_t id) const { return ids_.at(id); }
@@ -88,6 +90,7 @@ private:
   void take(const set_mode& next);
   void take(const set_guarded& next);
   void take(const set_validation& next);
+  void take(const set_fixed_scales& next);
   void take(const set_provenance& next);
 
   std::vector<std::string> tokens_; // by revision, from 1

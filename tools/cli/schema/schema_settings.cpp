@@ -1,7 +1,8 @@
-// pessoa schema compatibility|mode [SUBJECT], and pessoa schema require TOPIC
+// pessoa schema compatibility|mode|scales [SUBJECT], and pessoa schema require TOPIC
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/program/json.hpp"
 #include "services/common/program/values.hpp"
@@ -17,11 +18,19 @@ using registry::store_view;
 
 constexpr std::string_view mode_names = "READWRITE, READONLY, IMPORT";
 
+enum class subject_setting : uint8_t { compatibility, mode, scales };
+
+std::optional<bool> parse_fixed_scales(std::string_view name) {
+  const auto word = lower_case(name);
+  return word == "fixed" || word == "free" ? std::optional{word == "fixed"} : std::nullopt;
+}
+
 struct setting_options : schema_verb_options {
   std::string subject; // empty: the global setting
-  bool is_mode = false;
+  subject_setting which = subject_setting::compatibility;
   std::optional<registry::compatibility> level;
   std::optional<registry::write_mode> mode;
+  std::optional<bool> has_fixed_scales;
   bool unset = false, force = false;
 };
 
@@ -30,11 +39,19 @@ struct setting_in_force {
   bool is_unused = false; // by a subject without versions
 };
 
+std::string value_in_force(const registry::store_state& state, const setting_options& o) {
+  if (o.which == subject_setting::scales) return state.has_fixed_scales(o.subject) ? "FIXED" : "FREE";
+  return std::string{o.which == subject_setting::mode ? to_string(state.mode_of(o.subject))
+                                                      : to_string(state.level_of(o.subject))};
+}
+
 setting_in_force find_setting(const registry::store_state& state, const setting_options& o) {
   const auto is_set = [&](const std::string& subject) {
-    return o.is_mode ? state.subject(subject).mode.has_value() : state.subject(subject).level.has_value();
+    const auto& own = state.subject(subject);
+    if (o.which == subject_setting::scales) return own.has_fixed_scales.has_value();
+    return o.which == subject_setting::mode ? own.mode.has_value() : own.level.has_value();
   };
-  return {std::string{o.is_mode ? to_string(state.mode_of(o.subject)) : to_string(state.level_of(o.subject))},
+  return {value_in_force(state, o),
           !o.subject.empty() && is_set(o.subject) ? "subject"
           : is_set("")                            ? "global"
                                                   : "default",
@@ -44,7 +61,9 @@ setting_in_force find_setting(const registry::store_state& state, const setting_
 outcome<registry::decision<>> decide_setting(const registry::store_state& state, const setting_options& o) {
   if (o.unset && find_setting(state, o).source != "subject" && !state.subject(o.subject).versions.empty())
     return registry::decision<>{};
-  if (o.is_mode) {
+  if (o.which == subject_setting::scales)
+    return registry::decide_fixed_scales(state, o.subject, o.has_fixed_scales);
+  if (o.which == subject_setting::mode) {
     PESSOA_TRY(auto decided, registry::decide_mode(state, o.subject, o.mode, o.force));
     return registry::decision<>{{}, std::move(decided.steps)};
   }
@@ -53,11 +72,13 @@ outcome<registry::decision<>> decide_setting(const registry::store_state& state,
 }
 
 int run_setting(console& term, const setting_options& o) {
-  const std::string name = o.is_mode ? "mode" : "compatibility";
-  const bool sets = o.level || o.mode;
+  const bool is_mode = o.which == subject_setting::mode, is_scales = o.which == subject_setting::scales;
+  const std::string name = is_scales ? "scales" : is_mode ? "mode" : "compatibility";
+  const bool sets = o.level || o.mode || o.has_fixed_scales.has_value();
   if (sets && o.unset) return term.usage("give either --set or --unset", "pessoa schema " + name);
   // Otherwise `pessoa schema compatibility FULL` would seem to succeed.
-  const bool names_value = o.is_mode ? registry::parse_write_mode(o.subject).has_value()
+  const bool names_value = is_scales ? parse_fixed_scales(o.subject).has_value()
+                           : is_mode ? registry::parse_write_mode(o.subject).has_value()
                                      : registry::parse_compatibility(o.subject).has_value();
   const auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
@@ -129,7 +150,7 @@ int require_schemas(console& term, const requirement_options& o) {
 
 void add_schema_settings(command schema, invocation& inv) {
   const auto level = std::make_shared<setting_options>(), mode = std::make_shared<setting_options>();
-  mode->is_mode = true;
+  mode->which = subject_setting::mode;
   add_setting(add_schema_verb(schema, inv, "compatibility",
                               "Show or set how new versions must fit earlier ones", level, run_setting),
               *level, level->level, registry::parse_compatibility, level_names);
@@ -137,6 +158,12 @@ void add_schema_settings(command schema, invocation& inv) {
       add_schema_verb(schema, inv, "mode", "Show or set whether schemas can be changed", mode, run_setting);
   add_setting(mode_verb, *mode, mode->mode, registry::parse_write_mode, mode_names);
   mode_verb.add_flag("--force", mode->force, "Set IMPORT although there are schemas");
+  const auto scales = std::make_shared<setting_options>();
+  scales->which = subject_setting::scales;
+  add_setting(add_schema_verb(schema, inv, "scales",
+                              "Show or set whether Avro's decimals and times must keep their scale and unit",
+                              scales, run_setting),
+              *scales, scales->has_fixed_scales, parse_fixed_scales, "FIXED, FREE");
 
   const auto o = std::make_shared<requirement_options>();
   const auto verb =

@@ -1,6 +1,11 @@
 // subjects and compatibility: the versions of a subject, and whether a schema could be the next one.
+#include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
+#include "services/common/formats/printable_text.hpp"
 #include "services/registry/store/provenance_notes.hpp"
 #include "tools/console/registry/routes.hpp"
+
+#include <cstdio>
 
 namespace pessoa::cli::web::rest {
 
@@ -99,11 +104,22 @@ outcome<registry::registered> register_without_change(registry::store& store,
   });
 }
 
+// The protocol has no place for a warning, so it goes to the registry's log. One write keeps the line whole.
+void log_changed_scales(const std::string& subject, const registry::registered& done) {
+  for (const auto& change : done.changed_scales) {
+    const auto warning =
+        joined("warning: version ", done.version, " of subject ", pessoa::quoted(subject, 300), " changes ",
+               change, "; to refuse such versions, run: pessoa schema scales --set FIXED");
+    (void)std::fputs((printable_text(warning) + '\n').c_str(), stderr);
+  }
+}
+
 reply register_schema(const call& c) {
   PESSOA_TRY(const auto request, registration_of(c));
   PESSOA_CHECK(text_form_of(c.http));
   PESSOA_TRY(const auto done, c.is_read_only ? register_without_change(c.store, request)
                                              : registry::register_schema(c.store, request));
+  log_changed_scales(request.subject, done);
   PESSOA_TRY(const auto stored, c.store.find(done.id));
   return print({{"id", done.id}, {"version", done.version}, {"guid", stored.guid}});
 }
