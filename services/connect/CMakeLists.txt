@@ -21,6 +21,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/worker.cpp
     runtime/output_watch.cpp
     runtime/missed_deletions.cpp
+    runtime/replaced_input.cpp
   LINK pessoa_connect_state)
 pessoa_has_coroutines(pessoa_connect_runtime pessoa_connect_runtime_planted)
 
@@ -29,6 +30,7 @@ pessoa_library(pessoa_connect_status PRECOMPILED pessoa_cli_headers
   SOURCES
     command/description.cpp
     command/status.cpp
+    command/topic_readers.cpp
   LINK pessoa_connect_state pessoa_cli_reports)
 
 # The TOML file, threads and the verbs. With the runtime, this is pessoa::connect.
@@ -46,7 +48,17 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/settings.cpp
     command/snapshot.cpp
     command/acknowledge.cpp
+    command/syntax_advice.cpp
   LINK pessoa_connect_runtime pessoa_connect_status pessoa_cli_worker)
+
+# The setting `select`. Only the program links it, so that pessoa::connect needs no SQL parser.
+pessoa_library(pessoa_connect_select
+  SOURCES
+    select/connector_selection.cpp
+    select/select_setting.cpp
+    select/select_statement.cpp
+    select/topic_selection.cpp
+  LINK pessoa_connect_command pessoa_sql)
 
 pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connectors/postgres/row_encoder.cpp LINK pessoa_cli_words)
 
@@ -100,7 +112,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/s3/s3_sink.cpp
     connectors/s3/s3_source.cpp
     connectors/schema_conversion.cpp
-  LINK pessoa_connect_command pessoa_s3 pessoa_pgoutput pessoa_cli_schemas
+  LINK pessoa_connect_command pessoa_connect_select pessoa_s3 pessoa_pgoutput pessoa_cli_schemas
   PRIVATE_LINK ${CMAKE_DL_LIBS} PkgConfig::zlib PkgConfig::zstd)
 target_include_directories(pessoa_connectors SYSTEM PRIVATE ${libpq_INCLUDE_DIRS}) # it loads libpq when that is first needed
 

@@ -2,6 +2,7 @@
 #include "services/connect/command/verbs.hpp"
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/schema_conversion.hpp"
+#include "services/connect/select/select_setting.hpp"
 
 int main(int argc, char** argv) {
   using namespace pessoa::connect;
@@ -12,5 +13,8 @@ int main(int argc, char** argv) {
                 {"http", make_http_sink},
                 {"postgres", make_postgres_sink},
                 {"s3", make_s3_sink}}};
-  return run_command(argc, argv, types, read_conversion);
+  return run_command(argc, argv, types, [](settings& given, definition& into) {
+    into.make_conversion = read_conversion(given, into.is_source());
+    read_select(given, into);
+  });
 }

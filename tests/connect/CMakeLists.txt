@@ -9,7 +9,7 @@ find_program(PESSOA_PYTHON python3 REQUIRED)
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PESSOA_EXAMPLES=${CMAKE_BINARY_DIR}/examples"
   "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/chaos")
 foreach(part capture_safety check copy deletions examples faults file_identity files http lost_output migrations oracle positions
-    postgres postgres_sink repeats rotated_names rotation s3 search takeover)
+    postgres postgres_sink repeats replaced rotated_names rotation s3 search select takeover)
   add_test(NAME connect.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/connect_${part}_test.py)
   set_tests_properties(connect.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600 COST ${starts_early})
   pessoa_starts(pessoa-connect connect.${part})
@@ -18,4 +18,5 @@ set_tests_properties(connect.examples PROPERTIES FIXTURES_REQUIRED built_example
 set_property(TEST connect.faults APPEND PROPERTY LABELS chaos)
 pessoa_starts(pessoa-streams connect.repeats)
 pessoa_starts(pessoa-streams connect.deletions)
+pessoa_starts(pessoa-streams connect.replaced)
 pessoa_limit_programs()

@@ -42,7 +42,7 @@ class Preview(Orders):
         self.assertNotIn(b"try", self.ok("topic", "list").out + self.ok("group", "list").out)
 
     def test_the_tutorial_prints_what_it_shows(self):
-        manual = (Path(__file__).resolve().parents[2] / "docs" / "streams.md").read_text()
+        manual = (Path(__file__).resolve().parents[2] / "docs" / "compatibility.md").read_text()
         script, shown = re.search(r"(?s)```sh\npessoa topic create orders.*?\n(.*?)```\n\n(.*?)\n\n", manual).groups()
         done = subprocess.run(["bash", "-ec", script], capture_output=True, text=True, timeout=PATIENCE, check=True,
                               env={**self.env, "PATH": f"{Path(BINARY).parent}:{self.env['PATH']}"})

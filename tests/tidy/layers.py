@@ -33,7 +33,7 @@ SEES: dict[str, set[str]] = {
     "tools/kubernetes": {"schema", "client", "services/common"},
     "tools/cli": {"schema", "client", "services/streams", "services/sql", "services/registry", "kafka", "node",
                   "services/common", "tools/dev", "tools/kubernetes", "tools/status", "services/backup", "services/mirror",
-                  "services/query"},
+                  "services/query", "services/connect"},
     "testkit": {"schema", "actors", "node", "client", "services/streams", "simulations"},
     "examples": {"client", "services/streams", "services/connect", "testkit", "schema"},
     "python": {"client"},

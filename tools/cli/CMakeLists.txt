@@ -104,7 +104,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     schema/schema_trust.cpp
     status.cpp
   LINK pessoa_cli_apply pessoa_cli_backup pessoa_cli_mirror pessoa_cli_reports pessoa_cli_schemas pessoa_cli_dev pessoa_cli_kubernetes
-       pessoa_cli_status pessoa_node)
+       pessoa_cli_status pessoa_connect_status pessoa_node)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)
@@ -125,7 +125,7 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
     streams/worker_setup.cpp
     streams/pipeline_text.cpp
     streams/status_text.cpp
-  LINK pessoa_cli_worker pessoa_cli_reports pessoa_cli_stream_reports pessoa_query_streams)
+  LINK pessoa_cli_worker pessoa_cli_reports pessoa_cli_stream_reports pessoa_query_streams pessoa_connect_status)
 # `pessoa sql`, in the same program.
 pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers
   SOURCES

@@ -66,6 +66,8 @@ find_connector_troubles(const client::cluster& cluster, const std::string& name,
   std::vector<trouble> out;
   const auto reported = connector_trouble(of);
   if (reported) out.push_back(*reported);
+  for (const auto& warning : of.state.warnings())
+    out.push_back({status_severity::warning, "may have a wrong copy: " + warning});
   for (const auto& topic : of.state.topics) {
     if (listed_topics.contains(topic)) continue;
     // The list also lacks hidden topics, and new ones.

@@ -8,6 +8,7 @@
 #include "services/common/formats/json_members.hpp"
 #include "services/common/program/json.hpp"
 #include "services/common/worker/operand_text.hpp"
+#include "services/common/worker/special_spaces.hpp"
 
 #include <sqlite3.h>
 
@@ -299,6 +300,8 @@ client::result<rewritten_expression> record_query::add_checks(const expression& 
                               + (alone ? "it is more than one expression" : alone.error().message)};
     refusal.hint = "write one SQLite expression over key, value, timestamp and topic, such as "
                    "value->>'shop' = 'Porto'";
+    if (const auto space = name_special_space(given.text))
+      refusal.hint = "it has " + *space + "; outside a string, replace that with an ordinary space";
     return refusal;
   }
   auto checked = rewrite_expression(given.text, given.use);

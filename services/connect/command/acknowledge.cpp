@@ -1,8 +1,11 @@
 // pessoa connect acknowledge FILE NAME
 #include "pessoa/producer.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
+#include "services/connect/runtime/replaced_input.hpp"
+#include "services/connect/runtime/restored_topics.hpp"
 
 #include <algorithm>
 #include <string>
@@ -20,16 +23,51 @@ result<void> forget_last_writes(const client::cluster& cluster, const std::strin
   return {};
 }
 
+// Returns the topics that were replaced.
+result<std::vector<std::string>> accept_replaced_inputs(const client::cluster& cluster,
+                                                        const definition& of) {
+  PESSOA_TRY(const auto known, describe_connector(cluster, of.name));
+  PESSOA_TRY(auto writer, client::producer::create(cluster, client::settings{}));
+  const auto& stored = known.state.positions;
+  std::vector<std::string> accepted;
+  for (const auto& name : of.topics) {
+    const auto found = cluster.topic(name);
+    if (!found && found.error().code == ec::unknown_topic) continue;
+    PESSOA_CHECK(found);
+    const auto topic = as_sinks_know(*found);
+    const auto warning_key = joined(replacement_warning_prefix, name);
+    if (replaced_id(stored, topic).empty() && !stored.contains(warning_key)) continue;
+    for (const auto& record : {input_record(topic), position_record(0, warning_key, std::nullopt)})
+      PESSOA_CHECK(writer.send(state_topic_of(of.name), record).get());
+    accepted.push_back(name);
+  }
+  return accepted;
+}
+
+int acknowledge_former_rows(cli::console& term, const client::cluster& cluster, const definition& of) {
+  const auto accepted = accept_replaced_inputs(cluster, of);
+  if (!accepted) return cli::fail_at_runtime(term, accepted.error());
+  if (accepted->empty())
+    return term.refuse(cli::exit_failed,
+                       "no topic of sink " + of.name + " was replaced, so there is nothing to acknowledge",
+                       "if a topic is missing, create it first; see: pessoa connect status " + of.name);
+  for (const auto& topic : *accepted)
+    term.say(of.name + " goes on with topic " + topic
+             + ", and its destination keeps the rows of the former one");
+  return cli::exit_ok;
+}
+
 } // namespace
 
 int acknowledge_loss(cli::console& term, const command_options& o, const config_file& config) {
   const auto chosen = std::ranges::find(config.connectors, o.name, &definition::name);
-  if (chosen == config.connectors.end() || !(*chosen)->is_source())
-    return term.refuse(cli::exit_not_found, "the file has no source " + pessoa::quoted(o.name),
-                       "give the NAME of a [source.NAME]");
+  if (chosen == config.connectors.end())
+    return term.refuse(cli::exit_not_found, "the file has no source or sink " + pessoa::quoted(o.name),
+                       "give the NAME of a [source.NAME] or [sink.NAME]");
   const auto cluster = connect_as_configured(config, o.connection, term);
   if (!cluster) return cli::fail(term, cluster.error());
   cli::announce(term, *cluster);
+  if (!(*chosen)->is_source()) return acknowledge_former_rows(term, *cluster, **chosen);
   if (const auto done = forget_last_writes(*cluster, o.name); !done)
     return cli::fail_at_runtime(term, done.error());
   term.say(o.name + " goes on from its positions, without the records that its topics have lost so far");

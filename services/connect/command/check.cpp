@@ -4,6 +4,7 @@
 #include "schema/schema_guard.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
+#include "services/connect/runtime/replaced_input.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/setup.hpp"
 #include "services/connect/runtime/table_topics.hpp"
@@ -55,6 +56,7 @@ public:
     if (cluster_ != nullptr) {
       const auto known = describe_connector(*cluster_, of.name);
       if (known) add_problem(in_cluster, check_former_runs(of, *known));
+      if (known && !of.is_source()) committed = known->state;
       if (!known && known.error().code != ec::not_found) add_problem(in_cluster, known.error());
       add_problem(in_cluster, check_replicas(of));
       if (of.is_source()) add_problem(in_cluster, read_positions(of, committed, context));
@@ -66,7 +68,12 @@ public:
         without_exceptions([&]() -> result<check_report> { return instance->check_all(context); });
     auto report = found ? *found : check_report{.problems = {found.error()}};
     if (of.is_source()) check_outputs(of, dynamic_cast<const source&>(*instance), committed, report);
+    if (!of.is_source() && report.problems.empty())
+      for (const auto& partition : context.partitions)
+        if (partition.index == 0)
+          check_replaced_input(of.name, committed, dynamic_cast<sink&>(*instance), partition, report);
     if (cluster_ != nullptr) check_schemas(of, *instance, committed, report);
+    if (cluster_ != nullptr && of.make_selection) check_selection(of, *instance, context, report);
     report.problems.insert(report.problems.end(), in_cluster.problems.begin(), in_cluster.problems.end());
     report.notes.insert(report.notes.end(), in_cluster.notes.begin(), in_cluster.notes.end());
     print_report(term, report, config_);
@@ -135,6 +142,19 @@ private:
                check_written_topic(of.name, {state_topic, written_id, !committed.positions.empty()}, *topic));
     if (warning) warnings.push_back(*warning);
     return {};
+  }
+
+  // -- select ---
+
+  void check_selection(const definition& of, const connector& instance, const check_context& context,
+                       check_report& report) const {
+    const auto selection =
+        of.make_selection(*cluster_, of.make_conversion ? of.make_conversion(*cluster_) : nullptr);
+    for (const auto& partition : context.partitions)
+      if (partition.index == 0) add_problem(report, selection->preview_input(partition.topic, report.notes));
+    if (const auto* from = dynamic_cast<const source*>(&instance))
+      for (const auto& topic : report.topics)
+        add_problem(report, selection->check_output(topic, from->takes_snapshots()));
   }
 
   // -- schemas ---

@@ -9,7 +9,7 @@ namespace pessoa::connect {
 namespace {
 
 void add_verbs(cli::command root, cli::invocation& inv, const registry& types,
-               const conversion_reader& read_conversion) {
+               const extension_reader& read_extensions) {
   root.require_subcommand();
   const auto o = std::make_shared<command_options>();
   const auto path = std::make_shared<std::string>();
@@ -18,9 +18,9 @@ void add_verbs(cli::command root, cli::invocation& inv, const registry& types,
     auto verb = root.add_subcommand(name, about);
     verb.add_text("FILE", *path, "The TOML file with the connectors").required();
     cli::add_connection(verb, o->connection);
-    verb.callback([&inv, &types, &read_conversion, o, path, action] {
-      inv.run = [&term = inv.term, &types, &read_conversion, o, path, action] {
-        const auto config = load_config(*path, types, read_conversion);
+    verb.callback([&inv, &types, &read_extensions, o, path, action] {
+      inv.run = [&term = inv.term, &types, &read_extensions, o, path, action] {
+        const auto config = load_config(*path, types, read_extensions);
         if (!config) return term.refuse(cli::exit_usage, config.error().message, config.error().hint);
         for (const auto& warning : config->warnings)
           term.warn(warning);
@@ -57,8 +57,9 @@ void add_verbs(cli::command root, cli::invocation& inv, const registry& types,
   snapshot.add_flag("--all-rows", o->all_rows, "Also send the rows that a topic has already");
 
   const auto acknowledge = add_with_file(
-      "acknowledge", "Let a source go on without the records that its topics have lost", acknowledge_loss);
-  acknowledge.add_text("NAME", o->name, "The source").required();
+      "acknowledge", "Let a source go on without lost records, or a sink with the rows of a replaced topic",
+      acknowledge_loss);
+  acknowledge.add_text("NAME", o->name, "The connector").required();
 
   const auto reset = add_with_file(
       "reset", "Forget the positions of a connector without workers, and drop its slot", reset_connector);
@@ -73,13 +74,13 @@ int run_command(int argc, const char* const* argv, const registry& types) {
 }
 
 int run_command(int argc, const char* const* argv, const registry& types,
-                const conversion_reader& read_conversion) {
+                const extension_reader& read_extensions) {
   std::signal(SIGPIPE, SIG_IGN);
   cli::console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, cli::process_environment()};
   const std::string_view path = argv[0];
   return cli::run_program(
       std::string{path.substr(path.rfind('/') + 1)}, "Move records between topics and other systems",
-      [&](cli::command root, cli::invocation& inv) { add_verbs(root, inv, types, read_conversion); },
+      [&](cli::command root, cli::invocation& inv) { add_verbs(root, inv, types, read_extensions); },
       {argv + 1, argv + argc}, term);
 }
 

@@ -13,6 +13,7 @@
 #include "services/common/worker/expression_tokens.hpp"
 #include "services/connect/command/expressions.hpp"
 #include "services/connect/command/repeat_setting.hpp"
+#include "services/connect/command/syntax_advice.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 
 #include <algorithm>
@@ -176,7 +177,7 @@ void warn_of_stale_rows(const definition& of, settings& given, config_file& out)
 }
 
 result<definition> define(settings given, const std::string& section, const registry& types,
-                          const conversion_reader& read_conversion, std::vector<std::string>& warnings) {
+                          const extension_reader& read_extensions, std::vector<std::string>& warnings) {
   definition out{given.name(), section + ' ' + given.text("type", ""), routing_digest(given.entries())};
   if (section == "source") {
     std::unique_ptr<source> first;
@@ -200,11 +201,12 @@ result<definition> define(settings given, const std::string& section, const regi
                       : policy == "skip" ? bad_record_policy::skip
                                          : bad_record_policy::dead_letter;
   out.transform = read_expressions(given, warnings);
+  out.changes_keys = out.digest.contains("key");
   if (given.flag("delete_unmatched") && only_appends(out))
     given.refuse("delete_unmatched", "needs a connector that deletes by key, and this one only appends");
   if (!out.is_source()) out.make_repeat_filter = read_repeat_setting(given);
-  if (read_conversion) {
-    out.make_conversion = read_conversion(given, out.is_source());
+  if (read_extensions) {
+    read_extensions(given, out);
     std::erase_if(out.digest, [](const auto& entry) { return entry.first.starts_with("registry."); });
   }
   PESSOA_CHECK(given.verdict());
@@ -223,7 +225,7 @@ void respell_type(entries& given, const Makers& known) {
 }
 
 result<void> add_connectors(const std::string& path, const std::string& section, const toml::node& node,
-                            const registry& types, const conversion_reader& read_conversion,
+                            const registry& types, const extension_reader& read_extensions,
                             config_file& out) {
   const auto remedy = "begin each connector with [" + section + ".NAME]";
   if (!node.is_table())
@@ -245,7 +247,7 @@ result<void> add_connectors(const std::string& path, const std::string& section,
     else
       respell_type(given, types.sinks);
     settings own{path, section, name, std::move(given)};
-    PESSOA_TRY(auto made, define(own, section, types, read_conversion, out.warnings));
+    PESSOA_TRY(auto made, define(own, section, types, read_extensions, out.warnings));
     if (own.has("key") && cli::find_column_uses(own.text("key")).reads_value) out.keyed_by_value.insert(name);
     warn_of_stale_rows(made, own, out);
     out.connectors.push_back(std::make_shared<definition>(std::move(made)));
@@ -309,12 +311,13 @@ error config_file::with_path(error why) const {
 }
 
 result<config_file> load_config(const std::string& path, const registry& types,
-                                const conversion_reader& read_conversion) {
+                                const extension_reader& read_extensions) {
   PESSOA_TRY(const auto text, read_text(path));
   const auto parsed = toml::parse(text);
   if (!parsed)
-    return mistake_at(path, parsed.error().source(), "not TOML: " + std::string{parsed.error().description()},
-                      "strings need straight quotes; those with backslashes need 'single' ones");
+    return mistake_at(
+        path, parsed.error().source(), "not TOML: " + std::string{parsed.error().description()},
+        advise_on_toml(text, parsed.error().source().begin.line, parsed.error().source().begin.column));
   config_file out;
   std::error_code failure;
   if (!path.starts_with("/dev/") && std::filesystem::is_regular_file(path, failure))
@@ -324,7 +327,7 @@ result<config_file> load_config(const std::string& path, const registry& types,
       PESSOA_CHECK(add_worker_setting(path, std::string{key.str()}, node, out));
   for (const auto* section : {"source", "sink"})
     if (const auto* node = parsed.table().get(section))
-      PESSOA_CHECK(add_connectors(path, section, *node, types, read_conversion, out));
+      PESSOA_CHECK(add_connectors(path, section, *node, types, read_extensions, out));
   if (out.connectors.empty())
     return blocked(path + " has no connector",
                    "add a [source.NAME] or a [sink.NAME]; docs/connect.md has recipes");

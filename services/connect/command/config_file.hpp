@@ -23,12 +23,12 @@ struct config_file {
   [[nodiscard]] error with_path(error why) const;
 };
 
-// Reads the settings for schemas. A program that has none leaves their names to its connectors.
-using conversion_reader = std::function<conversion_maker(settings& given, bool is_source)>;
+// Reads the settings for schemas and SQL. A program that has none leaves their names to its connectors.
+using extension_reader = std::function<void(settings& given, definition& into)>;
 
 // Errors, with the line: invalid_config; those of reading the file.
 result<config_file> load_config(const std::string& path, const registry& types,
-                                const conversion_reader& read_conversion);
+                                const extension_reader& read_extensions);
 
 // Flags win over the file's `bootstrap`, and that over the environment.
 result<client::cluster> connect_as_configured(const config_file& config, cli::connection_options flags,

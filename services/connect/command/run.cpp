@@ -42,6 +42,12 @@ public:
         warn_of_tables(*each, config);
         const auto of = std::make_shared<definition>(with_positions(*each, committed_positions(cluster_)));
         if (of->make_conversion) of->conversion = of->make_conversion(cluster_);
+        if (of->make_selection) {
+          of->selection = of->make_selection(cluster_, of->conversion);
+          of->transform = [selection = of->selection](const auto& record) {
+            return selection->apply(record);
+          };
+        }
         if (of->make_repeat_filter) of->passes_repeat = of->make_repeat_filter(cluster_);
         work(of, share, config);
       });

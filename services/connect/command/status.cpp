@@ -175,11 +175,18 @@ result<std::vector<connector_status>> read_statuses(const client::cluster& clust
                          workers == 1 ? " worker\n" : " workers\n", rows_as_text(rows));
     status.list_row = {name, found->state.type, std::to_string(workers), count_states(rows)};
     status.fields["missingTopics"] = tasks.missing_topics;
+    status.fields["warnings"] = found->state.warnings();
+    for (const auto& warning : found->state.warnings())
+      status.text += without_control_characters("warning: " + warning) + '\n';
     for (const auto& topic : tasks.missing_topics)
       status.text +=
           without_control_characters(
               joined("its topic ", topic, " does not exist; create it, or take it out of the sink's topics"))
           + '\n';
+    if (workers == 0 && (rows.empty() || rows.front().task != setup_task))
+      status.text += joined("no worker runs it; start one with 'pessoa connect run FILE', where FILE has [",
+                            found->source_tasks > 0 ? "source." : "sink.", name,
+                            "], or the service with 'systemctl start pessoa-connect'\n");
   }
   return all;
 }

@@ -14,9 +14,9 @@ struct command_options {
   bool ends = false, yes = false, as_json = false, all_rows = false;
 };
 
-// run_command() for a program that knows schemas.
+// run_command() for a program that knows schemas and SQL.
 int run_command(int argc, const char* const* argv, const registry& types,
-                const conversion_reader& read_conversion);
+                const extension_reader& read_extensions);
 
 int run_connectors(cli::console& term, const command_options& o, const config_file& config);
 int check_connectors(cli::console& term, const command_options& o, const config_file& config);

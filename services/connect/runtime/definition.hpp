@@ -1,7 +1,7 @@
 // One connector as the runtime sees it, however it was configured.
 #pragma once
 
-#include "services/connect/runtime/record_conversion.hpp"
+#include "services/connect/runtime/record_selection.hpp"
 
 namespace pessoa::connect {
 
@@ -32,6 +32,9 @@ struct definition {
   std::shared_ptr<record_conversion> conversion = {}; // from that, once the cluster is known
   repeat_filter_maker make_repeat_filter = {};        // may be empty
   repeat_filter passes_repeat = {};                   // from that
+  selection_maker make_selection = {};                // may be empty
+  std::shared_ptr<record_selection> selection = {};   // from that; `transform` applies it
+  bool changes_keys = false;
 
   [[nodiscard]] bool is_source() const { return make_source != nullptr; }
 };

@@ -173,7 +173,8 @@ routine<stored_state> register_connector(context& shared) {
     shared.options.log("settings have changed since the last run: " + stored.differences(of));
   }
   if (!same || stored.type.empty()) {
-    const std::vector<client::record> settings(1, settings_record(of));
+    const std::vector<client::record> settings(
+        1, settings_record(of, stored.type.empty() ? current_rules : stored.rules));
     PESSOA_AWAIT_CHECK(shared.writer.write(name, settings));
   }
   if (of.on_bad_record == bad_record_policy::dead_letter)

@@ -9,6 +9,7 @@
 #include "services/connect/runtime/appending_sink.hpp"
 #include "services/connect/runtime/comparing_sink.hpp"
 #include "services/connect/runtime/missed_deletions.hpp"
+#include "services/connect/runtime/replaced_input.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/resuming_sink.hpp"
 
@@ -216,6 +217,8 @@ routine<void> sink_runner::open(session& at) {
   take_filtered(*events, 0);
   context_.report(*events);
   PESSOA_CO_TRY(const auto stored, opened);
+  PESSOA_AWAIT_CHECK(judge_replaced_input(context_, share_, at.partition));
+  if (context_.of().selection) PESSOA_AWAIT_CHECK(open_selection(at));
   at.from = at.next = stored.value_or(group_offset);
   PESSOA_AWAIT_CHECK(check_position(at, stored.has_value()));
   if (at.has_foreign_offset) {
@@ -225,6 +228,17 @@ routine<void> sink_runner::open(session& at) {
   }
   if (at.from != group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
   at.reader.emplace(context_.cluster, at_, at.topic, at.from, at.epoch, at.deletions);
+  co_return result<void>{};
+}
+
+routine<void> sink_runner::open_selection(session& at) {
+  const std::function<result<void>()> open_input = [selection = context_.of().selection,
+                                                    to = share_->destination,
+                                                    partition = at.partition]() -> result<void> {
+    PESSOA_TRY(const auto emptying, to->how_to_empty(*partition));
+    return selection->open_input(partition->topic, !emptying.empty());
+  };
+  PESSOA_AWAIT_CHECK(context_.call<void>(open_input));
   co_return result<void>{};
 }
 
@@ -519,9 +533,11 @@ routine<void> sink_runner::flush(session& at) {
   }
   if (!context_.of().transform && !context_.of().conversion && !has_repeats)
     gathered.ready = gathered.entries.size();
-  const std::function<result<void>()> transform = [all = at.gathered, of = context_.options.of, appends,
-                                                   growth_max = context_.options.memory_bytes / 2] {
-    return all->transform(*of, appends, growth_max);
+  const std::function<result<void>()> transform =
+      [all = at.gathered, of = context_.options.of, appends, topic = at_.topic,
+       growth_max = context_.options.memory_bytes / 2]() -> result<void> {
+    PESSOA_CHECK(all->transform(*of, appends, growth_max));
+    return of->selection ? of->selection->check_names(topic) : result<void>{};
   };
   size_t count_max = SIZE_MAX;
   for (size_t first = 0; at.from < at.next;) {

@@ -13,6 +13,7 @@ struct sink_share {
   size_t buffered_bytes = 0;                       // those, and the batches in flight
   std::map<client::topic_partition, int64_t> ends; // with -e: where to stop
   positions marks;                                 // as the state topic has them
+  bool is_judging_input = false;                   // see replaced_input.hpp
 };
 
 class sink_runner final : public task {
@@ -26,6 +27,7 @@ private:
 
   routine<void> serve() override;
   routine<void> open(session& at);
+  routine<void> open_selection(session& at);
   routine<int64_t> find_group_offset(session& at);
   routine<void> save_mark(session& at);
   void recover_mark(session& at, int64_t offset, bool is_at_start) const;

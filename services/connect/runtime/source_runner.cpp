@@ -33,8 +33,11 @@ uint64_t transform_batch(const record_transform& transform, source_batch& batch,
   for (auto& each : batch.records) {
     auto& record = each.record;
     if (each.refusal.empty()) {
-      auto changed =
-          transform({each.topic, -1, -1, record.timestamp_ms.value_or(now_ms), record.key, record.value, {}});
+      client::received input{each.topic, -1,           -1, record.timestamp_ms.value_or(now_ms),
+                             record.key, record.value, {}};
+      for (const auto& header : record.headers)
+        input.headers.push_back({header.key, header.value});
+      auto changed = transform(input);
       if (!changed) {
         each.refusal = changed.error().message;
       } else if (auto& output = *changed; output && (output->value || !record.value || !each.only_marks)) {
@@ -50,6 +53,17 @@ uint64_t transform_batch(const record_transform& transform, source_batch& batch,
     kept.push_back(std::move(each));
   }
   batch.records = std::move(kept);
+  return filtered;
+}
+
+result<uint64_t> select_batch(const definition& of, bool has_tables, source_batch& batch, int64_t now_ms) {
+  PESSOA_CHECK(of.selection->open_outputs(batch, has_tables));
+  std::set<std::string> topics;
+  for (const auto& each : batch.records)
+    topics.insert(each.topic);
+  const auto filtered = transform_batch(of.transform, batch, now_ms);
+  for (const auto& topic : topics)
+    PESSOA_CHECK(of.selection->check_names(topic));
   return filtered;
 }
 
@@ -292,7 +306,11 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
     read_batch out;
     PESSOA_TRY(out.batch, (*from)->read(bytes, wait));
     if (out.batch.bytes == 0) out.batch.bytes = out.batch.records.size() * sizeof(source_record);
-    if (of->transform) out.filtered = transform_batch(of->transform, out.batch, now.value());
+    if (of->selection) {
+      PESSOA_TRY(out.filtered, select_batch(*of, (*from)->takes_snapshots(), out.batch, now.value()));
+    } else if (of->transform) {
+      out.filtered = transform_batch(of->transform, out.batch, now.value());
+    }
     if (!of->conversion) return out;
     for (const auto& topic : out.batch.topics) {
       PESSOA_TRY(out.key_ids[topic.name], of->conversion->prepare_output(topic.name));
@@ -345,7 +363,7 @@ routine<void> source_runner::replace_index(session& at, const index_step& step) 
   // The sweep of an abandoned snapshot would delete rows that the index has.
   if (at.sweep && !at.sweep->is_marking(step.topic)) at.sweep.reset();
   PESSOA_AWAIT_CHECK(commit(at));
-  at.index = std::make_unique<row_index>(context_.cluster, step, context_.of().digest.contains("key"));
+  at.index = std::make_unique<row_index>(context_.cluster, step, context_.of().changes_keys);
   co_return result<void>{};
 }
 

@@ -81,6 +81,7 @@ result<void> stored_state::apply(const client::received& record) {
       value.at("type").get_to(type);
       value.at("digest").get_to(digest);
       value.at("topics").get_to(topics);
+      if (key == settings_key) rules = value.value("rules", 0);
     }
     return {};
   } catch (const json::exception&) {
@@ -97,13 +98,24 @@ std::string stored_state::differences(const definition& from) const {
   return out;
 }
 
+notes stored_state::warnings() const {
+  notes out;
+  for (const auto& topic : topics)
+    if (const auto found = positions.find(joined(replacement_warning_prefix, topic));
+        found != positions.end())
+      out.push_back(found->second);
+  return out;
+}
+
 bool is_connector_name(std::string_view name) {
   return name.size() <= connector_name_bytes_max && name.find('.') == name.npos
          && check_topic_name(name).ok();
 }
 
-client::record settings_record(const definition& of) {
-  return versioned_record(std::string{settings_key}, settings_of(of));
+client::record settings_record(const definition& of, int32_t rules) {
+  auto value = settings_of(of);
+  value["rules"] = rules;
+  return versioned_record(std::string{settings_key}, std::move(value));
 }
 
 // Workers of release 0.3 read every unknown key as the settings.

@@ -25,6 +25,13 @@ inline constexpr std::string_view loss_prefix = "request/lost/";
 // The key of a sink's mark for missed deletions, followed by a topic's id and a partition. It is stored like a position.
 inline constexpr std::string_view deletion_mark_prefix = "began/";
 
+// Two more such keys, followed by a topic's name: the id of the compacted topic whose keys the destination has, and the warning
+// of a sink that went on although that topic was replaced.
+inline constexpr std::string_view input_prefix = "input/", replacement_warning_prefix = "replaced/";
+
+// A connector keeps the rules under which it began; those of earlier releases are 0.
+inline constexpr int32_t rules_for_replaced_inputs = 1, current_rules = rules_for_replaced_inputs;
+
 // Of one task of a source, to one topic.
 struct last_writes {
   std::string topic_id;
@@ -37,6 +44,7 @@ struct stored_state {
     int64_t offset = -1;
   };
   std::string type; // empty: no worker has started yet
+  int32_t rules = 0;
   std::map<std::string, uint32_t> digest;
   std::vector<std::string> topics;
   std::map<std::string, reported> tasks;
@@ -51,13 +59,15 @@ struct stored_state {
   result<void> apply(const client::received& record);
   // The keys of the settings that differ, joined with commas.
   [[nodiscard]] std::string differences(const definition& from) const;
+  // Of a sink, about its present topics.
+  [[nodiscard]] notes warnings() const;
 };
 
 // A connector's name is part of its topic's.
 inline constexpr size_t connector_name_bytes_max = 48;
 bool is_connector_name(std::string_view name);
 
-client::record settings_record(const definition& of);
+client::record settings_record(const definition& of, int32_t rules);
 client::record status_record(const std::string& task, const task_status& status);
 client::record position_record(int32_t task, const std::string& key, const std::optional<std::string>& value);
 client::record written_record(int32_t task, const definition& of,

@@ -652,6 +652,25 @@ client::result<statement> parse_condition(std::string text, const std::string& t
   return out;
 }
 
+client::result<statement> parse_selection(const std::string& text) {
+  constexpr std::string_view prefix = "SELECT ";
+  statement out{.text = text};
+  try {
+    const auto scanned = scan(text);
+    const auto first = scanned.tokens().empty() ? "" : lower_case(scanned.tokens().front().text);
+    if (first != "select" && first != "insert" && first != "with")
+      out = {.text = joined(prefix, text), .hidden_bytes = prefix.size()};
+    parse_into(out, {});
+    if (out.select.empty()) refuse(0, "the select list is empty", "to keep whole records, begin with *");
+  } catch (refusal& why) {
+    if (std::exchange(why.suits_duckdb, false) && why.remedy.empty())
+      why.remedy = "let continuous queries compute it, and read the topic of their results";
+    return explain(why, out);
+  }
+  out.duckdb_command.clear();
+  return out;
+}
+
 // Behind a dot, a keyword is a name.
 std::string to_sql(const member_path& path) {
   constexpr size_t keyword_bytes_max = 63;

@@ -13,6 +13,8 @@ namespace pessoa::sql {
 client::result<statement> parse_statement(std::string text, const time_zone& zone = {});
 // A condition alone, as the WHERE of a statement that selects nothing from the topic's records.
 client::result<statement> parse_condition(std::string text, const std::string& topic);
+// A statement that may leave out its first word, SELECT, and that no other engine could run in our place.
+client::result<statement> parse_selection(const std::string& text);
 
 // Its tokens, without comments and semicolons, and with one space behind each. Requires: the statement was parsed.
 std::string join_tokens(const std::string& text);

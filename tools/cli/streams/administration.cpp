@@ -6,6 +6,7 @@
 #include "services/common/program/values.hpp"
 #include "services/common/reports/application_json.hpp"
 #include "services/common/reports/record_counts.hpp"
+#include "services/connect/command/topic_readers.hpp"
 #include "tools/cli/streams/commands.hpp"
 #include "tools/cli/streams/status_text.hpp"
 
@@ -107,9 +108,15 @@ int reset_application(console& term, const application_options& o) {
   const auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
   announce(term, *cluster);
+  std::vector<std::string> outputs;
+  if (const auto before = streams::describe(*cluster, o.application))
+    for (const auto& stage : before->stages)
+      outputs.insert(outputs.end(), stage.outputs.begin(), stage.outputs.end());
   const auto deleted = streams::reset(*cluster, o.application);
   if (!deleted) return fail_at_runtime(term, deleted.error());
   term.say("deleted the offsets of " + o.application + ", and " + join(*deleted, ", "));
+  for (const auto& warning : pessoa::connect::describe_reading_sinks(*cluster, outputs))
+    term.warn(warning);
   return exit_ok;
 }
 

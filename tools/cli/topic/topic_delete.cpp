@@ -3,6 +3,7 @@
 
 #include "schema/internal_topics.hpp"
 #include "services/common/reports/queue_report.hpp"
+#include "services/connect/command/topic_readers.hpp"
 #include "tools/cli/command/confirmation.hpp"
 
 #include <algorithm>
@@ -24,6 +25,8 @@ int remove(console& term, const delete_options& o) {
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
   announce(term, *cluster);
+  for (const auto& warning : pessoa::connect::describe_reading_sinks(*cluster, {o.name}))
+    term.warn(warning);
   const auto question =
       "this deletes topic " + o.name + " and its records for ever. Type its name to confirm:";
   if (!o.yes && !confirmed_by_name(term, question, o.name)) {

@@ -105,7 +105,9 @@ export const streamsPage = ({signal}) => [
 
 const lastError = error => error ? h('div.prose', error.message, h('small.block', error.remedy), h('small.block', dateTime(error.time))) : '–';
 
-const connectorCard = ({name, type, workers, missingTopics, tasks}) => card([name, badge(type || 'not started')], h('small', plural(workers, 'worker')),
+const connectorCard = ({name, type, workers, missingTopics, warnings = [], tasks}) => card([name, badge(type || 'not started')],
+  h('small', plural(workers, 'worker')),
+  ...warnings.map(warning => notice('warn', 'Its copy may be wrong', warning)),
   ...missingTopics.map(topic => notice('warn', `Its topic ${topic} does not exist`, 'Create it, or take it out of the topics of the sink.')),
   table({
     'Task': task => task.task,

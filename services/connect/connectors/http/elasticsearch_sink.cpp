@@ -11,6 +11,7 @@
 #include "services/connect/connectors/http/index_claim.hpp"
 #include "services/connect/connectors/names.hpp"
 #include "services/connect/runtime/resuming_sink.hpp"
+#include "services/connect/select/select_setting.hpp"
 
 #include <algorithm>
 
@@ -53,7 +54,8 @@ public:
   explicit elasticsearch_sink(settings& given)
       : client_(given), name_(given.name()), index_pattern_(given.text("index")),
         topics_(given.texts("topics")), stops_(given.text("on_bad_record", "stop") == "stop"),
-        may_have_keys_(lower_case(given.text("key", "")) != "null") {
+        may_have_keys_(lower_case(given.text("key", "")) != "null"
+                       && !read_select_effects(given).drops_keys) {
     for (const auto& topic : topics_)
       if (!is_index_name(index_for(topic)) || index_pattern_ != lower_case(index_pattern_))
         given.refuse(
@@ -227,7 +229,7 @@ private:
     return blocked(
         "a document for index " + index.name() + " was stored in " + item.index
             + ", where updates and deletions could miss it",
-        R"(keep ingest pipelines and aliases from choosing another index; if no record needs its key as an id, set key = "NULL")");
+        R"(keep ingest pipelines and aliases from choosing another index; if no record needs its key as an id, set select = "*, NULL AS _key")");
   }
 
   search_client client_;

@@ -14,7 +14,8 @@ namespace {
 // Earlier releases compare the claim as a whole, so all else stands beside it.
 constexpr const char* claim_member = "pessoa";
 constexpr const char* sink_member = "pessoa_sink";
-constexpr const char* no_keys_remedy = R"(; if no record needs its key as an id, set key = "NULL")";
+constexpr const char* no_keys_remedy =
+    R"(; if no record needs its key as an id, set select = "*, NULL AS _key")";
 
 cli::json claim_of(const client::topic_info& topic) {
   return {{"topic", topic.name}, {"id", topic.id}, {"partitions", topic.partitions.size()}};

@@ -3,6 +3,7 @@
 #include "schema/base/text.hpp"
 #include "services/connect/connectors/names.hpp"
 #include "services/connect/connectors/schema_conversion.hpp"
+#include "services/connect/select/select_setting.hpp"
 
 #include <algorithm>
 
@@ -64,12 +65,17 @@ result<void> connect_for_replication(const capture_settings& of, capture_inspect
   return {};
 }
 
+bool keeps_captured_rows(settings& given) {
+  const auto effects = read_select_effects(given);
+  return !given.has("value") && !given.has("key") && !effects.changes_values && !effects.changes_keys;
+}
+
 } // namespace
 
 capture_settings::capture_settings(settings& given)
     : connector(given.name()),
       login(given), scope{given.texts("tables"), read_topic_pattern(given, {"schema", "table"}),
-                          read_slot_name(given), !given.has("value") && !given.has("key")},
+                          read_slot_name(given), keeps_captured_rows(given)},
       on_truncate(read_truncate_policy(given)) {
   const auto encoded = read_encoded_parts(given);
   forms = {encoded.keys, encoded.values};

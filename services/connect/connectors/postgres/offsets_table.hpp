@@ -12,6 +12,7 @@ class offsets_table {
 public:
   offsets_table(pg_connection& server, const std::string& schema, std::string connector);
 
+  result<bool> exists();
   // Adds the rights that the user lacks to the plan. True if the table exists and can be read.
   result<bool> check(const target_table& beside, const table_rules& rules, table_plan& plan);
   // These two change nothing. Error of the first: blocked, if the destination is ahead of a restored cluster.
@@ -32,7 +33,6 @@ public:
 
 private:
   [[nodiscard]] std::string create_statement() const;
-  result<bool> exists();
   result<bool> terminate_stalled_holder(const std::string& row);
   result<std::optional<int64_t>> stored_offset(const std::string& topic_id, int32_t partition);
   result<std::optional<int64_t>> former_offset(const sink_partition& partition);

@@ -12,7 +12,9 @@
 #include "services/connect/connectors/postgres/pgoutput.hpp"
 #include "services/connect/connectors/postgres/row_writer.hpp"
 #include "services/connect/runtime/appending_sink.hpp"
+#include "services/connect/runtime/keyed_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
+#include "services/connect/select/select_setting.hpp"
 
 #include <algorithm>
 
@@ -54,7 +56,7 @@ error as_one_error(const check_report& report) {
   return blocked(cli::join(messages, "; "), cli::join(remedies, "; "));
 }
 
-class postgres_sink final : public appending_sink {
+class postgres_sink final : public appending_sink, public keyed_sink {
 public:
   explicit postgres_sink(settings& given)
       : name_(given.name()), login_(given), topics_(given.texts("topics")),
@@ -68,6 +70,10 @@ public:
       given.refuse("source", "must be the NAME of a [source.NAME]");
     if (given.has("source") && given.has("value"))
       given.refuse("value", "cannot be combined with source, which describes the unchanged records");
+    if (given.has("source") && read_select_effects(given).changes_values)
+      given.refuse("select",
+                   "can only have * and WHERE beside source, which describes the unchanged records; "
+                   "create the table yourself, and give table instead of source");
     if (!given.has("table") && !source_.empty()) return;
     pattern_ = given.text("table");
     for (const auto& topic : topics_)
@@ -112,9 +118,12 @@ public:
   }
   result<std::string> how_to_empty(const sink_partition& partition) override {
     PESSOA_TRY(const bool ignores_keys, appends(partition));
-    if (ignores_keys) return std::string{};
-    return joined("empty its table with 'TRUNCATE ", targets_[partition.topic.name].table.name, "'",
-                  topics_.size() > 1 ? " and its other tables likewise" : "");
+    return ignores_keys ? std::string{} : truncation_of(targets_[partition.topic.name], true);
+  }
+  result<std::optional<kept_rows>> find_kept_rows(const sink_partition& partition,
+                                                  const std::string& former_id) override {
+    PESSOA_CHECK(connect());
+    return or_disconnect(read_kept_rows(partition.topic.name, former_id));
   }
 
 private:
@@ -150,6 +159,30 @@ private:
 
   offsets_table offsets_of(const target& to) { return {*server_, to.table.place.schema, name_}; }
 
+  // A reset makes the sink read all its topics again.
+  [[nodiscard]] std::string truncation_of(const target& to, bool precedes_reset) const {
+    return joined("empty its table with 'TRUNCATE ", to.table.name, "'",
+                  precedes_reset && topics_.size() > 1 ? " and its other tables likewise" : "");
+  }
+
+  result<std::optional<kept_rows>> read_kept_rows(const std::string& topic, const std::string& former_id) {
+    const std::optional<kept_rows> none;
+    const auto& to = targets_[topic];
+    if (!to.table.has_key()) return none;
+    auto offsets = offsets_of(to);
+    PESSOA_TRY(const bool has_offsets, offsets.exists());
+    PESSOA_TRY(const bool has_written, has_offsets ? offsets.has_written({topic, former_id}) : false);
+    if (!has_written) return none;
+    PESSOA_TRY(const auto rows, server_->query("SELECT FROM " + to.table.name + " LIMIT 1"));
+    if (rows.size() == 0) return none;
+    const auto shares_table = [&](const std::string& other) {
+      const auto theirs = table_for_topic(*pattern_, other), own = table_for_topic(*pattern_, topic);
+      return other != topic && theirs->schema == own->schema && theirs->name == own->name;
+    };
+    return std::optional{kept_rows{to.table.name, truncation_of(to, false), truncation_of(to, true),
+                                   pattern_ && std::ranges::any_of(topics_, shares_table)}};
+  }
+
   // -- the table of a topic ---
 
   // Error: not_found, if the source has stored none.
@@ -157,10 +190,10 @@ private:
     PESSOA_TRY(auto stored, read_positions_(source_));
     const auto found = stored.find(table_description::position_key(topic));
     if (found != stored.end()) return std::move(found->second);
-    return client::with_remedy(ec::not_found,
-                               "connector " + source_ + " has not described the table of topic " + topic,
-                               "source must name the PostgreSQL source that writes the topic, and that "
-                               "source must be able to run, and have no value or key expression");
+    return client::with_remedy(
+        ec::not_found, "connector " + source_ + " has not described the table of topic " + topic,
+        "source must name the PostgreSQL source that writes the topic, and that "
+        "source must be able to run, and must not change values or keys with select or an expression");
   }
 
   result<bool> is_description_current(const std::string& topic, const target& to) {

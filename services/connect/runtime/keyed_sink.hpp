@@ -1,0 +1,25 @@
+// A sink that updates by key, and can tell whether its destination has rows.
+#pragma once
+
+#include "pessoa/connect/connector.hpp"
+
+namespace pessoa::connect {
+
+struct kept_rows {
+  std::string place;             // "table t"
+  std::string emptying = {};     // how a person empties that place
+  std::string emptying_all = {}; // the same for the whole destination, as sink::how_to_empty() gives it
+  bool is_shared = false;        // the place also has the rows of other topics
+};
+
+// A second base class of such a sink.
+class keyed_sink {
+public:
+  virtual ~keyed_sink() = default;
+  // None if the destination has no key or no row, or never got a record of the topic with that id. Changes nothing.
+  // Requires: the partition is open, or was checked without a problem.
+  virtual result<std::optional<kept_rows>> find_kept_rows(const sink_partition& partition,
+                                                          const std::string& former_id) = 0;
+};
+
+} // namespace pessoa::connect

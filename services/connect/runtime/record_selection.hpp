@@ -1,0 +1,32 @@
+// The setting `select` of one connector, as the runtime sees it. Only the program has the SQL behind it.
+#pragma once
+
+#include "services/connect/runtime/record_conversion.hpp"
+
+namespace pessoa::connect {
+
+// On the connector's thread. The calls block.
+class record_selection {
+public:
+  virtual ~record_selection() = default;
+
+  // Before a sink reads the topic. `deletes`: its destination applies tombstones.
+  virtual result<void> open_input(const client::topic_info& topic, bool deletes) = 0;
+  // Before a source's batch is applied. `has_tables`: all its topics hold tables.
+  virtual result<void> open_outputs(const source_batch& batch, bool has_tables) = 0;
+
+  // As a record_transform. Requires: the record's topic is open.
+  virtual result<std::optional<key_and_value>> apply(const client::received& record) = 0;
+  // Before the results of apply() are stored. Error: blocked, if the statement misspells a name of the topic's records.
+  virtual result<void> check_names(const std::string& topic) = 0;
+
+  // For `check`. Of a sink's topic, it tries the first records, and shows some results as notes.
+  virtual result<void> preview_input(const client::topic_info& topic, notes& shown) = 0;
+  virtual result<void> check_output(const std::string& topic, bool has_tables) = 0;
+};
+
+// `conversion` decodes a sink's records; it may be null.
+using selection_maker = std::function<std::shared_ptr<record_selection>(
+    const client::cluster& cluster, std::shared_ptr<record_conversion> conversion)>;
+
+} // namespace pessoa::connect

@@ -1,0 +1,173 @@
+#include "services/connect/runtime/replaced_input.hpp"
+
+#include "client/scan.hpp"
+#include "schema/base/joined.hpp"
+#include "services/connect/runtime/keyed_sink.hpp"
+#include "services/connect/runtime/setup.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+struct stale_copy {
+  error why;
+  bool blocks = false;
+
+  [[nodiscard]] std::string as_warning() const { return why.message + "; " + why.hint; }
+};
+
+// Empty if the key is missing.
+std::string position_or_empty(const positions& stored, std::string_view prefix, const std::string& topic) {
+  const auto found = stored.find(joined(prefix, topic));
+  return found == stored.end() ? "" : found->second;
+}
+
+// A restore without a cut does not record its origin.
+bool continues_topic(const client::topic_info& topic, const std::string& id) {
+  if (topic.origins.empty()) return id == topic.id || topic.restore_source != 0 || topic.mirror;
+  return id == topic.id || std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0;
+}
+
+result<std::optional<stale_copy>> find_stale_copy(const std::string& connector, int32_t rules, sink& to,
+                                                  const sink_partition& partition,
+                                                  const std::string& former_id) {
+  auto* keyed = dynamic_cast<keyed_sink*>(&to);
+  kept_rows rows{"the destination"};
+  if (keyed != nullptr) {
+    PESSOA_TRY(auto found, keyed->find_kept_rows(partition, former_id));
+    if (found) rows = std::move(*found);
+  } else {
+    PESSOA_TRY(rows.emptying_all, to.how_to_empty(partition));
+  }
+  if (rows.emptying_all.empty()) return std::optional<stale_copy>{};
+  const bool blocks = keyed != nullptr && rules >= rules_for_replaced_inputs;
+  const auto message = joined("topic ", partition.topic.name, " was deleted and created again, and ",
+                              rows.place, keyed != nullptr ? " still has" : " may have",
+                              " rows of the former topic, which no tombstone will delete");
+  const auto exact = blocks && !rows.is_shared ? rows.emptying + ", and the sink goes on by itself"
+                                               : joined("stop the sink, ", rows.emptying_all,
+                                                        ", and run: ", reset_command(connector));
+  return std::optional{stale_copy{
+      blocked(message,
+              joined("for an exact copy, ", exact,
+                     "; to go on with those rows instead: pessoa connect acknowledge FILE ", connector)),
+      blocks}};
+}
+
+// Earlier releases have stored only their marks for missed deletions, which name a compacted topic by its id. If the topic
+// has none, its predecessor is the one whose marks belong to no present topic.
+routine<std::string> infer_replaced_id(context& shared, positions stored, client::topic_info topic) {
+  std::set<std::string> ids;
+  for (const auto& [key, mark] : stored)
+    if (key.starts_with(deletion_mark_prefix))
+      ids.insert(key.substr(deletion_mark_prefix.size(), key.rfind('/') - deletion_mark_prefix.size()));
+  if (std::erase_if(ids, [&topic](const auto& id) { return continues_topic(topic, id); }) > 0)
+    co_return std::string{};
+  for (const auto& name : shared.of().topics) {
+    if (name == topic.name || ids.empty()) continue;
+    PESSOA_AWAIT(const auto other, find_topic(shared.cluster, name));
+    if (!other && other.error().code != ec::unknown_topic) co_return other.error();
+    if (other) std::erase_if(ids, [&other](const auto& id) { return continues_topic(other->info, id); });
+  }
+  co_return ids.empty() ? std::string{} : *ids.begin();
+}
+
+// The tasks of a worker take turns, so that only the first reads the state topic.
+class judging_turn {
+public:
+  explicit judging_turn(std::shared_ptr<sink_share> share) : share_(std::move(share)) {
+    share_->is_judging_input = true;
+  }
+  judging_turn(const judging_turn&) = delete;
+  judging_turn& operator=(const judging_turn&) = delete;
+  ~judging_turn() { share_->is_judging_input = false; }
+
+private:
+  std::shared_ptr<sink_share> share_;
+};
+
+routine<void> adopt_input(context& shared, std::shared_ptr<sink> destination,
+                          std::shared_ptr<const sink_partition> partition) {
+  const auto& topic = partition->topic;
+  PESSOA_AWAIT_TRY(const auto stored, read_state(shared));
+  const auto known_id = position_or_empty(stored.positions, input_prefix, topic.name);
+  auto former_id = replaced_id(stored.positions, topic);
+  if (known_id.empty() && stored.rules < rules_for_replaced_inputs) {
+    PESSOA_AWAIT_TRY(former_id, infer_replaced_id(shared, stored.positions, topic));
+  }
+  std::optional<stale_copy> stale;
+  if (!former_id.empty()) {
+    const std::function<result<std::optional<stale_copy>>()> ask =
+        [connector = shared.of().name, rules = stored.rules, destination, partition, former_id] {
+          return find_stale_copy(connector, rules, *destination, *partition, former_id);
+        };
+    PESSOA_AWAIT_TRY(stale, shared.call<std::optional<stale_copy>>(ask));
+  }
+  std::vector<client::record> records;
+  if (stale) {
+    // The rows may be another worker's, which has stored the new id before it wrote them.
+    PESSOA_AWAIT_TRY(const auto now, read_state(shared));
+    if (position_or_empty(now.positions, input_prefix, topic.name) != known_id) co_return result<void>{};
+    if (stale->blocks) co_return stale->why;
+    const auto warning = shared.options.with_path(stale->as_warning());
+    records.push_back(position_record(0, joined(replacement_warning_prefix, topic.name), warning));
+    sink_events told;
+    told.warnings.push_back(warning);
+    shared.report(told);
+  }
+  records.push_back(input_record(topic));
+  PESSOA_AWAIT_CHECK(shared.writer.write(shared.state_topic.info.name, std::move(records)));
+  co_return result<void>{};
+}
+
+} // namespace
+
+std::string replaced_id(const positions& stored, const client::topic_info& topic) {
+  auto id = position_or_empty(stored, input_prefix, topic.name);
+  return continues_topic(topic, id) ? std::string{} : id;
+}
+
+client::record input_record(const client::topic_info& topic) {
+  return position_record(0, joined(input_prefix, topic.name),
+                         client::is_compacted(topic) ? std::optional{topic.id} : std::nullopt);
+}
+
+routine<void> judge_replaced_input(context& shared, std::shared_ptr<sink_share> share,
+                                   std::shared_ptr<const sink_partition> partition) {
+  const auto& topic = partition->topic;
+  sink_events told;
+  if (auto earlier = position_or_empty(share->marks, replacement_warning_prefix, topic.name);
+      !earlier.empty())
+    told.warnings.push_back(std::move(earlier));
+  shared.report(told);
+  while (share->is_judging_input)
+    PESSOA_AWAIT_CHECK(shared.cluster.yield(client::buffer_pause));
+  const auto id = client::is_compacted(topic) ? topic.id : std::string{};
+  if (position_or_empty(share->marks, input_prefix, topic.name) == id) co_return result<void>{};
+  const judging_turn turn{share};
+  PESSOA_AWAIT_CHECK(adopt_input(shared, share->destination, partition));
+  share->marks[joined(input_prefix, topic.name)] = id;
+  co_return result<void>{};
+}
+
+void check_replaced_input(const std::string& connector, const stored_state& stored, sink& destination,
+                          const sink_partition& partition, check_report& report) {
+  const auto& topic = partition.topic;
+  if (auto earlier = position_or_empty(stored.positions, replacement_warning_prefix, topic.name);
+      !earlier.empty())
+    report.notes.push_back(std::move(earlier));
+  const auto former_id = replaced_id(stored.positions, topic);
+  if (former_id.empty()) return;
+  const auto stale = without_exceptions(
+      [&] { return find_stale_copy(connector, stored.rules, destination, partition, former_id); });
+  if (!stale)
+    report.problems.push_back(stale.error());
+  else if (*stale && (*stale)->blocks)
+    report.problems.push_back((*stale)->why);
+  else if (*stale)
+    report.notes.push_back((*stale)->as_warning());
+}
+
+} // namespace pessoa::connect

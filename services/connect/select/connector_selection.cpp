@@ -1,0 +1,243 @@
+#include "services/connect/select/connector_selection.hpp"
+
+#include "client/scan.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/base/utf8.hpp"
+#include "services/common/formats/printable_text.hpp"
+#include "services/connect/select/topic_selection.hpp"
+
+#include <algorithm>
+#include <cstdio>
+
+namespace pessoa::connect {
+
+namespace {
+
+using reading = sql::source_syntax::reading;
+
+constexpr size_t previewed_records_max = 1000, shown_results_max = 3, shown_characters_max = 200;
+
+std::string shown_part(const std::optional<std::string>& bytes) {
+  if (!bytes) return "null";
+  const auto start = first_characters(*bytes, shown_characters_max);
+  auto text = cli::printable_text(start);
+  std::ranges::replace(text, '\n', ' ');
+  return start.size() < bytes->size() ? text + "..." : text;
+}
+
+class connector_selection final : public record_selection {
+public:
+  connector_selection(selection_rules rules, client::cluster cluster,
+                      std::shared_ptr<record_conversion> conversion)
+      : rules_(std::move(rules)), cluster_(std::move(cluster)), conversion_(std::move(conversion)) {}
+  connector_selection(const connector_selection&) = delete;
+  connector_selection& operator=(const connector_selection&) = delete;
+
+  // A worker that ends before its sample of a topic is full warns then.
+  ~connector_selection() override {
+    for (auto& [name, topic] : topics_)
+      if (!topic.records.find_misspelling()) warn(topic.records.take_warnings(true));
+  }
+
+  result<void> open_input(const client::topic_info& info, bool deletes) override {
+    PESSOA_TRY(auto* topic, open(info.name, info.id, client::is_compacted(info)));
+    const auto& statement = topic->records.statement();
+    topic->deletes_unmatched = deletes && topic->is_table;
+    warn(statement.values->warnings);
+    if (!statement.filters || statement.read_as == reading::changes || topic->deletes_unmatched) return {};
+    const auto quoted_name = '"' + info.name + '"';
+    if (topic->is_table)
+      warn({joined("the destination only appends, so it does not learn that a row of ", info.name,
+                   " has stopped matching WHERE; if that is meant, write FROM changes(", quoted_name, ")")});
+    else if (deletes)
+      warn({joined("topic ", info.name,
+                   " is not compacted, so a record that fails WHERE deletes no earlier one with its key; "
+                   "write FROM latest(",
+                   quoted_name, ") if it should, or FROM changes(", quoted_name, ") if not")});
+    return {};
+  }
+
+  result<void> open_outputs(const source_batch& batch, bool has_tables) override {
+    for (const auto& wanted : batch.topics) {
+      if (topics_.contains(wanted.name)) continue;
+      client::topic_info created{wanted.name};
+      created.config = wanted.config;
+      PESSOA_CHECK(open_output(created, has_tables));
+    }
+    for (const auto& each : batch.records)
+      if (!topics_.contains(each.topic)) PESSOA_CHECK(open_output({each.topic}, has_tables));
+    return {};
+  }
+
+  result<std::optional<key_and_value>> apply(const client::received& record) override {
+    auto& topic = topics_.at(std::string{record.topic});
+    return topic.records.apply(record, topic.deletes_unmatched);
+  }
+
+  result<void> check_names(const std::string& name) override {
+    auto& topic = topics_.at(name);
+    PESSOA_CHECK(refuse_misspelling(name, topic));
+    warn(topic.records.take_warnings(false));
+    return {};
+  }
+
+  result<void> preview_input(const client::topic_info& info, notes& shown) override {
+    PESSOA_TRY(auto* topic, open(info.name, info.id, client::is_compacted(info)));
+    preview tried;
+    std::optional<client::scan> scan;
+    PESSOA_CHECK(read_while(
+        info.name, scan, [&] { return tried.records < previewed_records_max; },
+        [&](const client::received& record) { tried.add(record, topic->records.apply(record, false)); }));
+    PESSOA_CHECK(refuse_misspelling(info.name, *topic));
+    shown.push_back(joined("select passes ", tried.passed, " of the first ", tried.records,
+                           " records of topic ", info.name,
+                           tried.bad > 0 ? joined(", and finds ", tried.bad, " bad") : ""));
+    for (const auto& list : {tried.lines, topic->records.take_warnings(true)})
+      shown.insert(shown.end(), list.begin(), list.end());
+    return {};
+  }
+
+  result<void> check_output(const std::string& topic, bool has_tables) override {
+    return open_output({topic}, has_tables);
+  }
+
+private:
+  struct open_topic {
+    explicit open_topic(select_statement statement) : records(std::move(statement)) {}
+    topic_selection records;
+    std::string id; // empty for a source, whose records are not in the topic yet
+    bool is_table = false, deletes_unmatched = false;
+    std::optional<client::scan> ahead; // kept while a name is missing, so that a retry reads only new records
+  };
+
+  struct preview {
+    size_t records = 0, passed = 0, bad = 0;
+    notes lines;
+
+    void add(const client::received& record, const result<std::optional<key_and_value>>& outcome) {
+      ++records;
+      const auto origin = joined("partition ", record.partition, ", offset ", record.offset);
+      if (!outcome && ++bad == 1)
+        lines.push_back(origin + " is a bad record: " + cli::printable_text(outcome.error().message));
+      if (outcome && *outcome && ++passed <= shown_results_max)
+        lines.push_back(joined(origin, " gives the key ", shown_part((*outcome)->key), " and the value ",
+                               shown_part((*outcome)->value)));
+    }
+  };
+
+  // The connector's log is standard error. One write keeps the line whole.
+  void warn(const notes& warnings) {
+    for (const auto& each : warnings)
+      if (warned_.insert(each).second)
+        (void)std::fputs(joined(rules_.connector, ": warning: ", each, '\n').c_str(), stderr);
+  }
+
+  result<open_topic*> open(const std::string& name, const std::string& id, bool is_compacted) {
+    auto at = topics_.find(name);
+    if (at == topics_.end() || at->second.id != id) {
+      const auto text = rules_.texts.find(rules_.texts.contains("") ? "" : name);
+      if (text == rules_.texts.end())
+        return blocked("select has no statement for topic " + name, remedy_for_unselected(name));
+      PESSOA_TRY(auto statement, compile_select(text->second, rules_.zone, name));
+      topics_.erase(name);
+      at = topics_.try_emplace(name, std::move(statement)).first;
+    }
+    auto& topic = at->second;
+    const auto& statement = topic.records.statement();
+    topic.id = id;
+    topic.is_table = statement.read_as == reading::by_topic
+                         ? is_compacted || (rules_.identifies_by_key && statement.key_reads_only_key)
+                         : statement.read_as == reading::latest;
+    if (!topic.is_table || statement.key_reads_only_key) return &topic;
+    topics_.erase(at);
+    return blocked("select computes the key from more than _key, so a changed or deleted row of the table "
+                       + name + " would stay under its former key",
+                   "compute it from _key alone, as in _key.id AS _key; for another key, write a continuous "
+                   "query with GROUP BY; a sink that only appends can read FROM changes(topic)");
+  }
+
+  // `created`: as the source would create the topic, if it is missing.
+  result<void> open_output(const client::topic_info& created, bool has_tables) {
+    const auto found = cluster_.topic(created.name);
+    if (!found && found.error().code != ec::unknown_topic) return found.error();
+    PESSOA_TRY(auto* topic,
+               open(created.name, "", has_tables || client::is_compacted(found ? *found : created)));
+    topic->deletes_unmatched = topic->is_table;
+    return {};
+  }
+
+  // From where `scan` stands to the topic's present end. It visits decoded records, and skips those that do not decode.
+  result<void> read_while(const std::string& name, std::optional<client::scan>& scan,
+                          const std::function<bool()>& wants_more,
+                          const std::function<void(const client::received&)>& visit) {
+    PESSOA_TRY(const auto info, cluster_.topic(name));
+    std::vector<client::topic_partition> partitions;
+    for (const auto& each : info.partitions)
+      partitions.push_back({name, each.index});
+    if (!scan) {
+      PESSOA_TRY(scan, client::scan::open(cluster_, {.deleted = client::on_deleted::skip}));
+    }
+    PESSOA_CHECK(scan->add_to_end(partitions, client::on_open_transaction::stop));
+    while (!scan->is_done()) {
+      PESSOA_TRY(const auto records, scan->next());
+      for (const auto& record : records) {
+        if (!wants_more()) return {};
+        PESSOA_CHECK(visit_decoded(record, visit));
+      }
+    }
+    return {};
+  }
+
+  result<void> visit_decoded(client::received record,
+                             const std::function<void(const client::received&)>& visit) {
+    result<key_and_value> decoded = key_and_value{};
+    if (conversion_) {
+      decoded = conversion_->decode(record);
+      if (!decoded) return decoded.error().code == ec::invalid_record ? result<void>{} : decoded.error();
+      record.key = decoded->key;
+      record.value = decoded->value;
+    }
+    visit(record);
+    return {};
+  }
+
+  // As in a query that ends, the name is right if any record of the topic has it.
+  result<void> refuse_misspelling(const std::string& name, open_topic& topic) {
+    auto& records = topic.records;
+    if (!records.find_misspelling()) return {};
+    if (!topic.id.empty()) {
+      const auto read = read_while(
+          name, topic.ahead, [&] { return records.find_misspelling().has_value(); },
+          [&](const client::received& record) { records.look_at(record); });
+      if (!read || !records.find_misspelling()) topic.ahead.reset();
+      PESSOA_CHECK(read);
+    }
+    const auto wrong = records.find_misspelling();
+    if (!wrong) return {};
+    return blocked(joined("select reads ", wrong->written, ", which no record ",
+                          topic.id.empty() ? "for" : "of", " topic ", name, " has, but some have ",
+                          wrong->found),
+                   joined("write ", wrong->found,
+                          "; or, if the absent field is meant, also test it with IS NULL; then restart the "
+                          "worker"));
+  }
+
+  selection_rules rules_;
+  client::cluster cluster_;
+  std::shared_ptr<record_conversion> conversion_;
+  std::map<std::string, open_topic> topics_;
+  std::set<std::string> warned_;
+};
+
+} // namespace
+
+std::shared_ptr<record_selection> make_connector_selection(selection_rules rules, client::cluster cluster,
+                                                           std::shared_ptr<record_conversion> conversion) {
+  return std::make_shared<connector_selection>(std::move(rules), std::move(cluster), std::move(conversion));
+}
+
+std::string remedy_for_unselected(const std::string& topic) {
+  return "make select a list, and add 'SELECT * FROM \"" + topic + "\"' to copy that topic unchanged";
+}
+
+} // namespace pessoa::connect

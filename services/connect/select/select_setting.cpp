@@ -1,0 +1,94 @@
+#include "services/connect/select/select_setting.hpp"
+
+#include "services/connect/select/connector_selection.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+constexpr const char* select_key = "select";
+
+// Empty after a mistake.
+std::vector<select_statement> compile_all(settings& given, const sql::time_zone& zone) {
+  std::vector<select_statement> out;
+  for (const auto& text : given.texts(select_key)) {
+    auto compiled = compile_select(text, zone, "the topic");
+    if (!compiled) {
+      given.refuse(select_key,
+                   "is refused at its " + compiled.error().message + "\n" + compiled.error().hint);
+      return {};
+    }
+    out.push_back(std::move(*compiled));
+  }
+  return out;
+}
+
+sql::time_zone read_time_zone(settings& given) {
+  if (!given.has("time_zone")) return {};
+  const auto zone = sql::time_zone::find(given.text("time_zone"));
+  if (!zone) given.refuse("time_zone", "is wrong: " + zone.error().message);
+  return zone ? *zone : sql::time_zone{};
+}
+
+void refuse_misfits(settings& given, const definition& of, const std::vector<select_statement>& all) {
+  for (const auto& each : all) {
+    if (each.topic.empty() && all.size() > 1)
+      given.refuse(select_key, "has several statements, so each needs FROM with its topic");
+    if (std::ranges::count(all, each.topic, &select_statement::topic) > 1)
+      given.refuse(select_key, "has two statements for topic " + each.topic);
+    if (!of.is_source() && !each.topic.empty() && std::ranges::count(of.topics, each.topic) == 0)
+      given.refuse(select_key, "reads FROM " + each.topic + ", which is not in topics");
+    if (of.is_source() && each.reads_position)
+      given.refuse(select_key, "reads _partition or _offset, which a source's records do not have yet");
+    if (of.is_source() && each.read_as == sql::source_syntax::reading::changes)
+      given.refuse(select_key, "reads changes(), which only a sink can; write FROM " + each.topic);
+  }
+  for (const auto& topic : of.topics)
+    if (!all.empty() && !all.front().topic.empty()
+        && std::ranges::count(all, topic, &select_statement::topic) == 0)
+      given.refuse(select_key, "has no statement for topic " + topic + "; " + remedy_for_unselected(topic));
+}
+
+} // namespace
+
+select_effects read_select_effects(settings& given) {
+  if (!given.has(select_key)) return {};
+  const auto all = compile_all(given, {});
+  select_effects out{.drops_keys = !all.empty()};
+  for (const auto& each : all) {
+    out.changes_values = out.changes_values || each.form != select_statement::value_form::unchanged;
+    out.changes_keys = out.changes_keys || each.key != nullptr;
+    out.drops_keys = out.drops_keys && each.drops_keys;
+  }
+  return out;
+}
+
+void read_select(settings& given, definition& into) {
+  if (!given.has(select_key)) {
+    if (given.has("time_zone")) given.refuse("time_zone", "needs select");
+    return;
+  }
+  for (const auto* earlier : {"where", "key", "value", "delete_unmatched"})
+    if (given.has(earlier))
+      given.refuse(earlier,
+                   R"(cannot be combined with select, which does its work, as in select = "id, name, )"
+                   R"(_key.id AS _key WHERE land = 'PT'")");
+  selection_rules rules{.connector = into.name,
+                        .zone = read_time_zone(given),
+                        .identifies_by_key = into.type == "sink elasticsearch"};
+  const auto all = compile_all(given, rules.zone);
+  refuse_misfits(given, into, all);
+  const auto texts = given.texts(select_key);
+  for (size_t i = 0; i < all.size(); ++i) {
+    rules.texts[all[i].topic] = texts[i];
+    into.changes_keys = into.changes_keys || all[i].key != nullptr;
+  }
+  into.make_selection = [rules](const client::cluster& cluster,
+                                std::shared_ptr<record_conversion> conversion) {
+    return make_connector_selection(rules, cluster, std::move(conversion));
+  };
+}
+
+} // namespace pessoa::connect

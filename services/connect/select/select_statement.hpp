@@ -1,0 +1,31 @@
+// One statement of the setting `select`, compiled. It works on one record at a time, so it neither joins nor groups.
+#pragma once
+
+#include "pessoa/error.hpp"
+#include "services/sql/planner/plan.hpp"
+
+namespace pessoa::connect {
+
+struct select_statement {
+  enum class value_form : uint8_t {
+    unchanged, // the select list is a star
+    object,
+    text, // of the one result, which is AS _value
+  };
+
+  std::string topic; // of FROM; empty if it has none
+  sql::source_syntax::reading read_as = sql::source_syntax::reading::by_topic;
+  std::shared_ptr<const sql::plan> values; // with WHERE
+  std::shared_ptr<const sql::plan> key;    // of the result AS _key; null: records keep their keys
+  value_form form = value_form::object;
+  bool filters = false;
+  bool key_reads_only_key = true; // so a tombstone gets the same new key as its row
+  bool drops_keys = false;        // NULL AS _key
+  bool reads_position = false;    // _partition or _offset
+};
+
+// Messages name `topic` if the text has no FROM. Error: invalid_argument, with the position and a form that works.
+client::result<select_statement> compile_select(const std::string& text, const sql::time_zone& zone,
+                                                const std::string& topic);
+
+} // namespace pessoa::connect

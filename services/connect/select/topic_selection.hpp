@@ -1,0 +1,42 @@
+// Applies a statement of `select` to the records of one topic, and watches the names that it reads.
+#pragma once
+
+#include "services/connect/runtime/record_conversion.hpp"
+#include "services/connect/select/select_statement.hpp"
+#include "services/sql/execution/row_reader.hpp"
+
+#include <deque>
+
+namespace pessoa::connect {
+
+class topic_selection {
+public:
+  explicit topic_selection(select_statement statement);
+
+  // With `deletes_unmatched`, a record that fails WHERE becomes a tombstone. Error: invalid_record.
+  result<std::optional<key_and_value>> apply(const client::received& record, bool deletes_unmatched);
+
+  // A name that no record has had, while an applied one has had a similar name.
+  [[nodiscard]] std::optional<sql::misspelling> find_misspelling() const;
+  // Notes the names of a record that is not applied.
+  void look_at(const client::received& record);
+
+  notes take_warnings(bool at_end);
+  [[nodiscard]] const select_statement& statement() const { return statement_; }
+
+private:
+  struct readers {
+    explicit readers(const sql::plan& of) : applied(of, 0), ahead(of, 0) {}
+    sql::row_reader applied, ahead;
+  };
+
+  std::optional<std::string> key_of(client::received record);
+  std::optional<key_and_value> deletion_of(const client::received& record);
+  std::optional<key_and_value> select(const client::received& record, bool deletes_unmatched);
+
+  select_statement statement_;
+  std::deque<readers> readers_; // of the values, and then of the key
+  sql::source_row row_;
+};
+
+} // namespace pessoa::connect

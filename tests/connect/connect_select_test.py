@@ -1,0 +1,166 @@
+"""The setting `select`: Pessoa's SQL in sinks and sources."""
+import json
+import re
+import unittest
+from pathlib import Path
+
+from capture_world import CaptureWorld
+from local_server import LocalServer
+from search_stand_in import SearchStandIn
+from tier import long_test
+
+
+class Select(CaptureWorld):
+    def put(self, *rows, topic="shop.t"):
+        """A number is the id of a row to delete."""
+        self.put_records(topic, *((json.dumps({"id": row}), None) if isinstance(row, int) else
+                                  (json.dumps({"id": row["id"]}), json.dumps(row)) for row in rows))
+
+    def create_table_topic(self):
+        self.ok("topic", "create", "shop.t", "-p", "1", "-c", "cleanup.policy=compact")
+
+    def copied(self):
+        return self.sql("SELECT id, v FROM copy ORDER BY id")
+
+    def hook(self, select, **more):
+        """Returns the sink, and a function that gives the key and the body of each request."""
+        server = LocalServer(self.addCleanup, lambda _: (204, ""), None)
+        return ({"sink.hook": {"type": "http", "topics": ["shop.t"], "url": server.url, "select": select, **more}},
+                lambda: [(each.headers["Pessoa-Key"], each.body.decode()) for each in server.requests])
+
+    def test_a_row_that_stops_matching_is_deleted(self):
+        self.create_table_topic()
+        self.put(*({"id": n, "amount": "9", "state": "open"} for n in (1, 2, 3)), {"id": 4, "amount": "9", "state": "paid"})
+        sink = self.sink(select="id, amount::int * 2 AS v WHERE state = 'open'")
+        shown = self.ok("connect", "check", self.config(sink)).out.decode()
+        self.assertIn("select passes 3 of the first 4 records", shown)
+        self.assertIn('and the value {"id":1,"v":18}', shown)
+        self.assertNotIn("warning", self.catch_up(sink))
+        self.assertEqual(self.copied(), ["1|18", "2|18", "3|18"])
+        self.put({"id": 1, "amount": "9", "state": "paid"}, 2, {"id": 4, "amount": "10", "state": "open"})
+        self.catch_up(sink)
+        self.assertEqual(self.copied(), ["3|18", "4|20"])
+
+    def test_a_misspelt_name_blocks_before_anything_is_written(self):
+        self.create_table_topic()
+        self.put({"id": 1, "amount": 5})
+        message = self.check_finds(self.sink(select="id, amuont AS v"), "select reads amuont, .* but some have amount").err.decode()
+        self.assertEqual(self.copied(), [])
+        self.catch_up(self.sink(select="id, " + re.search(r"write (\w+);", message)[1] + " AS v"))
+        self.assertEqual(self.copied(), ["1|5"])
+
+    def test_statements_that_do_not_fit_a_connector_are_refused_with_a_remedy(self):
+        query = ".*\nlet a continuous query"
+        for select, pattern in (("count(*) AS n", "(?s)cannot aggregate" + query),
+                                ("SELECT a.id FROM shop.t a JOIN u ON u.id = a.id", "(?s)cannot join" + query),
+                                ("DISTINCT id", "(?s)DISTINCT" + query),
+                                ("id WHERE id IN (SELECT 1)", "(?s)subquer.*continuous quer"),
+                                ("id ORDER BY id", "never ends"),
+                                ("INSERT INTO a SELECT * FROM shop.t", "no INSERT"),
+                                ("WHERE id > 1", r"begin with \*"),
+                                ("id + 1", "has no name"),
+                                ("id AS _key", "needs one value"),
+                                ("id, v AS _value", "whole value"),
+                                ("* WHERE id\u00a0> 1", "column 11: .*no-break space"),
+                                ("* FROM shop.u", "not in topics"),
+                                (["* FROM shop.t", "*"], "each needs FROM")):
+            with self.subTest(select):
+                self.fails(2, pattern, "connect", "check", self.config(self.sink(select=select)))
+        for sections, pattern in ((self.sink(select="*", where="1"), "where cannot be combined with select"),
+                                  (self.sink(select="* FROM shop.t", topics=["shop.t", "u"]), "no statement for topic u"),
+                                  (self.sink(select="id", source="shop"), r"can only have \* and WHERE"),
+                                  (self.sink(select="*", time_zone="Mars"), "time_zone is wrong"),
+                                  (self.source(select="id, _offset"), "do not have yet")):
+            with self.subTest(pattern):
+                self.fails(2, pattern, "connect", "check", self.config(sections))
+
+    def test_mistakes_of_copied_text_are_named(self):
+        text = Path(self.config(self.sink(where="value IS NULL"))).read_text()
+        for broken, pattern in ((text.replace("\n", "\r"), "CR alone"), (f"```toml\n{text}```\n", "code fence"),
+                                (text.replace("type = ", "type\u00a0= "), "no-break space"),
+                                (text.replace("type = ", "type =\u00a0"), "no-break space"),
+                                (text.replace("value IS", "value\u00a0IS"), "no-break space"),
+                                (text.replace('"postgres"', "“postgres”"), "straight quotes")):
+            with self.subTest(pattern):
+                Path(self.path("broken.toml")).write_bytes(broken.encode())
+                self.fails(2, pattern, "connect", "check", self.path("broken.toml"))
+
+    @long_test
+    def test_a_name_that_a_later_record_has_or_that_is_tested_for_null_is_no_mistake(self):
+        self.create_table_topic()
+        self.put(*({"id": n, "amounts": "x" * 2000} for n in range(1500)))
+        self.is_blocked(self.sink(select="id, amount AS v"), "some have amounts")
+        sink, requests = self.hook("id FROM changes(shop.t) WHERE amount IS NULL AND id = 0")
+        self.catch_up(sink)
+        self.assertEqual([body for _, body in requests()], ['{"id":0}'])
+        self.put({"id": 0, "amount": 5})
+        self.catch_up(self.sink(select="id, amount AS v"))
+        self.assertEqual(self.sql("SELECT count(*), sum(v) FROM copy"), ["1500|5"])
+
+    @long_test
+    def test_a_field_that_is_merely_absent_draws_a_warning(self):
+        self.create_table_topic()
+        self.put({"id": 1})
+        self.assertIn("discount is NULL so far", self.catch_up(self.sink(select="id, discount AS v")))
+        self.assertEqual(self.copied(), ["1|"])
+
+    @long_test
+    def test_a_stream_deletes_no_row_unless_it_is_read_as_a_table(self):
+        self.put({"id": 1, "v": 1}, {"id": 1, "v": 0})
+        said = self.catch_up(self.sink(select="* WHERE v > 0"))
+        self.assertEqual(self.copied(), ["1|1"])
+        self.put({"id": 1, "v": 0})
+        self.catch_up(self.sink(select="* " + re.search(r"write (FROM latest\S+)", said)[1] + " WHERE v > 0"))
+        self.assertEqual(self.copied(), [])
+
+    @long_test
+    def test_a_new_key_also_names_the_deleted_documents(self):
+        server = SearchStandIn(self.addCleanup)
+        sink = {"type": "elasticsearch", "topics": ["shop.t"], "url": server.url, "index": "t"}
+        self.create_table_topic()
+        self.put({"id": 1, "v": 1}, {"id": 2, "v": 1}, {"id": 3, "v": 1}, {"id": 2, "v": 0}, 3)
+        message = self.check_finds({"sink.search": {**sink, "select": "v, id AS _key"}}, "from more than _key").err.decode()
+        self.catch_up({"sink.search": {**sink, "select": "v, " + re.search("as in (.* AS _key)", message)[1] + " WHERE v > 0"}})
+        self.assertEqual(server.documents("t"), {"1": {"v": 1}})
+        self.catch_up({"sink.events": {**sink, "index": "events", "select": "*, NULL AS _key"}})
+        self.assertEqual(len(server.documents("events")), 4)
+
+    @long_test
+    def test_changes_leave_out_deletions_and_bad_records_are_set_aside(self):
+        self.create_table_topic()
+        self.put({"id": 1, "v": 9, "at": "2026-07-01 00:30"}, {"id": 1, "v": 0}, 1, {"id": 2, "v": "n/a"})
+        sink, requests = self.hook("SELECT extract(epoch FROM at::timestamptz)::bigint % 86400 AS _value, v AS _key "
+                                   "FROM changes(shop.t) WHERE v > 5;", on_bad_record="dead-letter", time_zone="Europe/Lisbon")
+        self.catch_up(sink)
+        self.assertEqual(requests(), [("9", str(23 * 3600 + 1800))])
+        (letter,) = self.records("connect.hook.dead")
+        self.assertIn("'n/a' is not a number", letter["headers"]["pessoa.reason"])
+
+    @long_test
+    def test_a_source_filters_a_table_that_a_sink_still_creates(self):
+        self.sql("INSERT INTO t VALUES (1, 1), (2, 1), (3, 0)")
+        both = {**self.source(select="* WHERE v > 0 AND header('op') IS NOT NULL"), **self.sink(table="made", source="shop", create=True)}
+        self.catch_up(both)
+        self.assertEqual(self.sql("SELECT id FROM made ORDER BY id"), ["1", "2"])
+        self.sql("UPDATE t SET v = 1 - v WHERE id IN (1, 3)")
+        self.await_free_slot()
+        self.catch_up(both)
+        self.assertEqual(self.sql("SELECT id FROM made ORDER BY id"), ["2", "3"])
+
+    @long_test
+    def test_a_source_has_a_statement_for_each_table_and_checks_its_names(self):
+        self.sql("CREATE TABLE u (id int PRIMARY KEY, amount int, secret int); INSERT INTO u VALUES (1, 2, 3); INSERT INTO t VALUES (4, 5)")
+
+        def source(*statements):
+            self.await_free_slot()
+            return self.source(tables=["t", "u"], select=list(statements))
+
+        message = self.check_finds(source("id, amount FROM shop.u"), "no statement for topic shop.t").err.decode()
+        unchanged = re.search("add '(.*)' to copy", message)[1]
+        self.is_blocked(source("id, amuont FROM shop.u", unchanged), "some have amount")
+        self.catch_up(source("id, amount FROM shop.u", unchanged))
+        self.assertEqual((self.rows(), self.values("shop.u")), ([{"id": 4, "v": 5}], ['{"id":1,"amount":2}']))
+
+
+if __name__ == "__main__":
+    unittest.main()
