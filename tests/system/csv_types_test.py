@@ -1,13 +1,14 @@
 """Dates, amounts and headers in `produce -f csv`, and the input that is a table or a document without saying so."""
 import json
 import re
+import select
 import shlex
 import shutil
 import subprocess
 import unittest
 
 from tier import long_test
-from world import PATIENCE, World
+from world import BINARY, PATIENCE, World
 
 
 def printed_flags(ended):
@@ -91,6 +92,21 @@ class DatesAndAmounts(Loads):
     def test_the_last_row_can_decide_the_order_of_day_and_month(self):
         ended = self.ok("produce", "t", "-f", "csv", stdin=one_column(["01/02/2026"] * 70_000 + ["13/02/2026"]))
         self.assertEqual(printed_flags(ended), {"": ["--date-column", "x=DD/MM/YYYY"]})
+
+    @long_test
+    def test_a_pipe_that_stays_open_gets_the_flags_too(self):
+        with subprocess.Popen([BINARY, "produce", "t", "-f", "csv"], stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0,
+                              env=self.env) as producer:
+            producer.stdin.write(b"id;x\n")
+            said = b""
+            for _ in range(5 * PATIENCE):
+                producer.stdin.write(b"1;24.12.2026\n")
+                if select.select([producer.stderr], [], [], 0.2)[0]:
+                    said += producer.stderr.read(4096)
+                if b"--date-column" in said:
+                    break
+            self.assertIn(b"--date-column", said)
+            self.assertNotIn(b"--date-column", producer.communicate(timeout=PATIENCE)[1])
 
     def test_ordinary_columns_get_no_advice(self):
         columns = (["2026-01-05", "2026-01-05 10:00:00"], ["1.5", "-20"], ["1.2.10", "1.10.3"], ["192.168.100.200", "10.100.200.100"],
