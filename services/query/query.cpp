@@ -280,7 +280,8 @@ size_t fetch_bytes_beside(const sql::memory_budget& memory) {
 
 sql::query_failure fail_record(const std::string& place, const std::string& reason, remedy_wording wording) {
   return {ec::invalid_record, place + ": " + reason,
-          "change the statement, or " + remedy_text(remedy_code::skip_bad_records, wording)};
+          "change the statement; or, if only a few records are bad, "
+              + remedy_text(remedy_code::skip_bad_records, wording)};
 }
 
 } // namespace pessoa::cli

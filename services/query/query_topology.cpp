@@ -9,9 +9,32 @@
 
 #include <algorithm>
 #include <cctype>
+#include <charconv>
 #include <span>
 
 namespace pessoa::cli {
+
+namespace {
+
+constexpr std::string_view rules_label = "; rules ";
+
+// The first number counts. Earlier workers take the first rules unless the text ends with the second, so it always does.
+std::string rules_suffix(sql::rule_set rules) {
+  if (rules == sql::rule_set::first) return {};
+  const auto own = joined(rules_label, static_cast<int>(rules));
+  return rules == sql::rule_set::second ? own : own + rules_suffix(sql::rule_set::second);
+}
+
+} // namespace
+
+std::optional<sql::rule_set> recorded_rules(std::string_view recorded) {
+  const auto at = recorded.find(rules_label);
+  if (at == std::string_view::npos) return sql::rule_set::first;
+  int number = 0;
+  std::from_chars(recorded.data() + at + rules_label.size(), recorded.data() + recorded.size(), number);
+  if (number < 1 || number > static_cast<int>(sql::rule_set::current)) return std::nullopt;
+  return static_cast<sql::rule_set>(number);
+}
 
 query_topology::query_topology(const sql::plan& of, const std::string& application, followed_tables* tables,
                                stream_schemas& schemas)
@@ -34,8 +57,7 @@ std::string statement_checksum(std::string_view text) {
 
 void query_topology::record_statement(std::string_view text, sql::rule_set rules) {
   rules_ = rules;
-  app_.tag(streams::statement_tag,
-           statement_checksum(text) + (rules == sql::rule_set::current ? current_rules_suffix : ""));
+  app_.tag(streams::statement_tag, statement_checksum(text) + rules_suffix(rules));
 }
 
 std::vector<std::string> query_topology::take_warnings(bool at_end) {

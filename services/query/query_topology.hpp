@@ -9,8 +9,8 @@
 
 namespace pessoa::cli {
 
-// Ends the recorded checksum of a statement that runs under rule_set::current.
-inline constexpr const char* current_rules_suffix = "; rules 2";
+// The rules that a recorded statement names behind its checksum. None if they are those of a later release.
+std::optional<sql::rule_set> recorded_rules(std::string_view recorded);
 
 // The names of stored state.
 inline constexpr const char *groups_name = "groups", *totals_name = "totals";

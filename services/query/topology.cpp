@@ -88,7 +88,7 @@ sql_topology::decoded<sql_topology::item> sql_topology::decode_or_refuse_row(con
     return decode_first_source(record);
   } catch (const sql::data_error& e) {
     if (!plan_.sources.front().is_table || !record.key || !record.value) throw;
-    if (rules_ == sql::rule_set::current) throw streams::bad_row{e.what()};
+    if (rules_ >= sql::rule_set::second) throw streams::bad_row{e.what()};
     throw sql::data_error{std::string{e.what()} + "; the row's earlier result stays in the output"};
   }
 }

@@ -62,5 +62,13 @@ pessoa_library(pessoa_sql
     planner/group_aliases.cpp
     evaluator/retractable_aggregate.cpp
     execution/retractable_group.cpp
+    evaluator/format_functions.cpp
+    evaluator/json_operators.cpp
+    evaluator/number_format.cpp
+    evaluator/time_format.cpp
+    evaluator/time_printing.cpp
+    evaluator/time_reading.cpp
+    execution/code_watch.cpp
+    values/other_dates.cpp
   LINK pessoa_sql_forms pessoa_sql_zones pessoa_client
   PRIVATE_LINK pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

@@ -161,24 +161,27 @@ class Spellings(SqlWorld):
             self.check(f"o.v, c.v AS w FROM {join} ORDER BY o.v::text", ["1.1,1.1", "1.10,1.10"], "matched as text")
 
     @long_test
-    def test_text_that_only_looks_like_its_constant_or_sorts_wrongly_draws_a_warning(self):
+    def test_text_that_only_looks_like_its_constant_or_sorts_wrongly_is_reported(self):
         self.stream("p", [{"day": "2026-01-05", "span": span, "t": t, "code": "ab   "}
                           for span, t in (("10 days", "09:30:00"), ("2 days", "10:00:00"))])
+        for statement, error in (
+                ("count(*) FROM p WHERE day = '2026-1-5'", "is a time, and '2026-1-5' is not"),
+                ("count(*) FROM p WHERE day NOT IN ('20260105')", "is a time, and '20260105' is not"),
+                ("count(*) FROM p WHERE span > '3 days'", "::interval"),
+                ("length(max(span)) FROM p", "::interval"), ("t FROM p ORDER BY span LIMIT 1", "::interval"),
+                ("count(*) FROM p WHERE t = '09:30'", "::interval"), ("count(*) FROM p WHERE t <= '10:00'", "::interval")):
+            self.fails(1, error, "sql", "SELECT " + statement)
         for statement, expected, warning in (
-                ("count(*) FROM p WHERE day = '2026-1-5'", "0", "is a time, and '2026-1-5' is not"),
-                ("count(*) FROM p WHERE day NOT IN ('20260105')", "2", "is a time, and '20260105' is not"),
                 ("count(*) FROM p WHERE day = '2026-01-05' AND day <> 'never'", "2", None),
-                ("count(*) FROM p WHERE span > '3 days'", "0", "::interval"),
                 ("count(*) FROM p WHERE span::interval > '3 days'", "1", None),
-                ("length(max(span)) FROM p", "6", "::interval"), ("t FROM p ORDER BY span LIMIT 1", "09:30:00", "::interval"),
-                ("count(*) FROM p WHERE t = '09:30'", "0", "::interval"), ("count(*) FROM p WHERE t <= '10:00'", "1", "::interval"),
                 ("count(*) FROM p WHERE t::interval <= '10:00'", "2", None), ("max(t) FROM p WHERE t <= '10:00:00'", "10:00:00", None),
                 ("count(*) FROM p WHERE code = 'ab'", "0", "trim"), ("count(*) FROM p WHERE trim(code) = 'ab'", "2", None)):
             self.check(statement, [expected], warning)
         self.stream("plain", [{"x": each} for each in ("27 inch monitor", "2 year warranty", "09:30", "5m")])
         self.check("min(x) FROM plain", ["09:30"])
         self.stream("long", [{"x": "1 year 2 mons 3 days"}])
-        self.check("length(min(x)) FROM long", ["20"], "ordered as text")
+        self.fails(1, "ordered as text", "sql", "SELECT min(x) FROM long")
+        self.check("length(min(x::text)) FROM long", ["20"])
 
     def test_a_join_of_tables_warns_if_it_takes_codes_for_numbers(self):
         self.table("a", [("1", {"v": "1.1"}), ("2", {"v": "2.0.1"})])

@@ -20,7 +20,7 @@ BOUND = "ON a.id = b.id AND b.at BETWEEN a.at AND a.at + interval '1 hour'"
 # The statement with a ^ before the place that the error must name, and a part of the error.
 REFUSED = [
     ("SELECT * FROM my^-topic", '"my-topic"'), ("SELECT ^user FROM orders", '"user"'), ("SELECT * FROM ^order", '"order"'),
-    ("SELECT 'é', id,\n  ^end FROM orders", '"end"'), ("SELECT value^->>'a' FROM orders", "members are columns"),
+    ("SELECT 'é', id,\n  ^end FROM orders", '"end"'), ("SELECT value^#>>'{a}' FROM orders", "customer.address.city"),
     ("^WITH a AS (SELECT 1) SELECT * FROM a", "duckdb -c"), ("SELECT id FROM orders ^UNION SELECT 1", "each part"),
     ("SELECT ^(SELECT 1)", "subqueries"), ("SELECT ^sum(id) OVER () FROM orders", "tumble"), ("^DELETE FROM orders", "only SELECT"),
     ("SELECT id FROM orders OFFSET ^-1", "OFFSET 10"), ("SELECT ^DISTINCT ON (id) id FROM orders", "latest"),

@@ -121,6 +121,40 @@ bool fits(const expression& operand, type wanted) {
   }
 }
 
+// The local time of a date's midnight, or of a date plus an interval. None for a moment.
+std::optional<expression> wall_clock_of(const expression& operand) {
+  if (operand.wall_clock) return expression{type::timestamp, operand.wall_clock};
+  if (operand.of != type::date) return std::nullopt;
+  return make_strict(type::timestamp, {operand},
+                     [](auto& given) { return time_value{midnight_of(given[0])}; });
+}
+
+// As in PostgreSQL, the zone applies only to the result: 9 hours after a date's start it is always 9 o'clock.
+std::optional<expression> compile_on_wall_clock(char sign, const signature& form,
+                                                const expressions& arguments,
+                                                const expression_compiler& compiler) {
+  const size_t time_at = form.left == type::timestamp ? 0 : 1;
+  const auto time = wall_clock_of(arguments[time_at]);
+  if (!time || compiler.rules() < rule_set::third) return std::nullopt;
+  if (form.apply == subtract_times) {
+    const auto earlier = wall_clock_of(arguments[1]);
+    if (!earlier) return std::nullopt;
+    return make_strict(type::interval, {*time, *earlier},
+                       [sign](auto& given) { return subtract_times(sign, given[0], given[1]); });
+  }
+  if (form.result != type::timestamp) return std::nullopt;
+  const auto moved = make_strict(
+      type::timestamp, {*time, compiler.coerce(arguments[1 - time_at], type::interval)}, [sign](auto& given) {
+        return make_time(compute<__int128_t>(sign, std::get<time_value>(given[0]).micros,
+                                             std::get<interval_value>(given[1]).micros));
+      });
+  auto out = make_strict(type::timestamp, {moved}, [zone = compiler.zone()](auto& given) {
+    return make_time(zone.to_utc(std::get<time_value>(given[0]).micros));
+  });
+  out.wall_clock = moved.evaluate;
+  return out;
+}
+
 } // namespace
 
 value add_intervals(const value& a, const value& b) { return compute_interval('+', a, b); }
@@ -137,13 +171,14 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
   const char sign = node.name.front();
   const bool has_date = arguments[0].of == type::date || arguments[1].of == type::date;
   if (has_date && (arguments[0].of == type::member || arguments[1].of == type::member))
-    throw refusal{node.position, "a member beside a date needs a type",
+    throw refusal{node.position, "a field beside a date needs a type",
                   "cast it, as in x::date, x::timestamptz or x::int"};
   for (const auto& each : signatures) {
     if (!has_date && (each.left == type::date || each.right == type::date)) continue;
     if (each.signs.find(sign) == std::string_view::npos || !fits(arguments[0], each.left)
         || !fits(arguments[1], each.right))
       continue;
+    if (auto local = compile_on_wall_clock(sign, each, arguments, compiler)) return std::move(*local);
     arguments[0] = compiler.coerce(std::move(arguments[0]), each.left);
     arguments[1] = compiler.coerce(std::move(arguments[1]), each.right);
     if (each.result == type::timestamp)

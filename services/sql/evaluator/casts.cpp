@@ -25,6 +25,8 @@ const cast_target& find_target(const syntax& node) {
               node.name.starts_with("float")
                   ? "use numeric, which is exact"
                   : "use boolean, bigint, numeric, text, date, timestamptz or interval"};
+  if (node.name.starts_with("json"))
+    why.remedy = "leave the cast out, or take a part, as in x::jsonb->>'name'";
   if (node.name.starts_with("time")) why.worded_remedy = remedy_code::use_timestamptz;
   throw why;
 }

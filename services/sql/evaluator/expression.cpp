@@ -16,6 +16,7 @@ expression folded(expression of, bool is_unreachable = false) {
   try {
     auto out = make_constant(of.of, of.evaluate({}));
     out.position = of.position;
+    if (of.wall_clock) out.wall_clock = make_constant(of.of, of.wall_clock({})).evaluate;
     return out;
   } catch (const data_error& e) {
     if (is_unreachable) return make_constant(of.of, {});
@@ -128,11 +129,24 @@ expression expression_compiler::compile(const syntax& node) const {
     out->is_constant = is_constant;
   }
   out->position = node.position;
-  return folded(std::move(*out), is_unreachable_);
+  auto result = folded(std::move(*out), is_unreachable_);
+  if (result.is_constant) count_constant(result);
+  return result;
+}
+
+// A few words, such as lpad('', 16000000), make a large text, and the plan keeps it.
+void expression_compiler::count_constant(const expression& constant) const {
+  constexpr size_t constant_bytes_max = 8 * value_bytes_max;
+  *constant_bytes_ += heap_bytes(constant.evaluate({}));
+  if (*constant_bytes_ > constant_bytes_max)
+    throw refusal{constant.position,
+                  "the statement's constants have more than " + std::to_string(constant_bytes_max >> 20)
+                      + " MiB",
+                  "shorten them"};
 }
 
 expression expression_compiler::spell_time(expression from) const {
-  if (from.of != type::timestamp || !has_local_text_) return from;
+  if (from.of != type::timestamp || rules_ < rule_set::second) return from;
   return make_strict(type::text, {std::move(from)}, [zone = zone_](auto& given) {
     return format_in_zone(std::get<time_value>(given[0]).micros, zone);
   });

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "services/sql/parser/syntax.hpp"
+#include "services/sql/values/rule_set.hpp"
 #include "services/sql/values/value.hpp"
 
 #include <array>
@@ -23,9 +24,13 @@ struct member_use {
   bool is_read_as_text = false;
   bool is_matched = false;                      // it is a key, or is tested for equality with a member
   std::set<std::string, std::less<>> constants; // the strings with which it is tested for equality
-  bool is_ordered = false;                      // it is sorted or compared by size, without a cast
-  std::set<std::string, std::less<>> bounds;    // the plain text with which it is compared by size
-  bool is_never_empty = false;                  // the statement makes its empty text NULL
+  std::set<std::string, std::less<>> codes; // of those, the numbers in another spelling than JSON's, as '007'
+  std::set<std::string, std::less<>>
+      numbers;                  // the numbers with which it is tested for equality, without a cast
+  bool is_read_as_json = false; // it stands before -> or ->>
+  bool is_ordered = false;      // it is sorted or compared by size, without a cast
+  std::set<std::string, std::less<>> bounds; // the plain text with which it is compared by size
+  bool is_never_empty = false;               // the statement makes its empty text NULL
   std::shared_ptr<member_use>
       parent; // see member_links.hpp; null in the root, which speaks for all that are linked
   // -- of a root ---
@@ -41,6 +46,8 @@ struct expression {
   size_t position = 0;
   std::string label = {};   // of a column, for messages
   member_uses members = {}; // those whose value it may pass on unconverted
+  // Of a date plus an interval, for which PostgreSQL has a time without a zone: that time, as if it were UTC.
+  std::function<value(const row&)> wall_clock = {};
 
   void note_conversion(type to) const {
     for (const auto& each : members)
@@ -80,11 +87,9 @@ public:
   // Gets each node first, and must take all columns, stars, headers and aggregates.
   using resolver = std::function<std::optional<expression>(const syntax&)>;
 
-  // `now_micros`: none in a continuous query. `has_local_text`: a time that becomes text is in the zone, and not in UTC.
-  expression_compiler(time_zone zone, std::optional<int64_t> now_micros, bool has_local_text,
-                      resolver resolve)
-      : zone_(std::move(zone)), now_micros_(now_micros), has_local_text_(has_local_text),
-        resolve_(std::move(resolve)) {}
+  // `now_micros`: none in a continuous query.
+  expression_compiler(time_zone zone, std::optional<int64_t> now_micros, rule_set rules, resolver resolve)
+      : zone_(std::move(zone)), now_micros_(now_micros), rules_(rules), resolve_(std::move(resolve)) {}
 
   [[nodiscard]] expression compile(const syntax& node) const;
   [[nodiscard]] expression compile_as(const syntax& node, type wanted) const {
@@ -97,14 +102,17 @@ public:
 
   [[nodiscard]] const time_zone& zone() const { return zone_; }
   [[nodiscard]] const std::optional<int64_t>& now_micros() const { return now_micros_; }
+  [[nodiscard]] rule_set rules() const { return rules_; }
 
 private:
   [[nodiscard]] expressions compile_arguments(const syntax& node) const;
+  void count_constant(const expression& constant) const;
 
   time_zone zone_;
   std::optional<int64_t> now_micros_;
-  bool has_local_text_;
+  rule_set rules_;
   resolver resolve_;
+  std::shared_ptr<size_t> constant_bytes_ = std::make_shared<size_t>(); // of the texts that it has computed
   bool is_unreachable_ = false; // it compiles a branch that constants rule out
 };
 

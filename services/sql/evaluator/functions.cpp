@@ -30,6 +30,12 @@ value apply_trim(strict_arguments& given) {
                  AtBack);
 }
 
+template <bool AtFront>
+value apply_padding(strict_arguments& given) {
+  return padded(text_at(given, 0), *integer_at(given, 1),
+                is_null(given[2]) ? std::string_view{" "} : text_at(given, 2), AtFront);
+}
+
 template <decimal::rounding Mode>
 value apply_rounding(strict_arguments& given) {
   constexpr int64_t scale_max = 2 * int64_t{decimal::digits_max};
@@ -89,6 +95,13 @@ constexpr plain_function plain_functions[] = {
      {type::text, type::text},
      type::text,
      apply_trim<false, true>},
+    {",lpad,", "lpad(x, 5, '0')", 2, {type::text, type::bigint, type::text}, type::text, apply_padding<true>},
+    {",rpad,",
+     "rpad(x, 5, '.')",
+     2,
+     {type::text, type::bigint, type::text},
+     type::text,
+     apply_padding<false>},
     {",replace,", "replace(x, ',', '.')", 3, {type::text, type::text, type::text}, type::text, apply_replace},
     {",split_part,",
      "split_part(x, '@', 2)",
@@ -103,7 +116,7 @@ constexpr plain_function plain_functions[] = {
      type::text,
      apply_substring},
     {",to_timestamp,",
-     "to_timestamp(seconds), or x::timestamptz for text",
+     "to_timestamp(seconds), or to_timestamp(x, 'DD.MM.YYYY HH24:MI') for text",
      1,
      {type::numeric},
      type::timestamp,
@@ -149,14 +162,15 @@ expression compile_time_field(const syntax& node, expressions arguments,
     });
   }
   // The fields of a date, also its epoch, do not depend on the zone.
-  const auto in_zone =
-      !truncates && arguments[1].of == type::date ? expression_compiler{{}, {}, false, {}} : compiler;
+  const bool is_local = !truncates && (arguments[1].of == type::date || arguments[1].wall_clock);
+  if (is_local && arguments[1].wall_clock) arguments[1].evaluate = arguments[1].wall_clock;
+  const auto in_zone = is_local ? expression_compiler{{}, {}, compiler.rules(), {}} : compiler;
   auto apply = (truncates ? find_truncation : find_extraction)(field, in_zone.zone());
   if (!apply)
     throw refusal{
         arguments[0].position, node.name + " has no field " + describe(field),
         "use microsecond, millisecond, second, minute, hour, day, week, month, quarter or year; extract "
-        "also has dow, isodow, doy and epoch"};
+        "also has dow, isodow, doy, isoyear and epoch"};
   arguments[1] = in_zone.coerce(std::move(arguments[1]), type::timestamp);
   return make_strict(
       truncates ? type::timestamp : type::numeric, std::move(arguments),
@@ -170,12 +184,37 @@ expression compile_date_part(const syntax& node, expressions arguments, const ex
       [zone = compiler.zone()](auto& given) { return convert(normalized(given[0]), type::numeric, zone); });
 }
 
+// now() and current_date.
 expression compile_now(const syntax& node, const expression_compiler& compiler) {
-  if (!node.arguments.empty()) refuse_arguments(node, "now()");
+  const bool is_date = node.name == "current_date";
+  const std::string usage = is_date ? node.name : "now()";
+  if (!node.arguments.empty()) refuse_arguments(node, usage);
   if (!compiler.now_micros())
-    throw refusal{node.position, "a continuous query has no now(): its results would differ after a restart",
-                  "use the record's _time, or a constant such as '2026-01-05'"};
-  return make_constant(type::timestamp, time_value{*compiler.now_micros()});
+    throw refusal{node.position,
+                  "a continuous query has no " + usage + ": its results would differ after a restart",
+                  std::string{"use the record's "} + (is_date ? "date(_time)" : "_time")
+                      + ", or a constant such as '2026-01-05'"};
+  const time_value now{*compiler.now_micros()};
+  return is_date ? make_constant(type::date, convert(now, type::date, compiler.zone()))
+                 : make_constant(type::timestamp, now);
+}
+
+// Unlike ||, it leaves NULL out, and writes a truth value as t or f.
+expression compile_concat(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  if (arguments.empty()) refuse_arguments(node, "concat(shop, '-', id)");
+  for (auto& each : arguments) {
+    each.note_conversion(type::text);
+    each = compiler.spell_time(std::move(each));
+  }
+  return {type::text, [arguments = std::move(arguments)](const row& in) {
+            std::string out;
+            for (const auto& each : arguments) {
+              const auto part = each.evaluate(in);
+              out += std::holds_alternative<bool>(part) ? to_text(part).substr(0, 1) : to_text(part);
+              check_text_size(out.size());
+            }
+            return value{std::move(out)};
+          }};
 }
 
 [[noreturn]] void refuse_function(const syntax& node) {
@@ -186,11 +225,12 @@ expression compile_now(const syntax& node, const expression_compiler& compiler) 
     throw refusal{node.position, "AT TIME ZONE is not supported", "", false, remedy_code::give_time_zone};
   if (node.name == "like_escape")
     throw refusal{node.position, "ESCAPE is not supported", "escape with a backslash, as in LIKE '100\\%'"};
-  throw refusal{node.position, "there is no function " + describe(node.name),
-                "use coalesce, nullif, greatest, least, abs, mod, round, floor, ceil, lower, upper, length, "
-                "trim, replace, split_part, substring, date_trunc, extract, date_part, to_timestamp, now, "
-                "header, count, sum, avg, min or max",
-                true};
+  throw refusal{
+      node.position, "there is no function " + describe(node.name),
+      "use coalesce, nullif, greatest, least, abs, mod, round, floor, ceil, lower, upper, length, "
+      "trim, lpad, rpad, concat, replace, split_part, substring, date, date_trunc, extract, "
+      "date_part, to_char, to_date, to_timestamp, to_number, now, header, count, sum, avg, min or max",
+      true};
 }
 
 } // namespace
@@ -200,6 +240,7 @@ void check_function_exists(const syntax& call) {
     return names.find(name) != std::string_view::npos;
   };
   const bool exists = lists(",coalesce,nullif,greatest,least,mod,now,date_trunc,extract,date_part,")
+                      || lists(",concat,current_date,date,to_char,to_date,to_number,")
                       || std::ranges::any_of(plain_functions, lists, &plain_function::names);
   if (!exists || call.name.find(',') != std::string::npos) refuse_function(call);
 }
@@ -218,7 +259,15 @@ expression compile_call(const syntax& node, expressions arguments, const express
                               compiler);
   }
   if (name == "date_part") return compile_date_part(node, std::move(arguments), compiler);
-  if (name == "now") return compile_now(node, compiler);
+  if (name == "now" || name == "current_date") return compile_now(node, compiler);
+  if (name == "concat") return compile_concat(node, std::move(arguments), compiler);
+  if (name == "date") {
+    if (arguments.size() != 1) refuse_arguments(node, "date(at)");
+    return compile_cast(node, std::move(arguments), compiler);
+  }
+  if (name == "to_char" || name == "to_date" || name == "to_number"
+      || (name == "to_timestamp" && arguments.size() == 2))
+    return compile_formatted(node, std::move(arguments), compiler);
   if (name == "date_trunc" || name == "extract")
     return compile_time_field(node, std::move(arguments), compiler);
   if (name == "substring" && arguments.size() == 2

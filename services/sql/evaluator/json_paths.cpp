@@ -202,6 +202,25 @@ struct member_lister {
   named_values out;
 };
 
+struct part_finder {
+  enum place { elsewhere, whole, part };
+
+  [[nodiscard]] place member(place parent, std::string_view name) const {
+    return parent == whole && !wanted.index && name == wanted.name ? part : elsewhere;
+  }
+  place element(place parent, int32_t index) {
+    if (parent != whole) return elsewhere;
+    elements = index + 1;
+    return wanted.index == index ? part : elsewhere;
+  }
+  static bool wants(place at) { return at == part; }
+  void take(place, value&& member) { found = std::move(member); }
+
+  const path_step& wanted;
+  value found = {};
+  int32_t elements = 0;
+};
+
 } // namespace
 
 void json_paths::add(const member_path& path, std::optional<size_t> slot) {
@@ -243,6 +262,20 @@ std::string object_of(const named_values& members) {
     append_json(out += ':', member);
   }
   return out += '}';
+}
+
+bool begins_json_tree(std::string_view text) {
+  const auto first = text.find_first_not_of(" \t\r\n");
+  return first != text.npos && (text[first] == '{' || text[first] == '[');
+}
+
+value part_of(std::string_view text, const path_step& step, const char* subject) {
+  std::string buffer;
+  part_finder finder{step};
+  json_walk{text, buffer, finder, part_finder::whole}.run(subject);
+  if (step.index.value_or(0) < 0 && finder.elements + *step.index >= 0)
+    return part_of(text, {{}, finder.elements + *step.index}, subject);
+  return std::move(finder.found);
 }
 
 std::optional<member_path> find_similar_member(std::string_view text, const member_path& wanted) {

@@ -47,6 +47,11 @@ named_values members_of(const std::string& object);
 // The reverse, on one line.
 std::string object_of(const named_values& members);
 
+// Whether the text begins as an object or an array does.
+bool begins_json_tree(std::string_view text);
+// One member or element, or else NULL. A negative index counts from the end. Throws data_error, which calls the text `subject`.
+value part_of(std::string_view text, const path_step& step, const char* subject);
+
 // The first member of the text whose path is similar to `wanted`. Throws data_error.
 std::optional<member_path> find_similar_member(std::string_view text, const member_path& wanted);
 

@@ -37,16 +37,20 @@ void check_orders_as_text(const value& member, const std::string& constant) {
 // The right operand of a comparison, with the way in which a left one is compared to it.
 class comparand {
 public:
-  comparand(const expression& left, expression right, bool orders, size_t position,
+  comparand(const expression& left, const expression& right, bool orders, size_t position,
             const expression_compiler& compiler)
       : orders_(orders), to_type_{comparison_type(left, right, orders, position), compiler.zone(),
                                   left.label},
         converts_left_(is_typed(to_type_.to) && left.of != to_type_.to),
-        right_(compiler.coerce(std::move(right), to_type_.to)) {
+        converts_codes_(compiler.rules() < rule_set::third), right_(compiler.coerce(right, to_type_.to)) {
     left.note_conversion(to_type_.to);
     is_literal_left_ = left.of == type::literal;
     if (is_literal_left_) literal_left_ = compiler.coerce(left, to_type_.to).evaluate({});
     if (to_type_.to == type::member && !orders) note_equality(left);
+    if (to_type_.to == type::numeric && !orders) {
+      note_number(left, right);
+      note_number(right, left);
+    }
     if (!is_typed(to_type_.to) && orders) note_ordering(left);
   }
 
@@ -65,11 +69,21 @@ private:
   void note_equality(const expression& left) const {
     if (is_literal_left_ || right_.of == type::literal) {
       const auto constant = to_text((is_literal_left_ ? left : right_).evaluate({}));
-      for (const auto& each : (is_literal_left_ ? right_ : left).members)
+      const bool is_code = !converts_codes_ && split_number(constant) && !normal_number(constant);
+      for (const auto& each : (is_literal_left_ ? right_ : left).members) {
         each->constants.insert(constant);
+        if (is_code) each->codes.insert(constant);
+      }
     } else if (left.of == right_.of) {
       link_members(left, right_);
     }
+  }
+
+  static void note_number(const expression& member, const expression& number) {
+    if (member.of != type::member || !number.is_constant) return;
+    if (const auto constant = number.evaluate({}); !is_null(constant))
+      for (const auto& each : member.members)
+        each->numbers.insert(to_text(normalized(constant)));
   }
 
   void note_ordering(const expression& left) const {
@@ -96,12 +110,12 @@ private:
     if ((is_literal_left_ || right_.of == type::literal)
         && std::holds_alternative<respelt_text>(is_literal_left_ ? b : a))
       return *text_in(a) == *text_in(b) ? 0 : 1;
-    return are_equal_members(a, b) ? 0 : 1;
+    return are_equal_members(a, b, converts_codes_) ? 0 : 1;
   }
 
   bool orders_;
   converter to_type_;
-  bool converts_left_, is_literal_left_ = false;
+  bool converts_left_, converts_codes_, is_literal_left_ = false;
   expression right_;
   value literal_left_;
 };
@@ -109,7 +123,7 @@ private:
 expression compile_comparison(const syntax& node, expressions arguments,
                               const expression_compiler& compiler) {
   auto has = [&node](char sign) { return node.name.find(sign) != std::string::npos; };
-  comparand right{arguments[0], std::move(arguments[1]), has('<') != has('>'), node.position, compiler};
+  comparand right{arguments[0], arguments[1], has('<') != has('>'), node.position, compiler};
   return {type::boolean, [left = std::move(arguments[0].evaluate), right = std::move(right), below = has('<'),
                           equal = has('='), above = has('>')](const row& in) {
             const auto order = right(left(in), in);
@@ -118,7 +132,7 @@ expression compile_comparison(const syntax& node, expressions arguments,
 }
 
 expression compile_distinct(const syntax& node, expressions arguments, const expression_compiler& compiler) {
-  comparand right{arguments[0], std::move(arguments[1]), false, node.position, compiler};
+  comparand right{arguments[0], arguments[1], false, node.position, compiler};
   return {type::boolean, [left = std::move(arguments[0].evaluate), right = std::move(right)](const row& in) {
             return value{right.is_distinct_from(left(in), in)};
           }};
@@ -128,7 +142,7 @@ std::vector<comparand> compare_first_to_rest(expressions& arguments, bool orders
                                              const expression_compiler& compiler) {
   std::vector<comparand> out;
   for (size_t i = 1; i < arguments.size(); ++i)
-    out.emplace_back(arguments[0], std::move(arguments[i]), orders, node.position, compiler);
+    out.emplace_back(arguments[0], arguments[i], orders, node.position, compiler);
   return out;
 }
 
@@ -236,7 +250,7 @@ type unify(expressions& alternatives, const expression_compiler& compiler) {
     return std::ranges::any_of(alternatives, [wanted](const expression& each) { return each.of == wanted; });
   };
   if (has(type::date) && has(type::member) && !has(type::timestamp))
-    throw refusal{alternatives.front().position, "a member beside a date needs a type",
+    throw refusal{alternatives.front().position, "a field beside a date needs a type",
                   "cast it, as in x::date or x::timestamptz"};
   type common = type::null;
   for (const auto& each : alternatives) {
@@ -260,6 +274,15 @@ expression choice_among(expressions& alternatives, const expression_compiler& co
   for (const auto& each : alternatives)
     out.members.insert(out.members.end(), each.members.begin(), each.members.end());
   return out;
+}
+
+// As in greatest(x, '8'), which compares as x > '8' does.
+bool are_members_and_numbers(const expressions& operands) {
+  const auto has = [&](type wanted) { return std::ranges::count(operands, wanted, &expression::of) > 0; };
+  return has(type::member) && has(type::literal) && std::ranges::all_of(operands, [](const expression& each) {
+           return each.of == type::literal ? normal_number(to_text(each.evaluate({}))).has_value()
+                                           : !is_typed(each.of);
+         });
 }
 
 expression compile_case(const syntax& node, expressions arguments, const expression_compiler& compiler) {
@@ -329,6 +352,9 @@ expression compile_coalesce(const syntax&, expressions arguments, const expressi
 }
 
 expression compile_extreme(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  if (compiler.rules() >= rule_set::third && are_members_and_numbers(arguments))
+    for (auto& each : arguments)
+      each = compiler.coerce(std::move(each), type::numeric);
   auto out = choice_among(arguments, compiler);
   out.note_ordering();
   out.evaluate = [arguments = std::move(arguments), has_type = is_typed(out.of),
@@ -349,13 +375,14 @@ expression compile_extreme(const syntax& node, expressions arguments, const expr
 
 expression compile_using(const syntax&, expressions arguments, const expression_compiler& compiler) {
   auto out = choice_among(arguments, compiler);
-  out.evaluate = [arguments = std::move(arguments)](const row& in) {
+  out.evaluate = [arguments = std::move(arguments),
+                  converts_codes = compiler.rules() < rule_set::third](const row& in) {
     value found;
     for (const auto& each : arguments) {
       auto one = each.evaluate(in);
       if (is_null(found))
         found = std::move(one);
-      else if (!is_null(one) && !are_equal_members(found, one))
+      else if (!is_null(one) && !are_equal_members(found, one, converts_codes))
         throw data_error{"USING is ambiguous: " + each.label
                          + " differs from that member of an earlier topic, so join with ON"};
     }
@@ -365,7 +392,7 @@ expression compile_using(const syntax&, expressions arguments, const expression_
 }
 
 expression compile_nullif(const syntax& node, expressions arguments, const expression_compiler& compiler) {
-  comparand right{arguments[0], std::move(arguments[1]), false, node.position, compiler};
+  comparand right{arguments[0], arguments[1], false, node.position, compiler};
   const auto of = arguments[0].of == type::member || arguments[0].of == type::date ? arguments[0].of
                                                                                    : right.compared_as();
   auto left = compiler.coerce(std::move(arguments[0]), of);
@@ -382,17 +409,12 @@ expression compile_nullif(const syntax& node, expressions arguments, const expre
 expression compile_operation(const syntax& node, expressions arguments, const expression_compiler& compiler) {
   using compile_function = expression (*)(const syntax&, expressions, const expression_compiler&);
   static constexpr std::pair<std::string_view, compile_function> operators[] = {
-      {",=,<>,<,<=,>,>=,", compile_comparison},
-      {",+,-,*,/,%,", compile_arithmetic},
-      {",and,or,not,", compile_logic},
-      {",is null,is true,is false,is unknown,", compile_test},
-      {",is distinct from,", compile_distinct},
-      {",in,", compile_in},
-      {",between,", compile_between},
-      {",like,ilike,~,~*,", compile_match},
-      {",||,", compile_concatenation},
-      {",case,case of,", compile_case},
-      {",using,", compile_using}};
+      {",=,<>,<,<=,>,>=,", compile_comparison}, {",+,-,*,/,%,", compile_arithmetic},
+      {",and,or,not,", compile_logic},          {",is null,is true,is false,is unknown,", compile_test},
+      {",is distinct from,", compile_distinct}, {",in,", compile_in},
+      {",between,", compile_between},           {",like,ilike,~,~*,", compile_match},
+      {",||,", compile_concatenation},          {",->,->>,", compile_arrow},
+      {",case,case of,", compile_case},         {",using,", compile_using}};
   const bool is_symbol = node.name.front() < 'a' || node.name.front() > 'z';
   if (arguments.size() > 1 || !is_symbol || node.name == "+" || node.name == "-")
     for (const auto& [names, compile] : operators)
@@ -400,7 +422,7 @@ expression compile_operation(const syntax& node, expressions arguments, const ex
         return compile(node, std::move(arguments), compiler);
   throw refusal{node.position, "the operator " + node.name + " is not supported",
                 node.name.starts_with("->") || node.name.starts_with("#>")
-                    ? "members are columns: write amount, customer.name or items[0]"
+                    ? "write customer->'address'->>'city', or customer.address.city"
                 : node.name.starts_with('`') ? "names have double quotes, as in \"my-topic\""
                                              : "use + - * / % || = <> < <= > >= or ~"};
 }

@@ -9,6 +9,10 @@ expression compile_operation(const syntax& node, expressions arguments, const ex
 expression compile_arithmetic(const syntax& node, expressions arguments, const expression_compiler& compiler);
 expression compile_cast(const syntax& node, expressions arguments, const expression_compiler& compiler);
 expression compile_call(const syntax& node, expressions arguments, const expression_compiler& compiler);
+// to_char, to_date, to_number, and to_timestamp with a format.
+expression compile_formatted(const syntax& node, expressions arguments, const expression_compiler& compiler);
+// -> and ->>.
+expression compile_arrow(const syntax& node, expressions arguments, const expression_compiler& compiler);
 expression compile_coalesce(const syntax& node, expressions arguments, const expression_compiler& compiler);
 expression compile_nullif(const syntax& node, expressions arguments, const expression_compiler& compiler);
 // greatest and least.

@@ -79,6 +79,25 @@ std::string replaced(std::string_view text, std::string_view wanted, std::string
   return out.append(text);
 }
 
+std::string padded(std::string_view text, int64_t characters, std::string_view fill, bool at_front) {
+  const auto wanted = static_cast<size_t>(std::max<int64_t>(characters, 0));
+  const auto present = count_characters(text), in_fill = count_characters(fill);
+  if (present >= wanted || in_fill == 0) return std::string{first_characters(text, wanted)};
+  check_text_size(wanted);
+  const auto repeats = (wanted - present) / in_fill;
+  const auto rest = first_characters(fill, (wanted - present) % in_fill);
+  const auto bytes = text.size() + repeats * fill.size() + rest.size();
+  check_text_size(bytes);
+  std::string out;
+  out.reserve(bytes);
+  if (!at_front) out += text;
+  for (size_t i = 0; i < repeats; ++i)
+    out += fill;
+  out += rest;
+  if (at_front) out += text;
+  return out;
+}
+
 std::string split_part(std::string_view text, std::string_view separator, int64_t field) {
   if (field == 0) throw data_error{"split_part counts its fields from 1, or from -1 at the end"};
   auto next_separator = [separator](std::string_view rest) {

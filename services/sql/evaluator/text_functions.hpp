@@ -19,6 +19,8 @@ std::vector<bool> characters_of_class(const std::string& name);
 
 std::string trimmed(std::string_view text, std::string_view characters, bool at_front, bool at_back);
 std::string replaced(std::string_view text, std::string_view wanted, std::string_view replacement);
+// Repeats `fill` up to that many characters, or cuts off the end of a longer text.
+std::string padded(std::string_view text, int64_t characters, std::string_view fill, bool at_front);
 // Fields count from 1, or from -1 at the end.
 std::string split_part(std::string_view text, std::string_view separator, int64_t field);
 // Characters count from 1.

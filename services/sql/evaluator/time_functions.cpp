@@ -1,7 +1,7 @@
 #include "services/sql/evaluator/time_functions.hpp"
 
 #include "schema/base/text.hpp"
-#include "services/sql/text/time_text.hpp"
+#include "services/sql/evaluator/local_time.hpp"
 
 #include <chrono>
 #include <map>
@@ -11,30 +11,6 @@ namespace pessoa::sql {
 namespace {
 
 using std::chrono::sys_days;
-using std::chrono::year_month_day;
-
-struct local_time {
-  local_time(int64_t utc_micros, const time_zone& zone) {
-    const auto micros = utc_micros + zone.offset_at(utc_micros), days = floor_div(micros, micros_per_day);
-    day = sys_days{std::chrono::days{days}};
-    date = day;
-    clock = micros - days * micros_per_day;
-  }
-  [[nodiscard]] int64_t month() const { return static_cast<unsigned>(date.month()); }
-  [[nodiscard]] int64_t iso_weekday() const { return std::chrono::weekday{day}.iso_encoding(); }
-  [[nodiscard]] sys_days monday() const { return day - std::chrono::days{iso_weekday() - 1}; }
-  [[nodiscard]] sys_days first_of(int64_t month) const { return date.year() / static_cast<int>(month) / 1; }
-
-  sys_days day;
-  year_month_day date;
-  int64_t clock; // microseconds since midnight
-};
-
-// A week belongs to the year of its Thursday.
-int64_t iso_week(const local_time& at) {
-  const sys_days thursday = at.monday() + std::chrono::days{3};
-  return (thursday - sys_days{year_month_day{thursday}.year() / 1 / 1}).count() / 7 + 1;
-}
 
 std::string singular(const std::string& field) {
   auto name = lower_case(field);
@@ -84,10 +60,11 @@ time_function find_extraction(const std::string& field, const time_zone& zone) {
       {"day", [](const local_time& at) { return decimal{static_cast<unsigned>(at.date.day())}; }},
       {"dow", [](const local_time& at) { return decimal{at.iso_weekday() % 7}; }},
       {"isodow", [](const local_time& at) { return decimal{at.iso_weekday()}; }},
-      {"doy", [](const local_time& at) { return decimal{(at.day - at.first_of(1)).count() + 1}; }},
-      {"week", [](const local_time& at) { return decimal{iso_week(at)}; }},
+      {"doy", [](const local_time& at) { return decimal{at.day_of_year()}; }},
+      {"week", [](const local_time& at) { return decimal{at.iso_week()}; }},
       {"month", [](const local_time& at) { return decimal{at.month()}; }},
       {"quarter", [](const local_time& at) { return decimal{(at.month() + 2) / 3}; }},
+      {"isoyear", [](const local_time& at) { return decimal{static_cast<int>(at.iso_year())}; }},
       {"year", [](const local_time& at) { return decimal{static_cast<int>(at.date.year())}; }}};
   const auto name = singular(field);
   if (name == "epoch") return [](int64_t micros) { return decimal{micros, 6}; };

@@ -54,6 +54,7 @@ void finite_query::map(const source_row& first) {
 }
 
 void finite_query::end_source(size_t source) {
+  (tables_[source] ? tables_[source]->reader() : *stream_).check_forms();
   std::vector<const order_watch*> watches;
   for (auto at = source; at < tables_.size(); ++at)
     watches.push_back(&(tables_[at] ? tables_[at]->reader() : *stream_).order());

@@ -1,6 +1,7 @@
 #include "services/sql/execution/member_spellings.hpp"
 
 #include "schema/base/joined.hpp"
+#include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/text/time_text.hpp"
 #include "services/sql/values/comparison.hpp"
 
@@ -28,22 +29,56 @@ bool is_printed_interval(std::string_view text) {
          && parse_interval(text);
 }
 
-// Why the text does not compare as it may be meant to. Empty if nothing suggests that.
-std::string doubt_form(const member_use& use, const std::string& text) {
+// '2026/01/05', '5 Jan 2026' or '20260105'. Requires: it begins with a digit.
+bool is_like_date(std::string_view constant) {
+  constexpr std::string_view digits = "0123456789";
+  const auto gap = constant.find_first_not_of(digits);
+  if (gap == constant.npos) return constant.size() == 8;
+  return !split_number(constant) && constant.find_first_of(digits, gap) != constant.npos;
+}
+
+// Some databases write '0000-00-00' or '9999-99-99' for a date that they lack.
+bool is_placeholder_date(std::string_view constant) {
+  return constant.starts_with("0000-00") || constant.starts_with("9999-99");
+}
+
+bool compares_otherwise(const std::string& text, const std::string& constant, bool orders) {
+  const auto left = parse_interval(text), right = parse_interval(constant);
+  if (!left || !right) return false;
+  if (!orders) return left->micros == right->micros && text != constant;
+  return (left->micros <=> right->micros) != (text <=> constant);
+}
+
+form_doubt doubt_form(const member_use& use, const std::string& text) {
+  using enum form_doubt::kind;
+  form_doubt out;
+  const auto raise = [&out](form_doubt::kind of, const std::string* constant) {
+    if (of > out.of) out = {of, constant};
+  };
   if (text.ends_with(' ') && !use.constants.contains(text)
       && use.constants.contains(text.substr(0, text.find_last_not_of(' ') + 1)))
-    return "whose last spaces count; remove them with trim()";
+    raise(last_spaces, nullptr);
+  const bool is_interval = use.is_ordered && is_printed_interval(text) && !is_time_of_day(text);
+  if (is_interval) raise(ordered_interval, nullptr);
   for (const auto* constants : {&use.constants, &use.bounds})
     for (const auto& each : *constants) {
       if (!begins_with_digit(each)) continue;
-      if (constants == &use.constants && parse_calendar_time(text))
-        return joined("which is a time, and ", describe(each), " is not; write one like it");
+      const bool orders = constants == &use.bounds;
+      if (!orders && parse_calendar_time(text) && !is_placeholder_date(each))
+        raise(is_like_date(each) ? unread_date : unlike_time, &each);
       if (is_time_of_day(text) && !is_time_of_day(each))
-        return joined("which is compared with ", describe(each), " as text; cast it with ::interval");
+        raise(compares_otherwise(text, each, orders) ? miscompared : unlike_clock, &each);
+      if (is_interval && orders && compares_otherwise(text, each, orders)) raise(miscompared, &each);
     }
-  if (use.is_ordered && is_printed_interval(text) && !is_time_of_day(text))
-    return "which is ordered as text; cast it with ::interval, or with ::text if that is meant";
-  return {};
+  return out;
+}
+
+std::string remedy_for(form_doubt::kind doubt) {
+  using enum form_doubt::kind;
+  if (doubt == last_spaces) return "remove them with trim()";
+  if (doubt == unlike_time || doubt == unread_date)
+    return "write one like it, or cast the field with ::text if that is meant";
+  return "cast it with ::interval, or with ::text if that is meant";
 }
 
 } // namespace
@@ -93,11 +128,52 @@ void member_spellings::watch_constants(watched_member& member, const std::string
 }
 
 void member_spellings::watch_form(watched_member& member, const std::string& text) {
-  const auto& watched = source_.fields[member.slot];
-  const auto doubt = doubt_form(watched.use, text);
-  if (doubt.empty()) return;
-  warnings_.push_back(joined(watched.name, " has the text ", describe(text), ", ", doubt));
-  member.watches_form = false;
+  const auto& use = source_.fields[member.slot].use;
+  const auto doubt = doubt_form(use, text);
+  if (doubt.of == form_doubt::kind::none) {
+    member.has_other_text = member.has_other_text || (!text.empty() && !is_time_of_day(text));
+    member.has_unread_date =
+        member.has_unread_date
+        || (begins_with_digit(text) && use.constants.contains(text) && is_like_date(text));
+  } else if (doubt.of > member.doubt.of) {
+    member.doubt = doubt;
+    member.doubted_text = describe(text);
+    member.watches_form = plan_.ends && doubt.of != form_doubt::kind::miscompared;
+  }
+}
+
+// A correct statement can raise the weaker doubts, as when it sorts notes of which one is "2 days".
+bool member_spellings::is_mistaken(const watched_member& member) const {
+  using enum form_doubt::kind;
+  if (!plan_.ends || member.doubt.of < unlike_time) return false;
+  if (member.doubt.of == miscompared) return true;
+  return member.doubt.of == unread_date ? !member.has_unread_date : !member.has_other_text;
+}
+
+std::string member_spellings::describe_doubt(const watched_member& member) const {
+  using enum form_doubt::kind;
+  const auto& [of, constant] = member.doubt;
+  const auto subject = joined(source_.fields[member.slot].name, " has the text ", member.doubted_text);
+  if (of == last_spaces) return subject + ", whose last spaces count";
+  if (of == ordered_interval) return subject + ", which is ordered as text";
+  if (of == unlike_time || of == unread_date)
+    return joined(subject, ", which is a time, and ", describe(*constant), " is not");
+  return joined(subject, ", which is compared with ", describe(*constant), " as text");
+}
+
+std::vector<std::string> member_spellings::take_warnings(bool at_end) {
+  for (auto& member : members_)
+    if (member.doubt.of != form_doubt::kind::none && (at_end || !plan_.ends) && !is_mistaken(member)) {
+      warnings_.push_back(describe_doubt(member) + "; " + remedy_for(member.doubt.of));
+      member.doubt = {};
+    }
+  return std::exchange(warnings_, {});
+}
+
+void member_spellings::check_forms() const {
+  for (const auto& member : members_)
+    if (is_mistaken(member))
+      throw query_failure{ec::invalid_argument, describe_doubt(member), remedy_for(member.doubt.of)};
 }
 
 // A query that ends matches padded numbers as text if a linked member has other text too.

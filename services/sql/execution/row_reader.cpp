@@ -123,6 +123,7 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
     uses_value_ = uses_value_ || each.from == field::origin::value || each.from == field::origin::member;
     if (each.from == field::origin::member || each.from == field::origin::key_member) {
       (each.from == field::origin::member ? in_value_ : in_key_).add(each.path, slot);
+      if (each.use.is_read_as_json) json_slots_.push_back(slot);
     } else {
       metadata_slots_.push_back(slot);
       found_[slot] = true;
@@ -142,6 +143,8 @@ void row_reader::read_unchanged(const client::received& record, source_row& out)
   if (in_key_.has_similar_name() && parts.key) note_similar_names(field::origin::key_member, *parts.key);
   for (const auto slot : metadata_slots_)
     out.columns[slot] = metadata_of(record, parts, source_.fields[slot]);
+  for (const auto slot : json_slots_)
+    note_json_text(slot, out.columns[slot]);
   if (++records_ == 1 && !in_value_.empty()) first_value_ = *parts.value;
   if (records_ == sampled_records) found_in_sample_ = found_;
 }
@@ -150,6 +153,7 @@ bool row_reader::read(const client::received& record, source_row& out) {
   read_unchanged(record, out);
   empty_cells_.replace(out.columns);
   order_.add(record.key, out.columns);
+  codes_.watch(out.columns);
   spellings_.respell(out.columns);
   if (!all_hold(source_.filter, alone(out))) return false;
   if (refuses_repeats_) refuse_repeated_row(record, source_);
@@ -175,6 +179,17 @@ void row_reader::note_similar_names(field::origin part, std::string_view text) {
         similar_[slot] = spell_member(part, std::move(*path));
 }
 
+// An arrow also looks into a string that holds JSON, so the members below it need not be absent.
+void row_reader::note_json_text(size_t slot, const value& cell) {
+  const auto* text = std::get_if<std::string>(&cell);
+  if (text == nullptr || !begins_json_tree(*text)) return;
+  const auto& holder = source_.fields[slot];
+  for (size_t i = 0; i < found_.size(); ++i)
+    if (const auto& each = source_.fields[i];
+        each.from == holder.from && std::ranges::mismatch(holder.path, each.path).in1 == holder.path.end())
+      found_[i] = true;
+}
+
 bool row_reader::is_absence_expected(size_t slot) const {
   const auto& absent = source_.fields[slot];
   for (size_t i = 0; i < found_.size(); ++i) {
@@ -198,7 +213,9 @@ std::vector<misspelling> row_reader::misspellings() const {
 std::vector<std::string> row_reader::take_warnings(bool at_end) {
   auto out = empty_cells_.take_warnings();
   if (auto warning = std::exchange(version_warning_, std::nullopt)) out.push_back(std::move(*warning));
-  for (auto& each : spellings_.take_warnings())
+  for (auto& each : spellings_.take_warnings(at_end))
+    out.push_back(std::move(each));
+  for (auto& each : codes_.take_warnings(at_end))
     out.push_back(std::move(each));
   for (auto& each : order_.take_warnings(at_end))
     out.push_back(std::move(each));

@@ -3,6 +3,7 @@
 
 #include "pessoa/record.hpp"
 #include "services/sql/evaluator/json_paths.hpp"
+#include "services/sql/execution/code_watch.hpp"
 #include "services/sql/execution/empty_cells.hpp"
 #include "services/sql/execution/member_spellings.hpp"
 #include "services/sql/execution/order_watch.hpp"
@@ -57,9 +58,12 @@ public:
   [[nodiscard]] bool has_found(size_t slot) const { return found_[slot]; }
   // Without those that the statement tests for NULL, or names in both spellings.
   [[nodiscard]] std::vector<misspelling> misspellings() const;
+  // For a query that ends, after the source's last record. Throws query_failure.
+  void check_forms() const { spellings_.check_forms(); }
 
 private:
   void note_similar_names(field::origin part, std::string_view text);
+  void note_json_text(size_t slot, const value& cell);
   [[nodiscard]] bool is_absence_expected(size_t slot) const;
 
   const source_plan& source_;
@@ -69,6 +73,7 @@ private:
   bool uses_key_ = false, uses_value_ = false;
   json_paths in_value_, in_key_;
   std::vector<size_t> metadata_slots_;
+  std::vector<size_t> json_slots_; // of the members before an arrow
   std::vector<bool> found_, found_in_sample_;
   size_t records_ = 0;
   std::string first_value_; // for the names that it has
@@ -76,6 +81,7 @@ private:
   bool refuses_repeats_;
   empty_cells empty_cells_;
   member_spellings spellings_;
+  code_watch codes_{source_};
   order_watch order_;
   std::vector<std::string> similar_;        // by slot; empty: none
   std::vector<std::string> hidden_members_; // without a warning so far

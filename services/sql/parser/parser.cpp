@@ -188,10 +188,18 @@ private:
     for (auto* each :
          is_list ? pg_list{node.rexpr->list->items, node.rexpr->list->n_items} : pg_list{&node.rexpr, 1})
       arguments.push_back(translate(each, node.location));
+    if (name == "->" || name == "->>") replace_json_cast(arguments.front());
     const auto [own_name, negates] = name_operator(node, name);
     auto out = make_operation(own_name, std::move(arguments), node.location);
     if (node.kind == PG_QUERY__A__EXPR__KIND__AEXPR_NULLIF) out.of = call;
     return negated_if(negates, std::move(out));
+  }
+
+  // The arrows read any text as JSON, so they need no such type.
+  static void replace_json_cast(syntax& operand) {
+    if (operand.of != cast || (operand.name != "json" && operand.name != "jsonb")) return;
+    operand.name = "text";
+    if (operand.arguments.front().is_operation("->")) operand = syntax{operand.arguments.front()};
   }
 
   static std::pair<std::string, bool> name_operator(const PgQuery__AExpr& node, const std::string& name) {
@@ -331,10 +339,12 @@ private:
   syntax translate(const PgQuery__SQLValueFunction& node) const {
     if (node.op == PG_QUERY__SQLVALUE_FUNCTION_OP__SVFOP_CURRENT_TIMESTAMP)
       return {call, "now", {}, position_of(node.location)};
+    if (node.op == PG_QUERY__SQLVALUE_FUNCTION_OP__SVFOP_CURRENT_DATE)
+      return {call, "current_date", {}, position_of(node.location)};
     const auto word = text_.token_at(position_of(node.location));
     refuse(node.location, joined(word, " is a keyword of SQL"),
            node.op < PG_QUERY__SQLVALUE_FUNCTION_OP__SVFOP_CURRENT_ROLE
-               ? "write now(), or date_trunc('day', now())"
+               ? "write now() or current_date"
                : joined("as a name it needs double quotes: \"", word, '"'));
   }
 

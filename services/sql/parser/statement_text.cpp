@@ -29,6 +29,16 @@ std::optional<std::string> spell(std::string_view token, std::string_view folded
   return name;
 }
 
+std::string note_for_duckdb(std::string_view statement) {
+  const auto lower = lower_case(statement);
+  std::string out;
+  for (const auto& [ours, theirs] :
+       {std::pair{"to_char(", "strftime"}, {"to_date(", "strptime"}, {"to_number(", "a cast"}})
+    if (lower.find(ours) != std::string::npos)
+      out += joined(out.empty() ? ", where you must write " : " and ", theirs, " for ", ours, ')');
+  return out;
+}
+
 } // namespace
 
 client::error explain(const refusal& why, const statement& refused) {
@@ -50,9 +60,8 @@ client::error explain(const refusal& why, const statement& refused) {
   out.hint = why.remedy;
   if (!why.suits_duckdb) return out;
   if (!refused.duckdb_command.empty())
-    out.hint += joined(out.hint.empty() ? "" : "; or ",
-                       "hand the records to DuckDB (add your flags for the cluster and for decoding):\n    ",
-                       refused.duckdb_command);
+    out.hint += joined(out.hint.empty() ? "" : "; or ", "hand the records to DuckDB", note_for_duckdb(text),
+                       " (add your flags for the cluster and for decoding):\n    ", refused.duckdb_command);
   else if (refused.hidden_bytes == 0 && !refused.target && text.find('[') != text.npos)
     out.hint += joined(out.hint.empty() ? "" : "; or ",
                        "export the records with --output csv for DuckDB, and write x[0] there as x->>0");

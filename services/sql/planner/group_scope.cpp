@@ -56,7 +56,7 @@ group_scope::group_scope(const statement& resolved, const row_scope& rows, rule_
     : statement_(resolved), rows_(rows.compiler()), plan_(out), out_(out.grouping.emplace()),
       follows_table_(!rows_.now_micros() && out.sources.front().is_table),
       follows_stream_(!rows_.now_micros() && !follows_table_), rules_(rules),
-      compiler_(rows_.zone(), rows_.now_micros(), rules == rule_set::current,
+      compiler_(rows_.zone(), rows_.now_micros(), rules,
                 [this](const syntax& node) { return resolve(node); }) {
   for (const auto& each : resolved.group_by)
     is_window(each) ? plan_window(each) : add_key(each);
@@ -106,7 +106,7 @@ void group_scope::align_window(const syntax& call) {
   };
   const auto size = span_of(call.arguments[1]);
   const bool counts_days = size.clock_micros() == 0 && span_of(call.arguments.back()).clock_micros() == 0;
-  if (counts_days && rules_ == rule_set::current)
+  if (counts_days && rules_ >= rule_set::second)
     out_.window->has_local_days = true;
   else if (counts_days)
     plan_.warnings.push_back("this query keeps its windows, which begin at midnight UTC; for the days of "
@@ -147,11 +147,10 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
       throw refusal{node.position,
                     "a continuous query over a stream has no DISTINCT: its state would grow without end",
                     "group by that column too, or run it as a SELECT that ends"};
-    const auto& added =
-        totals_
-            .try_emplace(text,
-                         grouping_plan::total{{node, rows_, rules_ == rule_set::current}, totals_.size()})
-            .first->second;
+    const auto& added = totals_
+                            .try_emplace(text, grouping_plan::total{{node, rows_, rules_ >= rule_set::second},
+                                                                    totals_.size()})
+                            .first->second;
     return make_column(added.of.result_type(), 1, added.slot, text, added.of.members());
   }
   if (out_.window

@@ -33,7 +33,8 @@ shifted_time split_shift(const syntax& operand, const expression_compiler& compi
           throw refusal{operand.position, "the streams of a join are at most 100 years apart",
                         "shorten the interval"};
         out = {&operand.arguments[1 - i], adds ? micros : -micros, true};
-        if (!is_null(span) && std::get<interval_value>(span).days != 0)
+        if (!is_null(span)
+            && (std::get<interval_value>(span).days != 0 || compiler.compile(operand).wall_clock))
           out.slack = compiler.zone().offset_range_micros();
       }
   while (out.base->of == syntax::kind::cast && out.base->name == "timestamptz")

@@ -95,10 +95,10 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   if (of.limit) out.limit = row_count_of(*of.limit, "LIMIT", rows.compiler());
   if (of.offset) out.offset = row_count_of(*of.offset, "OFFSET", rows.compiler()).value_or(0);
   if (groups) groups->finish();
-  if (options.rules == rule_set::current) rows.decide_members(of, out);
+  if (options.rules >= rule_set::second) rows.decide_members(of, out);
   out.links = rows.links();
   // Over a stream, only times match by value.
-  if (!out.ends && options.rules == rule_set::current)
+  if (!out.ends && options.rules >= rule_set::second)
     for (const auto& each : out.links)
       each.root->has_numbers = out.revises_results();
 }

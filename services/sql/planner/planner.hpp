@@ -6,10 +6,6 @@
 
 namespace pessoa::sql {
 
-// A continuous query keeps the rules under which it began. By the first, empty text is NULL only where it is converted,
-// all windows are aligned to UTC, and sums of integers are numeric.
-enum class rule_set : uint8_t { first, current };
-
 struct plan_options {
   std::set<std::string> compacted = {}; // those of the statement's topics that are
   time_zone zone = {};

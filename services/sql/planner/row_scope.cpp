@@ -94,10 +94,23 @@ bool is_null_test(const syntax& node) {
              && std::ranges::count(node.arguments, syntax::kind::null, &syntax::of) > 0);
 }
 
+// The column customer.name for customer->>'name'. None unless the node takes constant steps from a column.
+std::optional<syntax> column_behind_arrows(const syntax& node) {
+  if ((!node.is_operation("->") && !node.is_operation("->>")) || node.arguments.size() != 2)
+    return std::nullopt;
+  const auto &holder = node.arguments[0], &key = node.arguments[1];
+  auto out = holder.of == syntax::kind::column ? holder
+             : holder.is_operation("->")       ? column_behind_arrows(holder)
+                                               : std::nullopt;
+  if (!out || key.of != syntax::kind::string) return std::nullopt;
+  out->path.push_back({key.name});
+  return out;
+}
+
 } // namespace
 
 row_scope::row_scope(const statement& resolved, const plan_options& options, plan& out)
-    : compiler_(options.zone, options.now_micros, options.rules == rule_set::current,
+    : compiler_(options.zone, options.now_micros, options.rules,
                 [this](const syntax& node) { return resolve(node); }) {
   std::map<std::string, const syntax*> columns;
   auto note = [&columns, &out](const syntax& node) {
@@ -124,6 +137,29 @@ row_scope::row_scope(const statement& resolved, const plan_options& options, pla
     if (is_null_test(node))
       visit_ingredients(node, [&](const syntax& tested) { field_at(tested).is_tested_for_null = true; });
   });
+  for_each_node(resolved, [&](const syntax& node) {
+    if (const auto named = column_behind_arrows(node)) watch_name(*named, out.sources[named->source]);
+  });
+  for_each_node(resolved, [&](const syntax& node) {
+    if (!is_null_test(node)) return;
+    contains(node, [&](const syntax& tested) {
+      if (const auto named = column_behind_arrows(tested)) {
+        auto& source = out.sources[named->source];
+        source.fields[source.slot_of(field_of(*named)).value()].is_tested_for_null = true;
+      }
+      return false;
+    });
+  });
+}
+
+// No expression reads this field. It makes the reader check the name, as it checks those of columns.
+void row_scope::watch_name(const syntax& column, source_plan& source) {
+  auto watched = field_of(column);
+  if (source.slot_of(watched)) return;
+  watched.is_guess = column.is_guess;
+  watched_slots_.emplace(column.source, source.fields.size());
+  source.fields.push_back(std::move(watched));
+  uses_[column.source].push_back(std::make_shared<member_use>());
 }
 
 // No list of forms would have them all: length(x) = 0, x ~ '^$', x NOT LIKE '_%' and so on. So the condition is tried.
@@ -162,7 +198,7 @@ const syntax* row_scope::member_searched_for_empty_text(const syntax& condition)
 }
 
 void row_scope::decide_members(const statement& resolved, plan& out) const {
-  std::set<std::pair<size_t, size_t>> keeps_text; // sources and slots
+  auto keeps_text = watched_slots_;
   const auto keep_text = [&](const syntax& member) {
     keeps_text.emplace(member.source, slots_.at(to_text(member)));
   };

@@ -24,11 +24,13 @@ public:
 
 private:
   [[nodiscard]] std::optional<expression> resolve(const syntax& node) const;
+  void watch_name(const syntax& column, source_plan& source);
   // Null unless the condition reads one member, as text, and tells its empty text from numbers, times and NULL.
   [[nodiscard]] const syntax* member_searched_for_empty_text(const syntax& condition) const;
 
-  std::map<std::string, size_t> slots_;       // by the column's text
-  std::array<member_uses, sources_max> uses_; // by source and slot
+  std::map<std::string, size_t> slots_;               // by the column's text
+  std::array<member_uses, sources_max> uses_;         // by source and slot
+  std::set<std::pair<size_t, size_t>> watched_slots_; // with their sources; see watch_name()
   expression_compiler compiler_;
 };
 

@@ -95,16 +95,20 @@ value sort_key(const value& member, const time_zone& zone) {
   return member;
 }
 
-bool are_equal_members(const value& a, const value& b) {
+bool are_equal_members(const value& a, const value& b, bool converts_codes) {
   if (const auto* respelt = std::get_if<respelt_text>(&a))
-    return are_equal_members(b, respelt->text->own) || are_equal_members(b, respelt->text->normal);
-  if (std::holds_alternative<respelt_text>(b)) return are_equal_members(b, a);
+    return are_equal_members(b, respelt->text->own, converts_codes)
+           || are_equal_members(b, respelt->text->normal, converts_codes);
+  if (std::holds_alternative<respelt_text>(b)) return are_equal_members(b, a, converts_codes);
   if (a.index() == b.index() && !std::holds_alternative<json_number>(a)) return compare(a, b) == 0;
   const auto *left = text_in(a), *right = text_in(b);
   if (left == nullptr) return right != nullptr && parse_boolean(*right) == std::get<bool>(a);
   if (right == nullptr) return parse_boolean(*left) == std::get<bool>(b);
   const auto first = split_number(*left), second = split_number(*right);
-  return first && second && decimal{*first}.compare(decimal{*second}) == 0;
+  if (!first || !second) return false;
+  const bool has_code = (!first->is_plain && std::holds_alternative<std::string>(a))
+                        || (!second->is_plain && std::holds_alternative<std::string>(b));
+  return (converts_codes || !has_code) && decimal{*first}.compare(decimal{*second}) == 0;
 }
 
 std::optional<int> compare_members(const value& a, const value& b, const time_zone& zone) {

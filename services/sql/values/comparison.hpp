@@ -17,8 +17,9 @@ std::optional<std::string> normal_time(std::string_view text, const time_zone& z
 // The length of a plain number from its point on.
 size_t scale_of(std::string_view number);
 
-// Both require: neither is NULL.
-bool are_equal_members(const value& a, const value& b);
+// Both require: neither is NULL. Text equals a JSON number only if their keys in a join do, so "007" is not 7, unless
+// `converts_codes` asks for the rules before the third.
+bool are_equal_members(const value& a, const value& b, bool converts_codes);
 // None if one is empty text and the other is not text. Throws data_error for other kinds that differ.
 std::optional<int> compare_members(const value& a, const value& b, const time_zone& zone);
 

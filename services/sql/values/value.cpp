@@ -4,6 +4,7 @@
 #include "schema/base/utf8.hpp"
 #include "schema/topic_config.hpp"
 #include "services/sql/text/time_text.hpp"
+#include "services/sql/values/other_dates.hpp"
 
 namespace pessoa::sql {
 
@@ -29,7 +30,24 @@ std::optional<bool> as_boolean(const value& from) {
 std::optional<int64_t> as_time(const value& from, const time_zone& zone) {
   if (const auto* time = std::get_if<time_value>(&from)) return time->micros;
   const auto* text = text_in(from);
-  return text != nullptr ? zone.parse_time(*text) : parse_epoch_time(to_text(from));
+  if (text == nullptr) return parse_epoch_time(to_text(from));
+  if (const auto time = zone.parse_time(*text)) return time;
+  const auto standard = as_standard_time(*text);
+  return standard ? zone.parse_calendar(*standard) : std::nullopt;
+}
+
+[[noreturn]] void fail_time(const value& from, const char* expected, bool wants_clock) {
+  const auto advice = advise_time_format(to_text(from), wants_clock);
+  throw data_error{describe(from) + " is not " + expected + (advice.empty() ? "" : "; " + advice)};
+}
+
+// Also 20260105, which is too small for a number since 1970.
+std::optional<calendar_time> as_calendar_time(const std::string& text) {
+  if (const auto time = parse_calendar_time(text)) return time;
+  if (text.size() == 8 && text.find_first_not_of("0123456789") == std::string::npos)
+    return parse_calendar_time(text.substr(0, 4) + '-' + text.substr(4, 2) + '-' + text.substr(6));
+  const auto standard = as_standard_time(text);
+  return standard ? parse_calendar_time(*standard) : std::nullopt;
 }
 
 std::optional<interval_value> as_interval(const value& from) {
@@ -89,7 +107,9 @@ value make_date(__int128_t local_micros) {
 }
 
 std::string spelt_day(const std::string& text) {
-  return parse_calendar_time(text) ? text.substr(0, text.find_first_of("Tt ")) : text;
+  if (parse_calendar_time(text)) return text.substr(0, text.find_first_of("Tt "));
+  const auto standard = as_standard_time(text);
+  return standard && parse_calendar_time(*standard) ? spelt_day(*standard) : text;
 }
 
 value convert(const value& from, type to, const time_zone& zone) {
@@ -102,15 +122,15 @@ value convert(const value& from, type to, const time_zone& zone) {
   case type::bigint:
     return make_integer(or_fail(as_number(from), from, "a number"));
   case type::date: {
-    if (const auto local = parse_calendar_time(to_text(from)); local && !local->has_zone)
+    if (const auto local = as_calendar_time(to_text(from)); local && !local->has_zone)
       return make_date(local->micros);
-    const auto time = or_fail(as_time(from, zone), from, "a date such as 2026-01-05, or a time");
-    return make_date(time + zone.offset_at(time));
+    const auto time = as_time(from, zone);
+    if (!time) fail_time(from, "a date such as 2026-01-05, or a time", false);
+    return make_date(*time + zone.offset_at(*time));
   }
   case type::timestamp:
-    return time_value{
-        or_fail(as_time(from, zone), from,
-                "a time such as 2026-01-05T10:00:00Z, or a number since 1970 of 9 digits or more")};
+    if (const auto time = as_time(from, zone)) return time_value{*time};
+    fail_time(from, "a time such as 2026-01-05T10:00:00Z, or a number since 1970 of 9 digits or more", true);
   case type::interval:
     return or_fail(as_interval(from), from, "an interval in weeks or smaller units, such as '90 minutes'");
   default:

@@ -43,7 +43,7 @@ bool joins_stream_with_tables(const sql::plan& plan) {
 std::chrono::milliseconds row_wait_of(const sql::plan& plan, const continuous_options& options) {
   if (!options.grace || !joins_stream_with_tables(plan)) return 0ms;
   if (!has_closing_windows(plan)) return *options.grace;
-  return options.rules == sql::rule_set::current ? std::min(*options.grace, windowed_row_wait_max) : 0ms;
+  return options.rules >= sql::rule_set::second ? std::min(*options.grace, windowed_row_wait_max) : 0ms;
 }
 
 void warn_of_compacted_target(const client::cluster& cluster, const std::string& target, console& term) {
@@ -258,11 +258,18 @@ client::result<void> recall_earlier_runs(const client::cluster& cluster, const s
   options.has_rows = !earlier.table_outputs.empty();
   const auto checksum = earlier.statement.substr(0, earlier.statement.find(';'));
   options.has_changed = !checksum.empty() && checksum != statement_checksum(options.statement);
-  if (options.is_new || earlier.statement.ends_with(current_rules_suffix)) return {};
-  term.say(
-      application
-      + " began under an earlier release, and keeps its rules for empty text, windows and sums of integers");
-  options.rules = sql::rule_set::first;
+  if (options.is_new) return {};
+  const auto rules = recorded_rules(earlier.statement);
+  if (!rules)
+    return sql::query_failure{ec::invalid_config,
+                              application + " began under a later release, whose rules this one lacks",
+                              "upgrade this worker, or run the query with a new --name and a new topic"}
+        .why;
+  options.rules = *rules;
+  if (*rules != sql::rule_set::current)
+    term.say(application + " began under an earlier release, and keeps its rules for "
+             + (*rules == sql::rule_set::first ? "empty text, windows and sums of integers, and for " : "")
+             + "a date plus an interval, leading zeros, and greatest and least");
   return {};
 }
 

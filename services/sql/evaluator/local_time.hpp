@@ -1,0 +1,38 @@
+// A moment as the calendar and the clock of a zone show it.
+#pragma once
+
+#include "services/sql/text/time_text.hpp"
+#include "services/sql/text/time_zone.hpp"
+
+#include <chrono>
+
+namespace pessoa::sql {
+
+struct local_time {
+  local_time(int64_t utc_micros, const time_zone& zone) : offset(zone.offset_at(utc_micros)) {
+    const auto micros = utc_micros + offset, days = floor_div(micros, micros_per_day);
+    day = std::chrono::sys_days{std::chrono::days{days}};
+    date = day;
+    clock = micros - days * micros_per_day;
+  }
+  [[nodiscard]] int64_t month() const { return static_cast<unsigned>(date.month()); }
+  [[nodiscard]] int64_t day_of_year() const { return (day - first_of(1)).count() + 1; }
+  [[nodiscard]] int64_t iso_weekday() const { return std::chrono::weekday{day}.iso_encoding(); }
+  [[nodiscard]] std::chrono::sys_days monday() const { return day - std::chrono::days{iso_weekday() - 1}; }
+  [[nodiscard]] std::chrono::sys_days first_of(int64_t month) const {
+    return date.year() / static_cast<int>(month) / 1;
+  }
+  // A week belongs to the year of its Thursday.
+  [[nodiscard]] std::chrono::sys_days thursday() const { return monday() + std::chrono::days{3}; }
+  [[nodiscard]] std::chrono::year iso_year() const { return std::chrono::year_month_day{thursday()}.year(); }
+  [[nodiscard]] int64_t iso_week() const {
+    return (thursday() - std::chrono::sys_days{iso_year() / 1 / 1}).count() / 7 + 1;
+  }
+
+  int64_t offset; // local time minus UTC, in microseconds
+  std::chrono::sys_days day;
+  std::chrono::year_month_day date;
+  int64_t clock; // microseconds since midnight
+};
+
+} // namespace pessoa::sql

@@ -1,0 +1,19 @@
+// The numbered rules by which a query computes. A continuous query stores the number under which it began and keeps
+// those rules, because a corrected result would not fit its state or its earlier results. docs/upgrading.md lists them.
+#pragma once
+
+#include <cstdint>
+
+namespace pessoa::sql {
+
+// Each has the corrections of those before it, so test with >=.
+enum class rule_set : uint8_t {
+  // Empty text is NULL only where it is converted, all windows are aligned to UTC, and sums of integers are numeric.
+  first = 1,
+  second = 2,
+  // An interval moves a date on the wall clock, "007" never equals the JSON number 7, and greatest(x, '8') is a number.
+  third = 3,
+  current = third
+};
+
+} // namespace pessoa::sql

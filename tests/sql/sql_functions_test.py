@@ -1,0 +1,260 @@
+"""Formats, padding, JSON's arrows and dates give PostgreSQL's results. PESSOA_FORMATS and PESSOA_SEED choose the generated ones."""
+import json
+import os
+import random
+import re
+import subprocess
+import unittest
+from collections import Counter
+from decimal import Decimal
+
+from connect_servers import Postgres
+from format_cases import number_case, printing_case, reading_case
+from sql_world import SqlWorld, parse
+from statements import quoted
+from tier import is_short_tier, long_test
+from world import BINARY, PATIENCE
+
+COUNT = int(os.environ.get("PESSOA_FORMATS", "6" if is_short_tier else "100"))
+SEED = int(os.environ.get("PESSOA_SEED", "1"))
+ZONES = ["UTC", "Europe/Berlin", "America/St_Johns"]
+FAILED = "fails"
+# Only errors in data count as failures, and so do times outside our years.
+ANSWERS = f"""CREATE FUNCTION answers(expression text, kind text, inputs json) RETURNS json LANGUAGE plpgsql AS $$
+    DECLARE input text; answer text; results text[] = '{{}}';
+    BEGIN
+        FOR input IN SELECT json_array_elements_text(inputs) LOOP
+            BEGIN EXECUTE format('SELECT (%s)::text FROM (SELECT $1::%s AS x) t', expression, kind) INTO answer USING input;
+            EXCEPTION WHEN data_exception OR program_limit_exceeded THEN answer = '{FAILED}'; END;
+            results = array_append(results, answer);
+        END LOOP;
+        RETURN to_json(results);
+    END $$;"""
+DATES = ["2026-5-24", "2026-05-4 6:22", "2026/5/24", "2026.05.24", "2026-5-24T6:2:3.5Z", "2026-5-24 23:30-05", "2026-5-24 6:22 PM",
+         "2026-5-24 12:01 am", "2026-5-24 13:00 PM", "24 May 2026", "may 24, 2026", "24-SEP-2026 10:00:05 +01:30", "2026-Jan-05",
+         "January 5 2026, 1:02:03 UTC", "2026-2-30", "2026-13-1", "2026-5-24 25:00", "2026-5", "5 Mai 2026", "2026-5-24x", None]
+DOCUMENTS = [{"a": {"b": [1, "x", {"c": True}], "n": 1.5}, "s": "é\"\n", "0": "zero", "": 1, "t": '{"b":1}', "z": None},
+             [1, [2, 3], "s", None], {}, [], "text", 7, True, None]
+
+
+class AgainstPostgres(SqlWorld):
+    def setUp(self):
+        super().setUp()
+        self.server = Postgres(self.addCleanup, "fsync=off", "jit=off")
+        self.server.sql("postgres", ANSWERS)
+        self.topics = 0
+
+    def ours(self, topic, number, expression, zone, count):
+        """As `pessoa sql` starts it, in a third of the time."""
+        ended = subprocess.run(["pessoa sql", "--output", "jsonl", "--on-bad-record", "skip", "--time-zone", zone,
+                                f"SELECT n, ({expression})::text AS v FROM {topic} WHERE c = {number}"],
+                               executable=BINARY + "-streams", env=self.env, capture_output=True, timeout=PATIENCE)
+        self.assertEqual(ended.returncode, 0, ended.stderr.decode())
+        found = {row["n"]: row["v"] for row in map(parse, ended.stdout.splitlines())}
+        return [found.get(n, FAILED) for n in range(count)]
+
+    def answers(self, cases):
+        """A case is an expression of x, PostgreSQL's type for x, a zone, and values. Yields both answers for each value."""
+        self.topics += 1
+        topic = f"t{self.topics}"
+        self.stream(topic, [{"c": c, "n": n, "x": x} for c, case in enumerate(cases) for n, x in enumerate(case[3])])
+        script = ""
+        for expression, kind, zone, values in cases:
+            inputs = [json.dumps(each, separators=",:", ensure_ascii=False) for each in values] if kind == "json" else list(values)
+            script += f"SET timezone = '{zone}'; SELECT answers({quoted(expression)}, '{kind}', {quoted(json.dumps(inputs))});\n"
+        for number, (case, theirs) in enumerate(zip(cases, self.server.sql("postgres", script), strict=True)):
+            expression, _, zone, values = case
+            for row in zip(values, self.ours(topic, number, expression, zone, len(values)), json.loads(theirs), strict=True):
+                yield case, *row
+
+    def compare(self, cases):
+        """Returns the share that fails in both."""
+        differences, outcomes = [], Counter()
+        for (expression, _, zone, _), value, ours, theirs in self.answers(cases):
+            outcomes[ours == FAILED] += 1
+            if ours != theirs and not (ours == FAILED and re.search(r" BC$|^\d{5,}-", theirs or "")):
+                differences.append(f"{expression} of {value!r} in {zone}: {ours!r}, PostgreSQL {theirs!r}")
+        print(f"seed {SEED}: {outcomes.total()} values, {outcomes[True]} fail, {len(differences)} differ")
+        self.assertFalse(bool(differences), "\n".join(sorted(differences, key=len)[:15]))
+        return outcomes[True] / outcomes.total()
+
+    def compare_printed_times(self, rng):
+        cases = [printing_case(rng) for _ in range(COUNT)] + [("", ["2026-01-05"]), ("YYYY", [None])]
+        self.assertEqual(self.compare([(f"to_char({rng.choice(['x', 'x', 'date(x)'])}, {quoted(form)})", "timestamptz",
+                                        rng.choice(ZONES), times) for form, times in cases]), 0)
+
+    def compare_read_times(self, rng):
+        shapes = ["to_date(x, {})", "to_char(to_timestamp(x, {}), 'YYYY-MM-DD HH24:MI:SS.US OF ') || CASE WHEN to_timestamp(x, {})"
+                  " < '0001-01-01 00:00Z' THEN ' BC' ELSE '' END"]
+        cases = [reading_case(rng) for _ in range(COUNT)] + [("MM/DD/YYYY HH24:MI", ["12/15/2026 6:22", "3/29/2026 2:30", None])] * 2
+        share = self.compare([(shapes[n % 2].replace("{}", quoted(form)), "text", rng.choice(ZONES), texts)
+                              for n, (form, texts) in enumerate(cases)])
+        self.assertTrue(0.05 < share < 0.6, share)
+
+    def compare_numbers(self, rng):
+        """We fail where PostgreSQL gives another number than the text spells, and may do so for damaged text."""
+        cases = [(f"to_number(x, {quoted(form)})", "text", "UTC", texts) for form, texts in (number_case(rng) for _ in range(COUNT))]
+        differences, outcomes = [], Counter()
+        for (expression, _, _, spelt), text, ours, theirs in self.answers(cases):
+            outcomes["equal" if ours == theirs != FAILED else "both fail" if ours == theirs else "we fail"] += 1
+            # It can lose a zero at either end, and be right by luck.
+            is_exact = theirs != FAILED and Decimal(theirs) == spelt[text] and not re.search(r"^\D*0|0\D*$", text)
+            is_wrong = ours != FAILED and spelt[text] is not None and abs(Decimal(ours) - spelt[text]) >= 1
+            if is_wrong or (ours != theirs and (ours != FAILED or is_exact)):
+                differences.append(f"{expression} of {text!r}: {ours!r}, PostgreSQL {theirs!r}")
+        print(f"seed {SEED}: {dict(outcomes)}")
+        self.assertFalse(bool(differences), "\n".join(sorted(differences, key=len)[:15]))
+        self.assertGreater(outcomes["equal"], outcomes.total() / 4)
+
+    def compare_texts(self, _):
+        texts = ["", "7", "Évora", "東京🙂", "a longer text", None]
+        self.compare([("concat(lpad(x, 5), '|', rpad(x, 7, 'é🙂.'), lpad(x, 2, '0'), lpad(x, -1), rpad(x, 9, ''), lpad(x, 3, NULL),"
+                       " rpad(x, NULL), 1.50, NULL, x = '7', date '2026-01-05', x)", "text", "UTC", texts),
+                      ("lpad(x, 4, x)", "text", "UTC", texts), ("length(lpad('a', x, 'bc'))", "int", "UTC", [0, 1, 10**6, 10**9, None])])
+
+    def compare_arrows(self, _):
+        paths = ["->>'s'", "->'a'->'b'->>1", "->'a'->'b'->-1->>'c'", "->>'a'", "->>0", "->>'0'", "->1->>-2", "->>-5", "->>''", "->>'z'",
+                 "->'t'->>'b'", "->'a'->>'n'", "->>NULL::text", "->>('s' || '')", "->>3", "->>2000000000"]
+        self.compare([("concat(" + ", '|', ".join(f"coalesce(x{path}, 'NULL')" for path in paths) + ")", "json", "UTC", DOCUMENTS),
+                      ("x::json->'a'->>0", "text", "UTC", ['{"a": [5]}', '{"a": 1, "a": ["b"]}', '"a"', "{", "a", None])])
+
+    def compare_dates(self, _):
+        days = ["2026-03-28", "2026-03-29", "2026-10-25", "2026-10-26", None]
+        sums = ["x::date + interval '23:59:59'", "interval '24 hours' + x::date", "x::date - interval '1 day 22 hours'",
+                "x::date + interval '1 hour' + interval '8 hours'", "x::date + interval '2:30'"]
+        self.compare([("x::text::date", "text", "Asia/Tokyo", [*DATES, "20260105", "20261305"]),
+                      ("extract(epoch from x::timestamptz)", "text", "Asia/Tokyo", DATES),
+                      ("concat(date(x), ' ', extract(isoyear from x))", "timestamptz", "Asia/Tokyo",
+                       ["2027-01-01 20:00Z", "2027-01-03 20:00Z"]),
+                      ("concat(" + ", ' ', ".join(f"extract(epoch from ({each})::timestamptz), extract(hour from {each}),"
+                                                  f" to_char({each}, ' DD HH24:MI '), ({each}) - x::date" for each in sums) + ")",
+                       "text", "Europe/Berlin", days)])
+
+    def test_functions(self):
+        for compare in (self.compare_printed_times, self.compare_read_times, self.compare_numbers, self.compare_texts,
+                        self.compare_arrows, self.compare_dates):
+            with self.subTest(compare.__name__):
+                compare(random.Random(SEED))
+
+
+class Functions(SqlWorld):
+    def test_the_advice_for_another_format_reads_it(self):
+        self.stream("t", [{"us": "12/15/2026 6:22", "de": "15.12.2026", "either": "5/6/26", "total": "4.196,00"}])
+        for field, kind, expected in (("us", "timestamptz", ["2026-12-15T06:22:00Z"]), ("de", "date", ["2026-12-15"]),
+                                      ("either", "date", ["2026-06-05", "2026-05-06"])):
+            said = self.fails(1, "if only a few records are bad", "sql", f"SELECT {field}::{kind} FROM t").err.decode()
+            calls = ", ".join(re.findall(r"to_\w+\(x, '.*?'\)", said)).replace("(x", f"({field}")
+            self.assertEqual(self.column(f"SELECT {calls} FROM t"), expected)
+        said = self.fails(1, "total: '4.196,00' does not fit", "sql", "SELECT to_number(total, '9G999D99') FROM t").err.decode()
+        call = re.search(r"replace\(.*\)", said)[0].replace("(x", "(total")
+        self.assertEqual(self.column(f"SELECT to_number({call}, '9999D99') FROM t"), [4196])
+
+    @long_test
+    def test_what_is_not_supported_is_named(self):
+        self.stream("t")
+        for call, said in (
+                *((f"to_char(at, 'YYYY {each}')", f"the pattern {each} is not") for each in ("TZ", "J", "RM", "CC", "BC", "Y,YYY", "TM")),
+                *((f"to_date(at, 'YYYY {each}')", f"the pattern {each} is not") for each in ("IW", "Q", "D", "OF", "SSSS", "ww")),
+                *((f"to_number(n, '999{each}')", f"the pattern {each} is not") for each in ("V", "EEEE", "RN", "th")),
+                ("to_char(at, 'DDSP')", "SP"), ("to_char(at, '%Y-%m')", "strftime"), ("to_date(at, 'MM-DD')", "no year"),
+                ("to_timestamp(at, 'YYYY-MM-DDTHH24:MI')", '"T"'), ("to_date(at, 'YYYY MM DDD')", "DDD"), ("to_date(at, f)", "constant"),
+                ("to_date(at)", "a format"), ("to_number(n, '9.9.9')", "two decimal"), ("to_number(n, 'S9MI')", "second sign"),
+                ("to_char(n, 'FM999D00')", "not a number"), ("to_char(1.5, '9.9')", "lpad"), ("to_char(interval '1 h', 'MI')", "interval"),
+                ("to_date('2026-02-30', 'YYYY-MM-DD')", "no day 30"), ("lpad('x', 1000000000)", "16 MiB"), ("n::jsonb", "->>"),
+                ("concat(" + "lpad('', 16000000), " * 20 + "n)", "constants have more"), ("_offset->>'a'", "no members"),
+                ("date '2026-01-05' - at", "a field beside a date"), ("to_char(at, 'DD'), median(n)", "strftime for to_char")):
+            with self.subTest(call):
+                self.fails(2, said, "sql", f"SELECT {call} FROM t")
+
+    def test_current_date_is_that_of_the_zone_and_only_in_a_query_that_ends(self):
+        self.stream("t", [{"day": "24.12.2026"}])
+        for zone in "+14:00", "-12:00":
+            [row] = self.select("SELECT current_date, now()::text", f"--time-zone={zone}")
+            self.assertEqual(row["current_date"], row["now"][:10])
+        self.fails(2, r"no current_date(?s:.*)date\(_time\)", "sql", "INSERT INTO out SELECT current_date FROM t")
+        self.insert("INSERT INTO out SELECT date(_time) > '2020-01-01' AS recent, to_date(day, 'DD.MM.YYYY') AS day FROM t")
+        self.assertEqual(self.await_written("out", 1)[0][1], {"recent": True, "day": "2026-12-24"})
+
+    def test_empty_cells_are_null_and_arrows_check_names(self):
+        self.stream("t", [{"day": "", "user1": {"name": "Ana", "n": 2, "note": ""}, "cell": '{"a": [1]}'}])
+        ended = self.ok("sql", "--output", "jsonl", "SELECT to_date(day, 'YYYY') AS a, to_number(day, '9') AS b, user1->'n' AS c,"
+                        " cell->'a'->>0 AS d, _value->'user1'->>'name' AS e, user1->>'note' AS f FROM t WHERE user1->'n' > 1")
+        self.assertEqual((list(parse(ended.out).values()), b"warning" in ended.err), ([None, None, 2, "1", "Ana", ""], False))
+        self.fails(1, "but some have user1.name", "sql", "SELECT user1->>'nmae' FROM t")
+        self.assertEqual(self.column("SELECT count(*) FROM t WHERE user1->>'nmae' IS NULL"), [1])
+        self.assertIn(b"a record's own value is _value", self.ok("sql", "SELECT value->>'day' FROM t").err)
+
+
+class Rules(SqlWorld):
+    def test_codes_are_equal_alike_in_filters_groups_and_joins(self):
+        loads = {"plain": [], "numbers": ["--numbers"]}
+        for name, flags in loads.items():
+            self.table(name)
+            self.ok("produce", name, "-f", "csv", "--key-field", "id", *flags, stdin=b"id,code,one\na,007,x\nb,7,x\nc,7,x\nd,+7,x\ne,8,x\n")
+        for name in loads:
+            ended = self.ok("sql", "--output", "csv", f"SELECT count(*) FILTER (WHERE code = '007'), count(*) FILTER (WHERE code IN ('7')),"
+                            f" count(nullif(code, '+7')) FROM {name}")
+            self.assertEqual((ended.out.split()[1], b"warning" in ended.err), (b"1,2,4", False))
+            self.assertEqual(self.column(f"SELECT count(*) FROM {name} GROUP BY code ORDER BY 1"), [1, 1, 1, 2])
+            for join in "ON a.code = b.code", "ON a.one = b.one WHERE a.code = b.code":
+                self.assertEqual(self.column(f"SELECT count(*) FROM plain a JOIN {name} b {join}"), [7])
+
+    @long_test
+    def test_a_constant_that_converts_or_misses_codes_draws_a_warning_whose_remedies_work(self):
+        self.stream("t", [{"code": "007", "month": "01", "n": 7}, {"code": 7, "month": "01", "n": 8}])
+        for condition, count, warning in (("code = 7", 2, "'007' and '7', which both equal the number 7"), ("code = '7'", 1, None),
+                                          ("code::numeric = 7", 2, None), ("month = 1", 2, None),
+                                          ("n = '007'", 0, "without quotes"), ("n = 007", 1, None)):
+            ended = self.ok("sql", "--output", "csv", "SELECT count(*) FROM t WHERE " + condition)
+            self.assertEqual(int(ended.out.split()[1]), count, condition)
+            self.assertRegex(ended.err.decode(), warning or r"\A(?s:(?!warning).)*\Z")
+
+    def record_rules(self, topic, suffix):
+        stages = {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1" + suffix}
+        self.table(f"sql-{topic}.topology", [("#stages", stages)])
+
+    def test_a_running_query_keeps_its_rules_and_a_new_one_has_the_next(self):
+        """PESSOA_OLD_BIN begins it with a release that has the second rules. Otherwise its record of the stages stands in."""
+        record = {"day": "2026-03-29", "n": 7}
+        self.stream("t", [record])
+        if "PESSOA_OLD_BIN" not in os.environ:
+            self.record_rules("old", "; rules 2")
+        for topic, first, expected, suffix in (("old", os.environ.get("PESSOA_OLD_BIN", BINARY), [10, True, "8"], "; rules 2"),
+                                               ("new", BINARY, [9, False, 8], "; rules 3; rules 2")):
+            for program in first, BINARY:
+                self.produce("t", [record])
+                worker = self.spawn([program, "sql", "--time-zone", "Europe/Berlin", f"INSERT INTO {topic} SELECT extract(hour from"
+                                     " day::date + interval '9 hours') AS h, n = '007' AS same, greatest(n, '8') AS g FROM t"])
+                results = self.await_written(topic, len(self.written("t")))
+                self.assertEqual(worker.stop(), 0)
+            self.assertEqual([list(value.values()) for _, value in results], [expected] * len(results))
+            self.assertEqual("keeps its rules" in worker.log(), topic == "old")
+            self.assertRegex(dict(self.written(f"sql-{topic}.topology"))["#stages"]["statement"], rf"^\d+{suffix}$")
+        self.record_rules("later", "; rules 200; rules 2")
+        self.fails(1, "a later release", "sql", "INSERT INTO later SELECT n FROM t")
+
+    def test_a_query_that_ends_fails_where_text_has_compared_wrongly(self):
+        self.stream("t", [{"day": "2026-01-05", "span": "10 days", "t": "09:30:00"}, {"day": "n/a", "span": "2 days", "t": "10:00:00"}])
+        for statement, remedy in (("count(*) FROM t WHERE day = '2026/01/05'", "write one like it"), ("max(span) FROM t", "::interval"),
+                                  ("count(*) FROM t WHERE t <= '10:00'", "::interval")):
+            ended = self.fails(1, "try: .*" + remedy, "sql", "--on-bad-record", "skip", "SELECT " + statement)
+            self.assertEqual((ended.out, b"warning" in ended.err), (b"", False))
+        self.assertEqual(self.column("SELECT count(*) FILTER (WHERE day::text = '2026/01/05'), max(span::interval),"
+                                     " count(*) FILTER (WHERE t::interval <= '10:00') FROM t"), [0, "10 days", 2])
+
+    @long_test
+    def test_a_doubt_that_a_correct_statement_can_raise_stays_a_warning(self):
+        self.table("t", [("1", {"day": "2026-01-05", "note": "2 days", "t": "09:30:00"}),
+                         ("2", {"day": "2026/01/05", "note": "soon", "t": "17:15:00"})])
+        for statement in ("max(note) FROM t", "count(*) FROM t WHERE day = '2026/01/05'", "count(*) FROM t WHERE day = '5'",
+                          "count(*) FROM t WHERE t < '12:00'"):
+            self.assertIn(b"has the text", self.ok("sql", "SELECT " + statement).err)
+        self.assertNotIn(b"warning", self.ok("sql", "SELECT nullif(day, '0000-00-00') FROM t").err)
+        self.fails(1, "is a time", "sql", "SELECT note FROM t WHERE day = '5.1.2026'")
+        worker = self.insert("INSERT INTO out SELECT note FROM t WHERE day <> '5.1.2026'")
+        self.await_written("out", 2)
+        self.await_log(worker, "is a time, and '5.1.2026' is not")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
