@@ -159,7 +159,7 @@ class SchemaCommand(RegistryWorld):
             self.assertNotRegex(shown, b"[\x1b\x9b]")
 
     def test_completion_knows_the_verbs(self):
-        self.assertIn(b'"schema") commands="add check list show delete compatibility mode require import trust"',
+        self.assertIn(b'"schema") commands="add check list show delete compatibility mode scales require import trust"',
                       self.ok("completion", "bash").out)
 
 
