@@ -9,8 +9,7 @@ from manual_test import ROOT, mistakes_of_command, offered
 from tier import is_short_tier
 from world import BINARY, World
 
-SOURCE_FOLDERS = ["actors", "backup", "client", "connect", "kafka", "mirror", "node", "persistence", "protocol", "python", "query",
-                  "schema", "sql", "streams", "testkit", "tools"]
+SOURCE_FOLDERS = ["actors", "api", "client", "kafka", "node", "persistence", "protocol", "python", "schema", "services", "testkit", "tools"]
 # Comments and characters are matched so that their quotes open no string. Adjacent literals are one text.
 CPP_TOKEN = re.compile(r"""//[^\n]*|'(?:\\.|[^\\'\n])'|((?:"(?:\\.|[^"\\\n])*"\s*)+)""")
 # At the start of a text or a line, in quotes, or after a colon; or anywhere before a subcommand.
@@ -43,6 +42,7 @@ class Commands(World):
     maxDiff = 20_000
 
     def test_every_command_in_a_text_of_the_sources_exists(self):
+        self.assertEqual([folder for folder in SOURCE_FOLDERS if not (ROOT / folder).is_dir()], [])
         paths = [path for folder in SOURCE_FOLDERS for path in (ROOT / folder).rglob("*") if path.suffix in (".cpp", ".hpp", ".py", ".js")]
         named = [(path, words) for path in paths for text in texts_of(path) for words in commands_in(text)]
         self.assertGreater(len(named), 150)
