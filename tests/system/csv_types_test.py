@@ -121,6 +121,11 @@ class DatesAndAmounts(Loads):
             self.assertRegex(ended.err.decode(), "No flag can convert.*" + cause)
             self.assertEqual(printed_flags(ended), {})
 
+    def test_the_advice_says_what_its_flags_may_change_wrongly(self):
+        said = self.load(b'id,code,x,born\n1,NA,"$1,234.00",3/14/65\n3,US,NA,\n')[0].err.decode()
+        self.assertRegex(said, "(?s)-Z NA.*1970 to 2069.*erases 'NA' in column 'code';")
+        self.assertNotRegex(self.load(one_column(["3/14/1965", "NA"]))[0].err.decode(), "erases|2069")
+
     def test_a_cell_that_does_not_fit_is_refused_and_never_misread(self):
         date, number = "--date-column", ("--number-column", "x")
         for cells, flags, pattern in (
@@ -198,6 +203,13 @@ class Headers(Loads):
         self.refuses("line 3: .*--totals skip.*--totals keep", table, *mark)
         self.refuses("row of totals", table, "--totals", "refuse")
         self.assertEqual([len(self.cells(table, *mark, "--totals", choice)) for choice in ("skip", "keep")], [1, 2])
+
+    def test_a_row_of_totals_without_an_empty_cell_is_skipped_or_pointed_out(self):
+        table = b'shop,n,x\nA,1,"$1,234.00"\nB,2,$5.00\nTotal,3,"$1,239.00"\n'
+        flags = ("--number-column", "x", "--decimal-mark", "point", "--currency", "$")
+        self.assertEqual(self.cells(table, *flags, "--totals", "skip"), [("1234.00",), ("5.00",)])
+        ended, rows = self.load(table, *flags)
+        self.assertEqual((len(rows), b"line 4 looks like a row of totals" in ended.err), (3, True))
 
     def test_flags_find_a_column_in_another_case_unless_two_fit(self):
         ended = self.ok("produce", "t", "-f", "csv", "--report", "%k %v", "--key-field", "id", "--number-column", "größe",

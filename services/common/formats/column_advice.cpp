@@ -50,7 +50,7 @@ public:
 
   [[nodiscard]] const std::string& marks() const { return marks_; }
 
-  [[nodiscard]] std::optional<std::string> warning() const {
+  [[nodiscard]] std::optional<std::string> warning(const columns_by_text& with_null_words) const {
     if (columns_.empty()) return std::nullopt;
     std::vector<std::string> names;
     std::vector<std::string_view> orders;
@@ -82,10 +82,29 @@ public:
         if (!conditions.empty()) out += "\n  if " + join(conditions, " and ") + ":";
         out += "\n    " + flags_for(order, mark);
       }
-    return out;
+    if (std::ranges::any_of(columns_,
+                            [](const surveyed_column& each) { return each.form.has_short_years(); }))
+      out +=
+          fmt::format("\n  {}; for other years, save the table with all four digits", sql::short_years_note);
+    return out + describe_erased_text(with_null_words);
   }
 
 private:
+  // -Z applies to all columns.
+  [[nodiscard]] std::string describe_erased_text(const columns_by_text& with_null_words) const {
+    const auto found =
+        null_text_ != given_.null_text ? with_null_words.find(*null_text_) : with_null_words.end();
+    if (found == with_null_words.end()) return {};
+    std::vector<std::string> others;
+    for (const auto& name : found->second)
+      if (std::ranges::count(columns_, name, &surveyed_column::name) == 0) others.push_back(quote_cell(name));
+    if (others.empty()) return {};
+    return fmt::format(
+        "\n  -Z also erases {} in {} {}; if it is a value there, leave out -Z, and empty the cells that "
+        "lack a date or an amount",
+        quote_cell(*null_text_), others.size() == 1 ? "column" : "columns", join(others, ", "));
+  }
+
   static std::string_view mark_name(char mark) { return mark == '.' ? "point" : "comma"; }
 
   [[nodiscard]] std::string flags_for(std::string_view order, char mark) const {
@@ -117,7 +136,8 @@ private:
 
 } // namespace
 
-std::vector<std::string> advise_on_columns(std::vector<surveyed_column> columns, char delimiter,
+std::vector<std::string> advise_on_columns(std::vector<surveyed_column> columns,
+                                           const columns_by_text& with_null_words, char delimiter,
                                            const input_options& given) {
   // The other columns tell whether the point of 1.234 may separate thousands.
   std::ranges::stable_sort(columns, {}, has_plain_numbers);
@@ -132,7 +152,7 @@ std::vector<std::string> advise_on_columns(std::vector<surveyed_column> columns,
                       "them, because {}; correct the table",
                       name_with_example(column), has_amounts(column) ? "amounts" : "dates", obstacle));
   }
-  if (auto warning = advice.warning()) out.push_back(std::move(*warning));
+  if (auto warning = advice.warning(with_null_words)) out.push_back(std::move(*warning));
   return out;
 }
 

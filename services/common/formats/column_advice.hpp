@@ -4,6 +4,8 @@
 #include "services/common/formats/input_format.hpp"
 #include "services/sql/text/form_survey.hpp"
 
+#include <map>
+
 namespace pessoa::cli {
 
 struct surveyed_column {
@@ -11,8 +13,12 @@ struct surveyed_column {
   sql::local_form form;
 };
 
+// The names of the columns that have a cell with that text.
+using columns_by_text = std::map<std::string, std::vector<std::string>>;
+
 // The warnings about these columns. Where their values can be read in several ways, there is a line of flags for each.
-std::vector<std::string> advise_on_columns(std::vector<surveyed_column> columns, char delimiter,
+std::vector<std::string> advise_on_columns(std::vector<surveyed_column> columns,
+                                           const columns_by_text& with_null_words, char delimiter,
                                            const input_options& given);
 
 } // namespace pessoa::cli

@@ -52,8 +52,8 @@ bool is_padded(const csv_row& header) {
   return width > 1;
 }
 
-// A label such as "Total" in the first cell, beside empty cells.
-bool looks_like_totals(const csv_row& row, size_t columns) {
+// A label such as "Total" in the first cell.
+bool looks_like_totals(const csv_row& row) {
   constexpr std::string_view labels[] = {"total", "totals", "subtotal", "grand total",
                                          "sum",   "summe",  "gesamt"};
   auto label = trim_blanks(row.cells[0].text);
@@ -61,10 +61,12 @@ bool looks_like_totals(const csv_row& row, size_t columns) {
   auto is_label = [&](std::string_view known) {
     return known.size() == label.size() && ::strncasecmp(known.data(), label.data(), known.size()) == 0;
   };
-  auto cells = std::span{row.cells}.first(std::min(columns, row.cells.size()));
-  return std::any_of(std::begin(labels), std::end(labels), is_label)
-         && (cells.size() < columns
-             || std::any_of(cells.begin(), cells.end(), [](auto& cell) { return cell.blank(); }));
+  return std::any_of(std::begin(labels), std::end(labels), is_label);
+}
+
+bool has_empty_cells(const csv_row& row, size_t columns) {
+  return row.cells.size() < columns
+         || std::ranges::any_of(std::span{row.cells}.first(columns), [](auto& cell) { return cell.blank(); });
 }
 
 // An empty first cell, and a few characters without digits in the others: ",kg,$".
@@ -231,9 +233,10 @@ result<void> csv_table::check_cell_count(const csv_row& row) const {
 }
 
 result<bool> csv_table::skips_totals(const csv_row& row) {
-  is_in_totals_ = looks_like_totals(row, names_.size());
+  is_in_totals_ = looks_like_totals(row);
   if (!is_in_totals_) return false;
-  if (refuses_totals(options_))
+  // A full row may be data, as that of a firm named Total is, so only the flag refuses it.
+  if (refuses_totals(options_) && (options_.totals || has_empty_cells(row, names_.size())))
     return csv_error(
         row.line,
         "this looks like a row of totals; give --totals skip to leave such rows out, or --totals keep");
@@ -263,8 +266,11 @@ void csv_table::warn_of_columns() {
   if (options_.is_typed_later) return;
   std::vector<std::string> with_gaps;
   std::vector<surveyed_column> surveyed;
+  columns_by_text with_null_words;
   for (size_t i = 0; i < columns_.size(); ++i) {
     auto& column = columns_[i];
+    for (const auto& word : column.null_words)
+      with_null_words[word].push_back(names_[i]);
     if (auto form = column.survey.form())
       surveyed.push_back({names_[i], std::move(*form)});
     else if (column.has_empty_text && column.survey.has_words() && !options_.null_text
@@ -276,7 +282,7 @@ void csv_table::warn_of_columns() {
         fmt::format("the empty cells in {} are stored as empty text, which coalesce and IS NULL "
                     "do not find; {}",
                     list_columns(with_gaps), remedy_text(remedy_code::store_gaps_as_null, options_.wording)));
-  auto advice = advise_on_columns(std::move(surveyed), layout_.delimiter, options_);
+  auto advice = advise_on_columns(std::move(surveyed), with_null_words, layout_.delimiter, options_);
   for (const auto& each : advice)
     if (std::ranges::count(advice_, each) == 0) warnings_.push_back(each);
   advice_ = std::move(advice);
@@ -321,6 +327,9 @@ result<void> csv_table::append_cell(std::string& out, size_t column, std::string
     append_json_string(out, text);
   types.has_empty_text = types.has_empty_text || (text.empty() && !is_in_totals_);
   survey_unless_converted(is_number);
+  constexpr size_t null_words_max = 64;
+  if (sql::is_null_word(text) && types.null_words.size() < null_words_max && !types.null_words.contains(text))
+    types.null_words.emplace(text);
   const bool is_new_type = !std::exchange(is_number ? types.has_numbers : types.has_strings, true);
   if (is_new_type && types.has_numbers && types.has_strings)
     warnings_.push_back(fmt::format("line {}: column {} has numbers and strings, as {} is stored as a {}; {}",

@@ -37,6 +37,7 @@ private:
     bool has_digits = false, has_words = false,
          has_gaps = false; // among the strings: numbers, other text, empty cells
     bool has_empty_text = false, has_warned_of_gaps = false;
+    std::set<std::string, std::less<>> null_words; // its cells such as NA, which -Z would erase
   };
 
   [[nodiscard]] result<size_t> column_for(const std::string& wanted, const std::string& purpose,

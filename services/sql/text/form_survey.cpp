@@ -86,6 +86,18 @@ std::string_view without_spaces(std::string_view text) {
 
 } // namespace
 
+bool local_form::has_short_years() const {
+  return std::ranges::any_of(
+      date_readings, [](const date_reading& each) { return each.format.find("YYYY") == std::string::npos; });
+}
+
+bool is_null_word(std::string_view text) {
+  constexpr size_t null_word_bytes_max = 4;
+  const auto word = without_spaces(text);
+  return !word.empty() && word.size() <= null_word_bytes_max && !is_survey_digit(word.back())
+         && std::ranges::count(null_words, lower_case(word)) > 0;
+}
+
 void form_survey::variation::add(std::string_view text) {
   if (first.empty()) first = text;
   in_shape = in_shape || text.size() != first.size();
@@ -207,9 +219,7 @@ std::optional<local_form::kind> form_survey::local_kind() const {
 
 std::optional<local_form> form_survey::form() const {
   if (is_ordinary_ || !kind_) return std::nullopt;
-  const bool lacks_only_values = std::ranges::all_of(placeholders_, [](const std::string& each) {
-    return std::ranges::count(null_words, lower_case(without_spaces(each))) > 0;
-  });
+  const bool lacks_only_values = std::ranges::all_of(placeholders_, is_null_word);
   local_form out{*kind_,
                  is_certain_ && lacks_only_values ? local_form::likelihood::certain
                                                   : local_form::likelihood::likely,

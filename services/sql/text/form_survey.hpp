@@ -38,7 +38,15 @@ struct local_form {
   std::string currency = {};
   std::vector<std::string> placeholders = {}; // values without digits, such as n/a
   bool has_other_words = false;               // a placeholder is not among the usual ones for a missing value
+
+  // A reading has YY.
+  [[nodiscard]] bool has_short_years() const;
 };
+
+inline constexpr std::string_view short_years_note = "YY reads the years 1970 to 2069, so 65 is 2065";
+
+// One of the usual marks for a missing value, such as n/a.
+bool is_null_word(std::string_view text);
 
 class form_survey {
 public:
