@@ -1,5 +1,6 @@
 """Continuous queries over tables: bad rows, withdrawn results, limits, changed statements and topics, notices and previews."""
 import json
+import re
 import signal
 import unittest
 
@@ -116,6 +117,41 @@ class Faults(TableWorld):
         self.fails(4, "sql-out.rows.changelog", "topic", "describe", "sql-out.rows.changelog")
         self.run_copy(COPY.format("SE") + " OR n = 1", a=1, b=2)
         self.assertEqual(len(self.written("out")), 4 + 3)
+
+    def expire(self, topic):
+        self.ok("topic", "alter", topic, "-c", "cleanup.policy=delete", "-c", "retention.ms=1")
+        self.wait(lambda: self.ok("consume", topic, "-o", "start", "-e").out.decode())
+        self.ok("topic", "alter", topic, "-c", "retention.ms=7d")
+
+    @long_test
+    def test_a_changed_query_keeps_the_results_of_rows_that_retention_has_deleted(self):
+        copy = COPY.replace("FROM t", "FROM latest(t)")
+        self.ok("topic", "create", "t", "-p", "1")
+        self.put("t", [("a", {"n": 1, "land": "PT"})])
+        self.run_copy(copy.format("PT"), a=1)
+        self.expire("t")
+        self.put("t", [("b", {"n": 2, "land": "PT"}), ("c", {"n": 3, "land": "SE"})])
+        self.run_copy(copy.format("PT"), a=1, b=2)
+        self.put("t", [("d", {"n": 4, "land": "SE"})])
+        said = self.run_copy(copy.format("SE"), a=1, b=2, d=4)
+        self.ok(*re.search("applies only to later records.* pessoa (group seek .*)", said)[1].split())
+        self.run_copy(copy.format("SE"), a=1, c=3, d=4)
+
+    @long_test
+    def test_stored_rows_that_their_topic_has_lost_keep_their_results(self):
+        self.start_copy()
+        self.expire("t")
+        self.ok("topic", "alter", "t", "-c", "cleanup.policy=compact")
+        self.put("t", [("d", {"n": 4, "land": "SE"})])
+        self.assertIn("applies only to later records", self.run_copy(COPY.format("SE"), a=1, c=3, d=4))
+        self.assertNotIn(None, [value for key, value in self.written("out") if key in "ac"])
+
+    @long_test
+    def test_a_seek_skips_no_row_of_a_table(self):
+        self.start_copy()
+        self.put("t", [("d", {"n": 4, "land": "PT"})])
+        self.ok("group", "seek", "sql-out", "--to", "end")
+        self.run_copy(COPY.format("PT"), a=1, c=3, d=4)
 
     @long_test
     def test_rows_that_are_too_large_to_store_follow_a_changed_statement(self):

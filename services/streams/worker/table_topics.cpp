@@ -20,18 +20,23 @@ routine<void> check_table_support(cluster_access& cluster) {
                         "upgrade all nodes; 'pessoa cluster info' shows their versions");
 }
 
-void warn_of_retention(const client::topic_info& table, const settings& options) {
+bool has_retention(const client::topic_info& table) {
   topic_config config;
   for (const auto* key : {"cleanup.policy", "retention.ms", "retention.bytes"})
     if (const auto given = table.config.find(key); given != table.config.end())
       static_cast<void>(config.set(given->first, given->second)); // the node has checked it
   const bool removes =
       config.cleanup == cleanup_policy::remove || config.cleanup == cleanup_policy::compact_and_remove;
-  if (removes && (config.retention_ms >= 0 || config.retention_bytes >= 0))
-    options.log(joined("warning: retention deletes old rows of topic ", table.name,
-                       " without a tombstone, so the results may keep rows that it no longer has; to keep "
-                       "the rows: pessoa topic alter ",
-                       table.name, " -c cleanup.policy=compact"));
+  return removes && (config.retention_ms >= 0 || config.retention_bytes >= 0);
+}
+
+void warn_of_retention(const client::topic_info& table, const settings& options) {
+  if (has_retention(table))
+    options.log(joined(
+        "warning: retention deletes old rows of topic ", table.name,
+        " without a tombstone, so the results may keep rows that it no longer has, and lose them when it is "
+        "read again, as after a change of the statement; to keep the rows: pessoa topic alter ",
+        table.name, " -c cleanup.policy=compact"));
 }
 
 routine<client::known_topic> grow_changelog(cluster_access& cluster, const stage& of, int32_t partitions,

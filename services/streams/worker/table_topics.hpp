@@ -13,7 +13,9 @@ namespace pessoa::streams {
 // Error: unsupported_version, below the feature level at which leaders report missed deletions.
 routine<void> check_table_support(cluster_access& cluster);
 
-// Warns if retention can delete rows of the table.
+// Whether retention can delete rows of the table.
+bool has_retention(const client::topic_info& table);
+// Warns if so.
 void warn_of_retention(const client::topic_info& table, const settings& options);
 
 // Gives the changelog of a stage's rows at least this many partitions, after its input has gained some. The arguments

@@ -9,6 +9,7 @@
 #include "services/query/topology.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/worker/start_failure.hpp"
+#include "services/streams/worker/table_topics.hpp"
 #include "tools/cli/sql/earlier_results.hpp"
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_setup.hpp"
@@ -54,15 +55,38 @@ void warn_of_compacted_target(const client::cluster& cluster, const std::string&
           "the keys of their input records");
 }
 
+// Whether the topic has lost records without a tombstone, or is going to.
+client::result<bool> loses_rows(const client::cluster& cluster, const std::string& topic) {
+  PESSOA_TRY(const auto info, cluster.topic(topic));
+  if (streams::has_retention(info)) return true;
+  std::vector<client::topic_partition> partitions;
+  for (const auto& each : info.partitions)
+    partitions.push_back({topic, each.index});
+  PESSOA_TRY(const auto asker, create_lone_consumer(cluster, {}));
+  PESSOA_TRY(const auto ranges, asker.offsets_of(partitions));
+  return std::ranges::any_of(ranges, [](const auto& each) { return each.start > 0; });
+}
+
 // Whether an INSERT stores the rows of its first table. Released queries must go on before feature level 4. The worker
 // refuses aggregates there itself.
 client::result<bool> stores_rows(const client::cluster& cluster, const sql::plan& plan,
-                                 const continuous_options& options, console& term) {
+                                 const continuous_options& options, const std::string& application,
+                                 console& term) {
   if (!plan.sources.front().is_table) return false;
   if (plan.grouping) return true;
   const bool joins = plan.sources.size() > 1;
   // A query over one table that began without stored rows goes on without them, until its statement changes.
   if (!joins && !options.is_new && !options.has_rows && !options.has_changed) return false;
+  // A reread would delete the results of the lost rows, which may be their only copy.
+  const auto& table = plan.sources.front().topic;
+  PESSOA_TRY(const bool keeps_results, joins ? client::result<bool>{false} : loses_rows(cluster, table));
+  if (keeps_results && options.has_changed)
+    term.warn(
+        "the changed statement applies only to later records, because topic " + table
+        + " loses old rows, whose results must stay; to apply it to the rows that are left, stop the query "
+          "and run: pessoa group seek "
+        + application + " --to start");
+  if (keeps_results) return false;
   PESSOA_TRY(const bool is_allowed, client::has_feature_level_4(cluster));
   if (!is_allowed && joins)
     term.warn(
@@ -89,8 +113,9 @@ public:
   client::result<void> run(const std::optional<std::string>& target) {
     if (const auto checked = target ? check_names() : client::result<void>{}; !checked)
       return report_failed_start(cluster_, target, options_, checked.error());
-    const auto revises = target ? stores_rows(cluster_, plan_, options_, term_)
-                                : client::result<bool>{plan_.revises_results()};
+    const auto revises =
+        target ? stores_rows(cluster_, plan_, options_, application_of(options_, *target), term_)
+               : client::result<bool>{plan_.revises_results()};
     if (!revises) return report_failed_start(cluster_, target, options_, revises.error());
     if (const auto loaded = load_tables(*revises); !loaded)
       return report_failed_start(cluster_, target, options_, loaded.error());
