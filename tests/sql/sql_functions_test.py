@@ -242,6 +242,21 @@ class Rules(SqlWorld):
         self.assertEqual(self.column("SELECT count(*) FILTER (WHERE day::text = '2026/01/05'), max(span::interval),"
                                      " count(*) FILTER (WHERE t::interval <= '10:00') FROM t"), [0, "10 days", 2])
 
+    def test_a_bound_fails_only_with_an_operator_for_which_its_text_is_wrong(self):
+        self.stream("t", [{"t": t, "span": span, "day": "2026-01-05"}
+                          for t, span in (("09:30:00", "1 day"), ("10:00:00", "2 days"), ("11:00:00", "3 days"))])
+        conditions = {"t >= '10:00'": 2, "t < '10:00'": 1, "'10:00' <= t": 2, "t BETWEEN '10:00' AND '11:30'": 2, "span > '2 days'": 1,
+                      "day <> '0'": 3}
+        self.assertEqual(self.column("SELECT " + ", ".join(f"count(*) FILTER (WHERE {each})" for each in conditions) + " FROM t"),
+                         list(conditions.values()))
+        for condition in "'10:00' < t", "t BETWEEN '09:00' AND '10:00'", "span < '10 days'":
+            self.fails(1, "::interval", "sql", "SELECT t FROM t WHERE " + condition)
+
+    def test_least_and_greatest_keep_the_text_of_codes(self):
+        self.stream("t", [{"zip": "01234", "n": 7}, {"zip": "00501", "n": 9}])
+        self.assertEqual(self.column("SELECT least(zip, '99999'), greatest(zip, '1000'), greatest(n, '8') FROM t"),
+                         ["01234", "01234", 8, "00501", "1000", 9])
+
     @long_test
     def test_a_doubt_that_a_correct_statement_can_raise_stays_a_warning(self):
         self.table("t", [("1", {"day": "2026-01-05", "note": "2 days", "t": "09:30:00"}),

@@ -149,6 +149,25 @@ class Ordering(SqlWorld):
                                (["9-Sep-26", "15-Dec-26"], ["2026-12-15"]),
                                (["May 9, 2026 9:05 AM", "May 9, 2026 1:05 PM"], ["2026-05-09T13:05:00Z"]))
 
+    def test_a_conversion_is_named_only_if_it_reads_each_shape(self):
+        self.check_conversions((["Mon, 05 Jan 2026 10:00:00 +0100", "Tue, 03 Feb 2026 10:00:00 -0530"], ["2026-02-03T15:30:00Z"]),
+                               (["15.1.2026 10:00:00+01:00", "3.2.2026 10:00:00-05:30"], ["2026-02-03T15:30:00Z"]))
+        self.columns("t", x=["1/15/2026 6:22:10 PM", "12/15/2025 7:00 AM"], born=["3/14/65", "12/15/80"])
+        self.fails(1, "no one conversion fits all values of x", "sql", "SELECT max(x) FROM t")
+        self.fails(1, "1970 to 2069", "sql", "SELECT max(born) FROM t")
+
+    def test_an_arrow_is_checked_as_its_field_is(self):
+        self.columns("t", o=[{"d": day, "all": [day]} for day in ("12/15/2025", "1/5/2026")])
+        for statement in "max(o->'d') FROM t", "o FROM t ORDER BY o->'all'->0", "o FROM t WHERE o->'d' > '1/1/2026'":
+            self.fails(1, "has dates such as", "sql", "SELECT " + statement)
+        self.assertEqual(self.column("SELECT max(o->>'d'), max(to_date(o->'d', 'MM/DD/YYYY')) FROM t"), ["12/15/2025", "2026-01-05"])
+
+    def test_hours_without_a_leading_zero_draw_a_warning_whose_cast_works(self):
+        self.columns("t", t=["6:22", "10:15", "9:00"])
+        for statement in "max(t) FROM t", "t FROM t WHERE t > '09:30'":
+            self.assertRegex(self.ok("sql", "SELECT " + statement).err.decode(), "'6:22', which is ordered as text.*::interval")
+        self.assertEqual(self.column("SELECT max(t::interval) FROM t"), ["10:15:00"])
+
     def test_ordinary_text_and_forms_that_sort_rightly_never_fail(self):
         columns = {"iso": ["2026-01-05", "2026-12-15 10:00"], "numbers": ["9.75", "1.234"], "versions": ["1.2.10", "1.10.3"],
                    "addresses": ["192.168.100.200", "10.100.200.100"], "codes": ["007", "12-B"], "phones": ["555 123 456", "+49 170 123"],

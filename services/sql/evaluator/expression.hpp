@@ -29,8 +29,11 @@ struct member_use {
       numbers;                  // the numbers with which it is tested for equality, without a cast
   bool is_read_as_json = false; // it stands before -> or ->>
   bool is_ordered = false;      // it is sorted or compared by size, without a cast
+  bool is_sorted = false;       // the same, but not only with plain text
   std::set<std::string, std::less<>> bounds; // the plain text with which it is compared by size
-  bool is_never_empty = false;               // the statement makes its empty text NULL
+  // Of those, the ones in x >= b or x < b, and the ones in x <= b or x > b.
+  std::set<std::string, std::less<>> range_starts, range_ends;
+  bool is_never_empty = false; // the statement makes its empty text NULL
   std::shared_ptr<member_use>
       parent; // see member_links.hpp; null in the root, which speaks for all that are linked
   // -- of a root ---
@@ -59,7 +62,7 @@ struct expression {
   }
   void note_ordering() const {
     for (const auto& each : members)
-      each->is_ordered = true;
+      each->is_ordered = each->is_sorted = true;
   }
 
   [[nodiscard]] bool holds(const row& in) const {

@@ -34,24 +34,27 @@ void check_orders_as_text(const value& member, const std::string& constant) {
                      + describe(constant) + " is not; write one like it, or cast the member to text"};
 }
 
+// What a comparison, or its negation, asks of its left operand.
+enum class relation : uint8_t { equal, below, above };
+
 // The right operand of a comparison, with the way in which a left one is compared to it.
 class comparand {
 public:
-  comparand(const expression& left, const expression& right, bool orders, size_t position,
+  comparand(const expression& left, const expression& right, relation tested, size_t position,
             const expression_compiler& compiler)
-      : orders_(orders), to_type_{comparison_type(left, right, orders, position), compiler.zone(),
-                                  left.label},
+      : orders_(tested != relation::equal), to_type_{comparison_type(left, right, orders_, position),
+                                                     compiler.zone(), left.label},
         converts_left_(is_typed(to_type_.to) && left.of != to_type_.to),
         converts_codes_(compiler.rules() < rule_set::third), right_(compiler.coerce(right, to_type_.to)) {
     left.note_conversion(to_type_.to);
     is_literal_left_ = left.of == type::literal;
     if (is_literal_left_) literal_left_ = compiler.coerce(left, to_type_.to).evaluate({});
-    if (to_type_.to == type::member && !orders) note_equality(left);
-    if (to_type_.to == type::numeric && !orders) {
+    if (to_type_.to == type::member && !orders_) note_equality(left);
+    if (to_type_.to == type::numeric && !orders_) {
       note_number(left, right);
       note_number(right, left);
     }
-    if (!is_typed(to_type_.to) && orders) note_ordering(left);
+    if (!is_typed(to_type_.to) && orders_) note_ordering(left, tested);
   }
 
   // None: NULL.
@@ -86,12 +89,18 @@ private:
         each->numbers.insert(to_text(normalized(constant)));
   }
 
-  void note_ordering(const expression& left) const {
-    left.note_ordering();
-    right_.note_ordering();
-    if (to_type_.to != type::literal) return;
-    for (const auto& each : (is_literal_left_ ? right_ : left).members)
-      each->bounds.insert(to_text((is_literal_left_ ? left : right_).evaluate({})));
+  void note_ordering(const expression& left, relation tested) const {
+    if (to_type_.to != type::literal) {
+      left.note_ordering();
+      right_.note_ordering();
+      return;
+    }
+    const auto bound = to_text((is_literal_left_ ? left : right_).evaluate({}));
+    for (const auto& each : (is_literal_left_ ? right_ : left).members) {
+      each->is_ordered = true;
+      each->bounds.insert(bound);
+      ((tested == relation::below) != is_literal_left_ ? each->range_starts : each->range_ends).insert(bound);
+    }
   }
 
   [[nodiscard]] value converted(const value& left) const {
@@ -123,7 +132,10 @@ private:
 expression compile_comparison(const syntax& node, expressions arguments,
                               const expression_compiler& compiler) {
   auto has = [&node](char sign) { return node.name.find(sign) != std::string::npos; };
-  comparand right{arguments[0], arguments[1], has('<') != has('>'), node.position, compiler};
+  const auto tested = has('<') == has('>')   ? relation::equal
+                      : has('<') != has('=') ? relation::below
+                                             : relation::above;
+  comparand right{arguments[0], arguments[1], tested, node.position, compiler};
   return {type::boolean, [left = std::move(arguments[0].evaluate), right = std::move(right), below = has('<'),
                           equal = has('='), above = has('>')](const row& in) {
             const auto order = right(left(in), in);
@@ -132,22 +144,16 @@ expression compile_comparison(const syntax& node, expressions arguments,
 }
 
 expression compile_distinct(const syntax& node, expressions arguments, const expression_compiler& compiler) {
-  comparand right{arguments[0], arguments[1], false, node.position, compiler};
+  comparand right{arguments[0], arguments[1], relation::equal, node.position, compiler};
   return {type::boolean, [left = std::move(arguments[0].evaluate), right = std::move(right)](const row& in) {
             return value{right.is_distinct_from(left(in), in)};
           }};
 }
 
-std::vector<comparand> compare_first_to_rest(expressions& arguments, bool orders, const syntax& node,
-                                             const expression_compiler& compiler) {
-  std::vector<comparand> out;
-  for (size_t i = 1; i < arguments.size(); ++i)
-    out.emplace_back(arguments[0], arguments[i], orders, node.position, compiler);
-  return out;
-}
-
 expression compile_in(const syntax& node, expressions arguments, const expression_compiler& compiler) {
-  auto list = compare_first_to_rest(arguments, false, node, compiler);
+  std::vector<comparand> list;
+  for (size_t i = 1; i < arguments.size(); ++i)
+    list.emplace_back(arguments[0], arguments[i], relation::equal, node.position, compiler);
   return {type::boolean, [left = std::move(arguments[0].evaluate), list = std::move(list)](const row& in) {
             const auto wanted = left(in);
             value out = false;
@@ -161,7 +167,9 @@ expression compile_in(const syntax& node, expressions arguments, const expressio
 }
 
 expression compile_between(const syntax& node, expressions arguments, const expression_compiler& compiler) {
-  auto bounds = compare_first_to_rest(arguments, true, node, compiler);
+  std::vector<comparand> bounds;
+  bounds.emplace_back(arguments[0], arguments[1], relation::below, node.position, compiler);
+  bounds.emplace_back(arguments[0], arguments[2], relation::above, node.position, compiler);
   return {type::boolean,
           [left = std::move(arguments[0].evaluate), bounds = std::move(bounds)](const row& in) {
             const auto tested = left(in);
@@ -294,7 +302,7 @@ expression compile_case(const syntax& node, expressions arguments, const express
     const auto position = arguments[i].position;
     tests.emplace_back(operand,
                        compiler.coerce(std::move(arguments[i]), has_operand ? type::member : type::boolean),
-                       false, position, compiler);
+                       relation::equal, position, compiler);
     results.push_back(std::move(arguments[i + 1]));
   }
   results.push_back(std::move(arguments.back()));
@@ -352,23 +360,27 @@ expression compile_coalesce(const syntax&, expressions arguments, const expressi
 }
 
 expression compile_extreme(const syntax& node, expressions arguments, const expression_compiler& compiler) {
-  if (compiler.rules() >= rule_set::third && are_members_and_numbers(arguments))
-    for (auto& each : arguments)
-      each = compiler.coerce(std::move(each), type::numeric);
+  // Such a constant is a number in the result, unless a field beside it has text, which may be a code such as 01234.
+  const bool has_numbers = compiler.rules() >= rule_set::third && are_members_and_numbers(arguments);
+  std::vector<bool> is_literal;
+  for (const auto& each : arguments)
+    is_literal.push_back(each.of == type::literal);
   auto out = choice_among(arguments, compiler);
   out.note_ordering();
-  out.evaluate = [arguments = std::move(arguments), has_type = is_typed(out.of),
+  out.evaluate = [arguments = std::move(arguments), has_type = is_typed(out.of), has_numbers, is_literal,
                   sign = node.name == "greatest" ? 1 : -1, zone = compiler.zone()](const row& in) {
     value best;
-    for (const auto& each : arguments) {
-      auto one = each.evaluate(in);
+    bool gives_number = has_numbers;
+    for (size_t i = 0; i < arguments.size(); ++i) {
+      auto one = arguments[i].evaluate(in);
       if (is_null(one)) continue;
+      gives_number = gives_number && (is_literal[i] || std::holds_alternative<json_number>(one));
       const auto order = is_null(best) ? sign
                          : has_type    ? compare(one, best)
                                        : compare_members(one, best, zone);
       if (order ? sign * *order > 0 : is_empty_text(best)) best = std::move(one);
     }
-    return best;
+    return gives_number ? value{json_number{to_text(best)}} : best;
   };
   return out;
 }
@@ -392,7 +404,7 @@ expression compile_using(const syntax&, expressions arguments, const expression_
 }
 
 expression compile_nullif(const syntax& node, expressions arguments, const expression_compiler& compiler) {
-  comparand right{arguments[0], arguments[1], false, node.position, compiler};
+  comparand right{arguments[0], arguments[1], relation::equal, node.position, compiler};
   const auto of = arguments[0].of == type::member || arguments[0].of == type::date ? arguments[0].of
                                                                                    : right.compared_as();
   auto left = compiler.coerce(std::move(arguments[0]), of);

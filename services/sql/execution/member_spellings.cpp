@@ -18,6 +18,13 @@ bool is_time_of_day(std::string_view text) {
   return text.size() >= 8 && text[2] == ':' && text[5] == ':' && parse_interval(text);
 }
 
+// 6:22, 10:15 or 6:22:10, as spreadsheets save a time of day.
+bool is_short_clock(std::string_view text) {
+  const auto colon = text.size() <= 8 ? text.find(':') : text.npos;
+  return (colon == 1 || (colon == 2 && text.size() == 5)) && text.size() >= colon + 3
+         && text.find_first_not_of("0123456789:") == text.npos && parse_interval(text);
+}
+
 // As PostgreSQL writes one: not "5m", which may be anything, nor "09:30" or "2 year warranty".
 bool is_printed_interval(std::string_view text) {
   constexpr size_t bytes_max = 80;
@@ -42,11 +49,14 @@ bool is_placeholder_date(std::string_view constant) {
   return constant.starts_with("0000-00") || constant.starts_with("9999-99");
 }
 
-bool compares_otherwise(const std::string& text, const std::string& constant, bool orders) {
+// Whether one of the statement's tests against that constant has another result for the texts than for their values.
+bool compares_otherwise(const member_use& use, const std::string& text, const std::string& constant,
+                        bool orders) {
   const auto left = parse_interval(text), right = parse_interval(constant);
   if (!left || !right) return false;
   if (!orders) return left->micros == right->micros && text != constant;
-  return (left->micros <=> right->micros) != (text <=> constant);
+  return (use.range_starts.contains(constant) && (left->micros < right->micros) != (text < constant))
+         || (use.range_ends.contains(constant) && (left->micros > right->micros) != (text > constant));
 }
 
 form_doubt doubt_form(const member_use& use, const std::string& text) {
@@ -59,16 +69,21 @@ form_doubt doubt_form(const member_use& use, const std::string& text) {
       && use.constants.contains(text.substr(0, text.find_last_not_of(' ') + 1)))
     raise(last_spaces, nullptr);
   const bool is_interval = use.is_ordered && is_printed_interval(text) && !is_time_of_day(text);
-  if (is_interval) raise(ordered_interval, nullptr);
+  if (is_interval && use.is_sorted) raise(ordered_interval, nullptr);
+  const bool is_clock = use.is_ordered && is_short_clock(text);
+  if (is_clock && use.is_sorted && text[1] == ':') raise(short_clock, nullptr);
   for (const auto* constants : {&use.constants, &use.bounds})
     for (const auto& each : *constants) {
-      if (!begins_with_digit(each)) continue;
       const bool orders = constants == &use.bounds;
+      // Months have no length, so it is unknown whether their texts compare rightly.
+      if (is_interval && orders && (!parse_interval(text) || !parse_interval(each)))
+        raise(ordered_interval, nullptr);
+      if (!begins_with_digit(each) && !(is_interval && orders)) continue;
       if (!orders && parse_calendar_time(text) && !is_placeholder_date(each))
         raise(is_like_date(each) ? unread_date : unlike_time, &each);
-      if (is_time_of_day(text) && !is_time_of_day(each))
-        raise(compares_otherwise(text, each, orders) ? miscompared : unlike_clock, &each);
-      if (is_interval && orders && compares_otherwise(text, each, orders)) raise(miscompared, &each);
+      if ((is_time_of_day(text) && !is_time_of_day(each)) || (is_interval && orders))
+        raise(compares_otherwise(use, text, each, orders) ? miscompared : unlike_clock, &each);
+      if (is_clock && orders && compares_otherwise(use, text, each, orders)) raise(short_clock, nullptr);
     }
   return out;
 }
@@ -130,8 +145,10 @@ void member_spellings::watch_constants(watched_member& member, const std::string
 void member_spellings::watch_form(watched_member& member, const std::string& text) {
   const auto& use = source_.fields[member.slot].use;
   const auto doubt = doubt_form(use, text);
+  member.has_other_text =
+      member.has_other_text
+      || (doubt.of < form_doubt::kind::ordered_interval && !text.empty() && !is_time_of_day(text));
   if (doubt.of == form_doubt::kind::none) {
-    member.has_other_text = member.has_other_text || (!text.empty() && !is_time_of_day(text));
     member.has_unread_date =
         member.has_unread_date
         || (begins_with_digit(text) && use.constants.contains(text) && is_like_date(text));
@@ -145,7 +162,7 @@ void member_spellings::watch_form(watched_member& member, const std::string& tex
 // A correct statement can raise the weaker doubts, as when it sorts notes of which one is "2 days".
 bool member_spellings::is_mistaken(const watched_member& member) const {
   using enum form_doubt::kind;
-  if (!plan_.ends || member.doubt.of < unlike_time) return false;
+  if (!plan_.ends || member.doubt.of < ordered_interval) return false;
   if (member.doubt.of == miscompared) return true;
   return member.doubt.of == unread_date ? !member.has_unread_date : !member.has_other_text;
 }
@@ -155,7 +172,7 @@ std::string member_spellings::describe_doubt(const watched_member& member) const
   const auto& [of, constant] = member.doubt;
   const auto subject = joined(source_.fields[member.slot].name, " has the text ", member.doubted_text);
   if (of == last_spaces) return subject + ", whose last spaces count";
-  if (of == ordered_interval) return subject + ", which is ordered as text";
+  if (of == ordered_interval || of == short_clock) return subject + ", which is ordered as text";
   if (of == unlike_time || of == unread_date)
     return joined(subject, ", which is a time, and ", describe(*constant), " is not");
   return joined(subject, ", which is compared with ", describe(*constant), " as text");

@@ -17,7 +17,8 @@ struct form_doubt {
   enum class kind : uint8_t {
     none,
     last_spaces,
-    unlike_clock,     // a time of day meets another constant, with the right result so far
+    unlike_clock,     // a time of day or an interval meets another constant, with the right result so far
+    short_clock,      // text such as 6:22, which need not be a time of day, is ordered
     unlike_time,      // a time meets a constant such as '5'
     ordered_interval, // as text
     unread_date,      // a time meets a constant such as '2026/01/05'
@@ -50,7 +51,7 @@ private:
     bool watches_form = false;
     form_doubt doubt = {}; // the surest so far
     std::string doubted_text = {};
-    bool has_other_text = false;              // which raises no doubt
+    bool has_other_text = false;              // which is not an interval
     bool has_unread_date = false;             // a constant such as '2026/01/05' is one of its values
     std::atomic<int>* linked_kinds = nullptr; // null unless its numbers match by value on trust
   };

@@ -2,14 +2,70 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/printable.hpp"
+#include "services/sql/evaluator/time_format.hpp"
 #include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/parser/parser.hpp"
+#include "services/sql/text/date_pattern.hpp"
 
 #include <algorithm>
 
 namespace pessoa::sql {
 
 namespace {
+
+using date_samples = std::map<std::string, std::string>;
+constexpr size_t date_samples_max = 256;
+
+// The same for dates that differ only in their names, and in their numbers of up to two digits.
+std::string date_shape(std::string_view text) {
+  std::string out;
+  size_t digits = 0;
+  for (const char c : text) {
+    digits = c >= '0' && c <= '9' ? digits + 1 : 0;
+    const bool is_letter = (c | ' ') >= 'a' && (c | ' ') <= 'z';
+    if (digits != 2 && !(is_letter && out.ends_with('a'))) out += digits > 0 ? '0' : is_letter ? 'a' : c;
+  }
+  return out;
+}
+
+void sample_date(date_samples& samples, const std::string& text, bool is_local) {
+  constexpr size_t standard_bytes_min = 10, standard_bytes_max = 48;
+  const bool may_be_standard =
+      text.size() >= standard_bytes_min && text.size() <= standard_bytes_max && text[4] == '-';
+  // Dates in RFC 3339 are common, and their length tells them apart at less cost.
+  if ((is_local || may_be_standard) && samples.size() < date_samples_max)
+    samples.try_emplace(is_local ? date_shape(text) : std::to_string(text.size()), text);
+}
+
+bool reads_samples(const std::string& format, const date_pattern& meant, const date_samples& samples) {
+  try {
+    const auto tried = reading_format(format, 0);
+    return std::ranges::all_of(samples, [&](const auto& sample) {
+      const std::string_view text = sample.second;
+      const auto begin = text.find_first_not_of(" \t");
+      const auto expected = meant.read(text.substr(begin, text.find_last_not_of(" \t") + 1 - begin));
+      const auto read = read_time(tried, text);
+      return expected && expected->micros == read.local_micros - read.offset_micros.value_or(0);
+    });
+  } catch (const data_error&) {
+    return false;
+  }
+}
+
+// The format with which to_timestamp reads the samples as that of date_pattern does. It has no OF, and no optional seconds.
+std::optional<std::string> format_for_sql(const std::string& format, const date_samples& samples) {
+  constexpr std::string_view offset = " OF";
+  std::vector<std::string> candidates;
+  if (!format.ends_with(offset))
+    candidates.push_back(format);
+  else
+    for (const auto* each : {" TZH:TZM", " TZHTZM", "TZH:TZM", "TZHTZM"})
+      candidates.push_back(format.substr(0, format.size() - offset.size()) + each);
+  for (const auto& each : candidates)
+    if (samples.size() < date_samples_max && reads_samples(each, date_pattern::fragment(format), samples))
+      return each;
+  return std::nullopt;
+}
 
 std::string string_constant(std::string_view text) {
   std::string out = "'";
@@ -35,7 +91,8 @@ std::string amount_conversion(std::string text, const form_survey& survey, const
 }
 
 // An expression for each reading, with its condition if there are several. Empty if no expression fits all values.
-std::string list_conversions(std::string text, const form_survey& survey, const local_form& form) {
+std::string list_conversions(std::string text, const form_survey& survey, const local_form& form,
+                             const date_samples& samples) {
   if (form.has_trailing_minus) return {};
   for (const auto& each : form.placeholders) {
     if (!is_printable_line(each)) return {};
@@ -43,8 +100,10 @@ std::string list_conversions(std::string text, const form_survey& survey, const 
   }
   std::string out;
   for (const auto& reading : form.date_readings) {
+    const auto format = format_for_sql(reading.format, samples);
+    if (!format) return {};
     out += joined(out.empty() ? "" : ", or ", reading.has_time ? "to_timestamp(" : "to_date(", text, ", ",
-                  string_constant(reading.format), ")");
+                  string_constant(*format), ")");
     if (form.date_readings.size() > 1) out += joined(" if the ", reading.first, " is first");
   }
   const auto marks = form.decimal_marks.substr(0, form.depends_on_mark ? 2 : 1);
@@ -70,6 +129,8 @@ void order_watch::add(const std::optional<std::string_view>& key, const values& 
     const auto* text = text_in(cell);
     if (text == nullptr && !is_null(cell)) member.survey.give_up();
     const bool is_local = text != nullptr && member.survey.add(*text);
+    if (text != nullptr && member.survey.local_kind() != local_form::kind::amounts)
+      sample_date(member.samples, *text, is_local);
     if (follows_rows_ && key && is_local)
       member.local_rows.insert(std::hash<std::string_view>{}(*key));
     else if (key && !member.local_rows.empty())
@@ -114,7 +175,7 @@ std::string order_watch::describe_fault(const watched_member& member, const loca
 
 std::string order_watch::describe_remedy(const watched_member& member, const local_form& form) const {
   const auto name = name_in_statement(member);
-  const auto conversions = list_conversions(name, member.survey, form);
+  const auto conversions = list_conversions(name, member.survey, form, member.samples);
   const auto keeps_bytes = joined("; ", name, "::text keeps the order of bytes");
   if (conversions.empty())
     return joined("no one conversion fits all values of ", name,
@@ -125,7 +186,7 @@ std::string order_watch::describe_remedy(const watched_member& member, const loc
                 !has_bounds                          ? ""
                 : form.of == local_form::kind::dates ? ", with constants such as '2026-12-31'"
                                                      : ", with constants such as 1234.5",
-                keeps_bytes);
+                form.has_short_years() ? joined("; ", short_years_note) : "", keeps_bytes);
 }
 
 std::vector<std::string> order_watch::take_warnings(bool at_end) {

@@ -7,6 +7,7 @@
 #include "services/sql/planner/plan.hpp"
 #include "services/sql/text/form_survey.hpp"
 
+#include <map>
 #include <span>
 #include <unordered_set>
 
@@ -32,6 +33,8 @@ private:
     form_survey survey = {};
     // Of a table in a query that ends: the hashes of the keys whose latest value has a local form.
     std::unordered_set<size_t> local_rows = {};
+    // The first date of each shape, on which a conversion is tried before it is advised.
+    std::map<std::string, std::string> samples = {};
     bool has_warned = false;
   };
 

@@ -1,6 +1,7 @@
 #include "services/sql/planner/row_scope.hpp"
 
 #include "services/sql/evaluator/member_links.hpp"
+#include "services/sql/evaluator/operators.hpp"
 #include "services/sql/planner/names.hpp"
 
 #include <algorithm>
@@ -102,9 +103,21 @@ std::optional<syntax> column_behind_arrows(const syntax& node) {
   auto out = holder.of == syntax::kind::column ? holder
              : holder.is_operation("->")       ? column_behind_arrows(holder)
                                                : std::nullopt;
-  if (!out || key.of != syntax::kind::string) return std::nullopt;
-  out->path.push_back({key.name});
+  constexpr size_t index_digits_max = 9;
+  const bool is_index = key.of == syntax::kind::number && key.name.size() <= index_digits_max
+                        && key.name.find_first_not_of("0123456789") == std::string::npos;
+  if (!out || (key.of != syntax::kind::string && !is_index)) return std::nullopt;
+  out->path.push_back(is_index ? path_step{{}, std::stoi(key.name)} : path_step{key.name});
+  out->is_guess = out->is_guess || is_index; // an array may be shorter
   return out;
+}
+
+// An arrow reads its own value, so only the findings that the reader checks carry over, and none that change a cell.
+void add_comparisons(member_use& to, const member_use& from) {
+  to.is_ordered = to.is_ordered || from.is_ordered;
+  to.is_sorted = to.is_sorted || from.is_sorted;
+  for (const auto texts : {&member_use::bounds, &member_use::range_starts, &member_use::range_ends})
+    (to.*texts).insert((from.*texts).begin(), (from.*texts).end());
 }
 
 } // namespace
@@ -152,12 +165,15 @@ row_scope::row_scope(const statement& resolved, const plan_options& options, pla
   });
 }
 
-// No expression reads this field. It makes the reader check the name, as it checks those of columns.
+// No expression reads this field. It makes the reader check the name and the order, as it checks those of columns.
 void row_scope::watch_name(const syntax& column, source_plan& source) {
   auto watched = field_of(column);
-  if (source.slot_of(watched)) return;
+  const auto slot = source.slot_of(watched).value_or(source.fields.size());
+  slots_.emplace(to_text(column), slot);
+  arrow_uses_.emplace(std::pair{column.source, slot}, std::make_shared<member_use>());
+  if (slot < source.fields.size()) return;
   watched.is_guess = column.is_guess;
-  watched_slots_.emplace(column.source, source.fields.size());
+  watched_slots_.emplace(column.source, slot);
   source.fields.push_back(std::move(watched));
   uses_[column.source].push_back(std::make_shared<member_use>());
 }
@@ -222,6 +238,8 @@ void row_scope::decide_members(const statement& resolved, plan& out) const {
         each.empty_is = use.is_converted ? empty_text::null : otherwise;
       use.is_never_empty = each.empty_is == empty_text::null;
       each.use = use;
+      if (const auto found = arrow_uses_.find({source, slot}); found != arrow_uses_.end())
+        add_comparisons(each.use, *found->second);
     }
 }
 
@@ -244,12 +262,21 @@ expression row_scope::column(const syntax& node) const {
   return make_column(type_of(field_of(node).from), node.source, slot, text, {uses_[node.source][slot]});
 }
 
+expression row_scope::arrow(const syntax& node, const syntax& named) const {
+  auto out = compile_arrow(node, {compiler_.compile(node.arguments[0]), compiler_.compile(node.arguments[1])},
+                           compiler_);
+  out.members = {arrow_uses_.at({named.source, slots_.at(to_text(named))})};
+  return out;
+}
+
 std::optional<expression> row_scope::resolve(const syntax& node) const {
   if (is_aggregate(node))
     throw refusal{node.position, "an aggregate cannot stand here",
                   "use it in the select list, HAVING or ORDER BY, and not inside another"};
   if (node.of == syntax::kind::star)
     throw refusal{node.position, "* stands on its own in the select list", "name a column, or write _value"};
+  if (const auto named = node.is_operation("->") ? column_behind_arrows(node) : std::nullopt)
+    return arrow(node, *named);
   return node.reads_record() ? std::optional{column(node)} : std::nullopt;
 }
 

@@ -24,6 +24,7 @@ public:
 
 private:
   [[nodiscard]] std::optional<expression> resolve(const syntax& node) const;
+  [[nodiscard]] expression arrow(const syntax& node, const syntax& named) const;
   void watch_name(const syntax& column, source_plan& source);
   // Null unless the condition reads one member, as text, and tells its empty text from numbers, times and NULL.
   [[nodiscard]] const syntax* member_searched_for_empty_text(const syntax& condition) const;
@@ -31,6 +32,8 @@ private:
   std::map<std::string, size_t> slots_;               // by the column's text
   std::array<member_uses, sources_max> uses_;         // by source and slot
   std::set<std::pair<size_t, size_t>> watched_slots_; // with their sources; see watch_name()
+  // What the statement does with the results of ->, by the source and slot of the field that has the same values.
+  std::map<std::pair<size_t, size_t>, std::shared_ptr<member_use>> arrow_uses_;
   expression_compiler compiler_;
 };
 
