@@ -60,6 +60,8 @@ class Select(CaptureWorld):
                                 ("WHERE id > 1", r"begin with \*"),
                                 ("id + 1", "has no name"),
                                 ("id AS _key", "needs one value"),
+                                ("*, v + 1 AS v", r"(?s)\* has the field v too.*list the fields"),
+                                ("*, *", "two stars"),
                                 ("id, v AS _value", "whole value"),
                                 ("* WHERE id\u00a0> 1", "column 11: .*no-break space"),
                                 ("* FROM shop.u", "not in topics"),
@@ -160,6 +162,72 @@ class Select(CaptureWorld):
         self.is_blocked(source("id, amuont FROM shop.u", unchanged), "some have amount")
         self.catch_up(source("id, amount FROM shop.u", unchanged))
         self.assertEqual((self.rows(), self.values("shop.u")), ([{"id": 4, "v": 5}], ['{"id":1,"amount":2}']))
+
+    @long_test
+    def test_a_source_keeps_its_key_until_its_topic_starts_over(self):
+        def both(select):
+            self.await_free_slot()
+            return {**self.source(**({"select": select} if select else {})), **self.sink()}
+
+        self.sql("INSERT INTO t VALUES (1, 1), (2, 2)")
+        self.catch_up(both("*"))
+        keyed = "*, _key.id AS _key"
+        message = self.check_finds(both(keyed), "another expression for the key").err.decode()
+        self.fails(1, "another expression for the key", "connect", "snapshot", self.config(both(keyed)), "shop")
+        self.assertEqual(self.copied(), ["1|1", "2|2"])
+        self.ok(*re.search("'pessoa (topic delete .*?)'", message)[1].split())
+        self.sql("TRUNCATE copy")
+        for name in "copy", "shop":
+            self.ok("connect", "reset", self.config(both(keyed)), name, "--yes")
+        self.catch_up(both(keyed))
+        self.assertEqual(self.copied(), ["1|1", "2|2"])
+        filtered = both("*,  (_key.id) as _key WHERE v > 1")
+        self.request_snapshot(filtered)
+        self.catch_up(filtered)
+        self.assertEqual(self.copied(), ["2|2"])
+        self.is_blocked(both(None), "another expression for the key")
+
+    @long_test
+    def test_the_setting_key_and_its_translation_only_warn_of_another_key(self):
+        self.sql("INSERT INTO t VALUES (1, 1)")
+        self.catch_up(self.source())
+        for settings in {"key": "key->>'id'"}, {"select": "*, _key.id AS _key"}:
+            self.await_free_slot()
+            self.assertRegex(self.catch_up(self.source(**settings)), "warning: .*another expression for the key")
+
+    @long_test
+    def test_a_computed_primary_key_needs_the_same_key(self):
+        self.create_table_topic()
+        self.sql("CREATE TABLE codes (code text PRIMARY KEY)")
+        self.put_records("shop.t", *[(json.dumps({"code": code}),) * 2 for code in "ab"], ('{"code": "a"}', None))
+        select = "upper(code) AS code"
+        message = self.check_finds(self.sink(table="codes", select=select), "another .*code.* in its value").err.decode()
+        self.assertEqual(self.sql("TABLE codes"), [])
+        mended = self.sink(table="codes", select=select + ", " + re.search("write (upper.*? AS _key)", message)[1])
+        self.ok("connect", "check", self.config(mended))
+        self.catch_up(mended)
+        self.assertEqual(self.sql("TABLE codes"), ["B"])
+        sink = self.sink(select="id + 1 AS id", topics=["shop.u"])
+        self.put({"id": 1}, 1, topic="shop.u")
+        message = self.check_finds(sink, "another .*id.* in its value").err.decode()
+        sink["sink.copy"]["select"] += ", " + re.search(r"write (NULL AS _key FROM \S+)", message)[1].replace("topic", "shop.u")
+        self.ok("connect", "reset", self.config(sink), "copy", "--yes")
+        self.catch_up(sink)
+        self.assertEqual(self.copied(), ["2|"])
+
+    @long_test
+    def test_a_skipped_row_says_that_its_earlier_version_stays(self):
+        self.create_table_topic()
+        self.put({"id": 3, "v": "3"}, {"id": 3, "v": "n/a"})
+        self.assertIn("an earlier row with its key stays", self.catch_up(self.sink(select="id, v::int AS v", on_bad_record="skip")))
+        self.assertEqual(self.copied(), ["3|3"])
+
+    @long_test
+    def test_a_field_of_the_star_with_the_name_of_a_result_is_bad(self):
+        self.put({"id": 1, "v": 1})
+        self.is_blocked(self.sink(select="*, 7 AS v"), r"\* has the field v too; list the fields")
+        self.catch_up(self.sink(select="id, 7 AS v"))
+        self.assertEqual(self.copied(), ["1|7"])
 
 
 if __name__ == "__main__":

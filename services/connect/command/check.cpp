@@ -1,9 +1,11 @@
 // pessoa connect check FILE: every problem that `run` would meet, and the statements that mend them.
+#include "client/scan.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/schema_guard.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
+#include "services/connect/runtime/judging_sink.hpp"
 #include "services/connect/runtime/replaced_input.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/setup.hpp"
@@ -32,6 +34,23 @@ void print_report(cli::console& term, const check_report& report, const config_f
   for (const auto& statement : report.statements)
     if (printed.insert(statement).second) term.line("    " + statement + ';');
   if (report.problems.empty()) term.line("  ok");
+}
+
+// Offers a sink what `select` makes of a record. Bad records are the preview's business.
+result<void> judge_result(client::received record, const client::topic_info& topic,
+                          record_conversion* conversion, record_selection& selection, judging_sink& judge) {
+  result<key_and_value> decoded = key_and_value{};
+  if (conversion != nullptr) {
+    decoded = conversion->decode(record);
+    if (!decoded) return {};
+    record.key = decoded->key;
+    record.value = decoded->value;
+  }
+  const auto selected = selection.apply(record);
+  if (!selected || !*selected) return {};
+  record.key = (*selected)->key;
+  record.value = (*selected)->value;
+  return judge.judge_record(topic, record);
 }
 
 // Sources are checked first, and tell the sinks of the file what they would write.
@@ -146,15 +165,36 @@ private:
 
   // -- select ---
 
-  void check_selection(const definition& of, const connector& instance, const check_context& context,
+  void check_selection(const definition& of, connector& instance, const check_context& context,
                        check_report& report) const {
-    const auto selection =
-        of.make_selection(*cluster_, of.make_conversion ? of.make_conversion(*cluster_) : nullptr);
-    for (const auto& partition : context.partitions)
-      if (partition.index == 0) add_problem(report, selection->preview_input(partition.topic, report.notes));
+    const auto conversion = of.make_conversion ? of.make_conversion(*cluster_) : nullptr;
+    const auto selection = of.make_selection(*cluster_, conversion);
+    auto* judge = dynamic_cast<judging_sink*>(&instance);
+    for (const auto& partition : context.partitions) {
+      if (partition.index != 0) continue;
+      add_problem(report, selection->preview_input(partition.topic, report.notes));
+      if (judge != nullptr && report.problems.empty())
+        add_problem(report, judge_first_results(partition.topic, conversion.get(), *selection, *judge));
+    }
     if (const auto* from = dynamic_cast<const source*>(&instance))
       for (const auto& topic : report.topics)
         add_problem(report, selection->check_output(topic, from->takes_snapshots()));
+  }
+
+  result<void> judge_first_results(const client::topic_info& topic, record_conversion* conversion,
+                                   record_selection& selection, judging_sink& judge) const {
+    constexpr size_t records_max = 1000;
+    PESSOA_TRY(auto scan, client::scan::open(*cluster_, {.deleted = client::on_deleted::skip}));
+    std::vector<client::topic_partition> all(topic.partitions.size(), {topic.name, 0});
+    for (size_t i = 0; i < all.size(); ++i)
+      all[i].partition = topic.partitions[i].index;
+    PESSOA_CHECK(scan.add_to_end(all, client::on_open_transaction::stop));
+    for (size_t count = 0; count < records_max && !scan.is_done();) {
+      PESSOA_TRY(const auto records, scan.next());
+      for (const auto& record : records)
+        if (++count <= records_max) PESSOA_CHECK(judge_result(record, topic, conversion, selection, judge));
+    }
+    return {};
   }
 
   // -- schemas ---

@@ -5,6 +5,7 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/row_headers.hpp"
+#include "services/connect/runtime/key_digest.hpp"
 
 namespace pessoa::connect {
 
@@ -78,6 +79,48 @@ result<void> check_other_source(const definition& of, const std::string& other,
                      + reset_command(other));
 }
 
+using setting_digest = std::map<std::string, uint32_t>;
+
+uint32_t checksum_in(const setting_digest& digest, const std::string& entry) {
+  const auto found = digest.find(entry);
+  return found == digest.end() ? 0 : found->second;
+}
+
+// None: `select` has statements only for other topics, so the source does not write this one.
+std::optional<uint32_t> selected_key(const setting_digest& digest, const std::string& topic) {
+  if (const auto own = digest.find(topic_key_entry + topic); own != digest.end()) return own->second;
+  const auto other = digest.lower_bound(topic_key_entry);
+  if (other != digest.end() && other->first.starts_with(topic_key_entry)) return std::nullopt;
+  return checksum_in(digest, common_key_entry);
+}
+
+struct key_change {
+  error why;
+  bool blocks = false;
+};
+
+// A snapshot sends each row under its new key, and then deletes the former key. A sink may take both for the same row.
+std::optional<key_change> find_key_change(const stored_state& stored, const definition& of) {
+  const auto former_setting = checksum_in(stored.digest, "key"), setting = checksum_in(of.digest, "key");
+  for (const auto& [topic, id] : stored.written_ids) {
+    const auto former = selected_key(stored.digest, topic), present = selected_key(of.digest, topic);
+    if (!former || !present || (former == present && former_setting == setting)) continue;
+    if (!of.is_source() || !of.make_source()->takes_snapshots()) break;
+    // The setting `key` only warns. That includes its translation to `select`, which may well give the same keys.
+    const bool blocks = setting == 0 && (former_setting == 0 || (*present == 0 && of.make_selection));
+    return key_change{
+        blocked(
+            joined("connector ", of.name, " has written topic ", topic,
+                   " with another expression for the key; if the keys differ, the next snapshot deletes the "
+                   "former ones, and a sink can lose all its rows"),
+            joined("go back to the former key; or stop the workers, delete the source's topics, as in "
+                   "'pessoa topic delete ",
+                   topic, " --yes', empty and reset their sinks, and run: ", reset_command(of.name))),
+        blocks};
+  }
+  return std::nullopt;
+}
+
 } // namespace
 
 result<void> check_state_topic(const client::topic_info& topic, const stored_state& stored,
@@ -98,6 +141,7 @@ result<void> check_state_topic(const client::topic_info& topic, const stored_sta
     return blocked("topic " + topic.name + " has cleanup.policy=" + policy->second
                        + ", and would lose positions",
                    "pessoa topic alter " + topic.name + " -c cleanup.policy=compact");
+  if (const auto change = find_key_change(stored, of); change && change->blocks) return change->why;
   return {};
 }
 
@@ -171,6 +215,8 @@ routine<stored_state> register_connector(context& shared) {
     if (!group && group.error().code != ec::not_found) co_return group.error();
     if (group && !group->members.empty()) co_return same.error();
     shared.options.log("settings have changed since the last run: " + stored.differences(of));
+    if (const auto change = find_key_change(stored, of))
+      shared.options.log(joined("warning: ", change->why.message, "; ", change->why.hint));
   }
   if (!same || stored.type.empty()) {
     const std::vector<client::record> settings(

@@ -1,6 +1,9 @@
 #include "services/connect/select/select_setting.hpp"
 
+#include "schema/base/crc32c.hpp"
+#include "services/connect/runtime/key_digest.hpp"
 #include "services/connect/select/connector_selection.hpp"
+#include "services/connect/select/select_statement.hpp"
 
 #include <algorithm>
 
@@ -51,6 +54,14 @@ void refuse_misfits(settings& given, const definition& of, const std::vector<sel
       given.refuse(select_key, "has no statement for topic " + topic + "; " + remedy_for_unselected(topic));
 }
 
+void add_key_entry(const select_statement& of, std::map<std::string, uint32_t>& digest) {
+  const uint32_t checksum = of.key ? crc32c(as_bytes(of.key_text)) : 0;
+  if (!of.topic.empty())
+    digest[topic_key_entry + of.topic] = checksum;
+  else if (of.key)
+    digest[common_key_entry] = checksum;
+}
+
 } // namespace
 
 select_effects read_select_effects(settings& given) {
@@ -82,6 +93,7 @@ void read_select(settings& given, definition& into) {
   refuse_misfits(given, into, all);
   const auto texts = given.texts(select_key);
   for (size_t i = 0; i < all.size(); ++i) {
+    if (into.is_source()) add_key_entry(all[i], into.digest);
     rules.texts[all[i].topic] = texts[i];
     into.changes_keys = into.changes_keys || all[i].key != nullptr;
   }

@@ -52,6 +52,17 @@ std::optional<sql::refusal> find_misplaced_part(const sql::statement& of) {
   return std::nullopt;
 }
 
+// A query would put a prefix before such a field of the star, and no destination expects that name.
+std::optional<sql::refusal> find_clash_with_star(const sql::plan& of, size_t position) {
+  const auto stars = std::ranges::count(of.columns, true, &sql::output_column::is_star);
+  if (stars > 1) return sql::refusal{position, "two stars give each field twice", "leave one out"};
+  for (const auto& column : of.columns)
+    for (const auto& field : of.sources.front().fields)
+      if (stars == 1 && !column.is_star && field.from == origin::member && field.name == column.name)
+        return sql::refusal{position, "* has the field " + column.name + " too", remedy_for_clash};
+  return std::nullopt;
+}
+
 bool reads_only(const sql::plan& of, bool (*is_allowed)(origin)) {
   return std::ranges::all_of(of.sources.front().fields, is_allowed, &sql::field::from);
 }
@@ -84,6 +95,7 @@ client::result<select_statement> compile_select(const std::string& text, const s
     alone.select = {*key};
     alone.where.reset();
     out.drops_keys = key->value.of == node_kind::null;
+    out.key_text = sql::to_text(key->value);
     parsed.select.erase(key);
     PESSOA_TRY(out.key, sql::make_plan(std::move(alone), options));
     out.key_reads_only_key = reads_only(*out.key, is_part_of_key);
@@ -94,7 +106,9 @@ client::result<select_statement> compile_select(const std::string& text, const s
     out.form = select_statement::value_form::unchanged;
     first = {sql::syntax{node_kind::null}, "unused"}; // a star would need a value that is JSON
   }
-  PESSOA_TRY(out.values, sql::make_plan(std::move(parsed), options));
+  PESSOA_TRY(out.values, sql::make_plan(parsed, options));
+  if (const auto why = find_clash_with_star(*out.values, first.value.position))
+    return sql::explain(*why, parsed);
   out.reads_position =
       !reads_only(*out.values, is_no_position) || (out.key && !reads_only(*out.key, is_no_position));
   return out;

@@ -17,12 +17,16 @@ struct select_statement {
   sql::source_syntax::reading read_as = sql::source_syntax::reading::by_topic;
   std::shared_ptr<const sql::plan> values; // with WHERE
   std::shared_ptr<const sql::plan> key;    // of the result AS _key; null: records keep their keys
+  std::string key_text;                    // its expression in a normal form
   value_form form = value_form::object;
   bool filters = false;
   bool key_reads_only_key = true; // so a tombstone gets the same new key as its row
   bool drops_keys = false;        // NULL AS _key
   bool reads_position = false;    // _partition or _offset
 };
+
+inline constexpr const char* remedy_for_clash =
+    "list the fields instead of *, or give the result another name";
 
 // Messages name `topic` if the text has no FROM. Error: invalid_argument, with the position and a form that works.
 client::result<select_statement> compile_select(const std::string& text, const sql::time_zone& zone,

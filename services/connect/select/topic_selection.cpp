@@ -4,6 +4,8 @@
 #include "services/sql/execution/result_row.hpp"
 #include "services/sql/values/data_error.hpp"
 
+#include <algorithm>
+
 namespace pessoa::connect {
 
 namespace {
@@ -11,6 +13,17 @@ namespace {
 std::optional<std::string> text_of_result(const sql::plan& of, const sql::row& in) {
   const auto result = sql::as_spelt(of.columns.front().value.evaluate(in));
   return sql::is_null(result) ? std::nullopt : std::optional{sql::to_text(result)};
+}
+
+std::string object_of_result(const sql::plan& of, const sql::row& in) {
+  auto result = sql::make_result(of, in);
+  const auto star = std::ranges::find(of.columns, true, &sql::output_column::is_star);
+  if (star != of.columns.end() && of.columns.size() > 1)
+    for (const auto& member : sql::name_columns(of, result))
+      for (const auto& column : of.columns)
+        if (!column.is_star && member.first == star->name + column.name)
+          throw sql::data_error{"* has the field " + column.name + " too; " + remedy_for_clash};
+  return sql::to_json_object(of, std::move(result));
 }
 
 // No JSON begins with a zero byte.
@@ -55,7 +68,7 @@ std::optional<key_and_value> topic_selection::select(const client::received& rec
     out.value = *record.value;
     break;
   case select_statement::value_form::object:
-    out.value = sql::to_json_object(plan, sql::make_result(plan, reader.alone(row_)));
+    out.value = object_of_result(plan, reader.alone(row_));
     break;
   case select_statement::value_form::text:
     out.value = text_of_result(plan, reader.alone(row_));
@@ -67,15 +80,17 @@ std::optional<key_and_value> topic_selection::select(const client::received& rec
 
 result<std::optional<key_and_value>> topic_selection::apply(const client::received& record,
                                                             bool deletes_unmatched) {
+  const auto* consequence =
+      deletes_unmatched && record.key ? "; an earlier row with its key stays until the next good record" : "";
   try {
     return select(record, deletes_unmatched);
   } catch (const sql::data_error& e) {
     if (begins_with_schema_id(record))
       return {ec::invalid_record,
               "select needs JSON, and its value begins with a schema id; set decode = true"};
-    return {ec::invalid_record, std::string{"select fails: "} + e.what()};
+    return {ec::invalid_record, std::string{"select fails: "} + e.what() + consequence};
   } catch (const sql::query_failure& e) {
-    return {ec::invalid_record, "select fails: " + e.why.message};
+    return {ec::invalid_record, "select fails: " + e.why.message + consequence};
   }
 }
 

@@ -12,6 +12,7 @@
 #include "services/connect/connectors/postgres/pgoutput.hpp"
 #include "services/connect/connectors/postgres/row_writer.hpp"
 #include "services/connect/runtime/appending_sink.hpp"
+#include "services/connect/runtime/judging_sink.hpp"
 #include "services/connect/runtime/keyed_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 #include "services/connect/select/select_setting.hpp"
@@ -56,21 +57,21 @@ error as_one_error(const check_report& report) {
   return blocked(cli::join(messages, "; "), cli::join(remedies, "; "));
 }
 
-class postgres_sink final : public appending_sink, public keyed_sink {
+class postgres_sink final : public appending_sink, public keyed_sink, public judging_sink {
 public:
   explicit postgres_sink(settings& given)
       : name_(given.name()), login_(given), topics_(given.texts("topics")),
         source_(given.text("source", "")), rules_{given.flag("create"), given.flag("allow_rounding")},
         stops_(given.text("on_bad_record", "stop") == "stop"),
         warns_of_rounding_(source_.empty() && !given.has("allow_rounding")),
-        decoded_(read_decoded_parts(given)) {
+        decoded_(read_decoded_parts(given)), selected_(read_select_effects(given)) {
     if (rules_.creates && source_.empty())
       given.refuse("create", "needs source, the connector that describes the tables");
     if (given.has("source") && !is_connector_name(source_))
       given.refuse("source", "must be the NAME of a [source.NAME]");
     if (given.has("source") && given.has("value"))
       given.refuse("value", "cannot be combined with source, which describes the unchanged records");
-    if (given.has("source") && read_select_effects(given).changes_values)
+    if (given.has("source") && selected_.changes_values)
       given.refuse("select",
                    "can only have * and WHERE beside source, which describes the unchanged records; "
                    "create the table yourself, and give table instead of source");
@@ -124,6 +125,14 @@ public:
                                                   const std::string& former_id) override {
     PESSOA_CHECK(connect());
     return or_disconnect(read_kept_rows(partition.topic.name, former_id));
+  }
+  result<void> judge_record(const client::topic_info& topic, const client::received& record) override {
+    auto& to = targets_[topic.name];
+    if (!to.table.has_key()) return {};
+    PESSOA_CHECK(connect());
+    note_topic(topic, to);
+    return row_writer{*server_, to.table, to.source, rounding_check::none, decoded_, to.findings}.check_key(
+        record);
   }
 
 private:
@@ -406,11 +415,16 @@ private:
     return {};
   }
 
+  void note_topic(const client::topic_info& topic, target& to) const {
+    to.findings.is_compacted = client::is_compacted(topic);
+    to.findings.is_reshaped_by_select = selected_.changes_values || selected_.changes_keys;
+  }
+
   result<rejections> store(const sink_batch& batch) {
     PESSOA_CHECK(connect());
     auto& to = targets_[batch.of.topic.name];
     PESSOA_CHECK(follow_description(to, batch));
-    to.findings.is_compacted = client::is_compacted(batch.of.topic);
+    note_topic(batch.of.topic, to);
     auto outcome = transact(to, batch, {});
     // A new right, policy or trigger does not change the table's version.
     if (const bool has_failed =
@@ -533,6 +547,7 @@ private:
   table_rules rules_;
   bool stops_, warns_of_rounding_;
   record_parts decoded_;
+  select_effects selected_;
   std::optional<std::string> pattern_; // none: the source's schema and name
   position_reader read_positions_;
 

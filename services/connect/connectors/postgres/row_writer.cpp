@@ -249,6 +249,22 @@ std::vector<size_t> row_writer::inspect_key(const client::received& record,
   return further;
 }
 
+result<void> row_writer::refuse_reshaped_key() {
+  if (!findings_.is_reshaped_by_select || findings_.reshaped_key.empty()) return {};
+  const auto column = std::exchange(findings_.reshaped_key, {});
+  return blocked(
+      "select gives a record another " + quote_identifier(column)
+          + " in its value than in its key, so a deletion would miss its row in " + table_.name
+          + " or delete another",
+      "leave the columns of the primary key unchanged; or compute the key in the same way: beside upper("
+          + column + ") AS " + column + ", write upper(_key." + column
+          + ") AS _key; or, if no row is to be deleted, write NULL AS _key FROM changes(topic)");
+}
+
+result<void> row_writer::check_key(const client::received& record) {
+  return parse(record) ? refuse_reshaped_key() : result<void>{};
+}
+
 result<row_writer::parsed_row> row_writer::parse(const client::received& record) {
   parsed_row out{.deletes = !record.value};
   if (has_schema_id(record.value)) return bad_row("its value has a schema id; set decode = true");
@@ -588,6 +604,7 @@ result<refusal> row_writer::store(const std::vector<client::received>& records,
     if (!left_out.contains(i)) chosen.push_back(i);
   rejections refused;
   const auto statements = statements_for(records, chosen, refused);
+  PESSOA_CHECK(refuse_reshaped_key());
   for (size_t field = 0; field < was_given_.size(); ++field)
     if (was_given_[field]) findings_.seen_fields.insert(table_.columns[field].name);
   for (auto next = statements.begin(); next != statements.end() && refused.empty(); ++next) {

@@ -27,6 +27,7 @@ struct refusal {
 // Facts about the records of one topic, gathered over all its batches.
 struct topic_findings {
   bool is_compacted = false;
+  bool is_reshaped_by_select = false; // then a reshaped key blocks the sink
   std::set<std::string> seen_fields;
   std::string reshaped_key; // a column of the primary key in which a record's key and value differ
   std::string further_key;  // columns beyond the primary key in which a key differed from the stored row
@@ -47,6 +48,9 @@ public:
 
   // Within a transaction, which it commits, or rolls back for a refusal. An error is the destination's fault.
   result<refusal> store(const std::vector<client::received>& records, const std::set<size_t>& left_out);
+
+  // Writes nothing. Error: blocked, as store() would be for the record's key.
+  result<void> check_key(const client::received& record);
 
   // Within a transaction, which it rolls back. The refused records that a copy can do without: those in `superseded`, and
   // tombstones whose key no row can have. The search ends at the first other refusal.
@@ -77,6 +81,7 @@ private:
   [[nodiscard]] std::string with_spelling_of_key(std::string object, const client::received& record) const;
   std::vector<size_t> inspect_key(const client::received& record,
                                   const std::vector<std::string_view>& values);
+  result<void> refuse_reshaped_key();
   std::vector<statement> statements_for(const std::vector<client::received>& records,
                                         std::span<const size_t> chosen, rejections& refused);
 
