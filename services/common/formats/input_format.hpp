@@ -15,7 +15,7 @@ namespace pessoa::cli {
 // No batch can hold a longer record, so every format stops reading one at this size.
 inline constexpr size_t input_record_bytes_max = message_bytes_max + (1 << 20);
 
-// What becomes of a table's row that looks like a row of totals.
+// The handling of a row that looks like a row of totals.
 enum class totals_policy : uint8_t { keep, skip, refuse };
 
 struct input_options {

@@ -34,7 +34,7 @@ void check_orders_as_text(const value& member, const std::string& constant) {
                      + describe(constant) + " is not; write one like it, or cast the member to text"};
 }
 
-// What a comparison, or its negation, asks of its left operand.
+// The relation that a comparison, or its negation, requires of its left operand.
 enum class relation : uint8_t { equal, below, above };
 
 // The right operand of a comparison, with the way in which a left one is compared to it.

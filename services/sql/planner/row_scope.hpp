@@ -32,7 +32,7 @@ private:
   std::map<std::string, size_t> slots_;               // by the column's text
   std::array<member_uses, sources_max> uses_;         // by source and slot
   std::set<std::pair<size_t, size_t>> watched_slots_; // with their sources; see watch_name()
-  // What the statement does with the results of ->, by the source and slot of the field that has the same values.
+  // The uses of the results of ->, by the source and slot of the field that has the same values.
   std::map<std::pair<size_t, size_t>, std::shared_ptr<member_use>> arrow_uses_;
   expression_compiler compiler_;
 };
