@@ -67,6 +67,7 @@ struct topic_route {
   std::map<std::string, std::string> chosen;   // of it, what was set and is no default
   snapshot_vector<partition_route> partitions; // by index
   restore_mark restore = {};
+  shared_columns columns = {};
 
   // Null for an index that it does not have, a negative one included.
   [[nodiscard]] const partition_route* find(partition_id index) const;

@@ -13,6 +13,7 @@ pessoa_library(pessoa_api
     front_bucket.cpp
     front_queues.cpp
     front_quota.cpp
+    front_columns.cpp
     front_restore.cpp
     groups.cpp
     health.cpp

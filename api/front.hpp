@@ -297,6 +297,8 @@ public:
   kj::Promise<result<controller_outcome>> alter_topic(alter_topic_request request);
   kj::Promise<result<controller_outcome>> delete_topic(std::string name);
   kj::Promise<result<controller_outcome>> delete_topic(topic_id id);
+  // Unless the request replaces, the caller becomes the owner.
+  kj::Promise<result<controller_outcome>> publish_columns(publish_columns_request request);
   // Error also: not_found (there is nothing to acknowledge).
   kj::Promise<result<controller_outcome>> acknowledge_recovery();
   // Error also: unsupported_version, with the nodes to upgrade.

@@ -29,6 +29,9 @@ inline constexpr needs fetch{.topic = op::read};
 inline constexpr needs describe_producers{.topic = op::read};
 inline constexpr needs delete_records{.topic = op::remove};
 inline constexpr needs add_partitions{.topic = op::alter};
+inline constexpr needs see_columns{.topic = op::read};
+inline constexpr needs publish_columns{.topic = op::write};
+inline constexpr needs replace_columns{.topic = op::alter}; // or, during a restore, alter on the cluster
 
 // -- settings: a request names one of the three resources ---
 // A topic's metadata in the RPC protocol has its settings, so see_topic shows them there: producers, streams and backups read them.

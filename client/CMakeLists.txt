@@ -64,6 +64,8 @@ pessoa_library(pessoa_client PLANTED
     letter_reader.cpp
     dead_jobs.cpp
     rpc/feature_probe.cpp
+    rpc/column_calls.cpp
+    admin_columns.cpp
   LINK pessoa_wire)
 foreach(variant IN ITEMS pessoa_client pessoa_client_planted)
   target_include_directories(${variant} PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
@@ -78,6 +80,7 @@ endforeach()
 pessoa_library(pessoa_client_worker
   SOURCES
     worker/cluster_access.cpp
+    worker/column_publishing.cpp
     worker/record_writer.cpp
     worker/topic_access.cpp
     worker/write_receipt.cpp

@@ -4,6 +4,7 @@
 #include "client/call_admin.hpp"
 #include "schema/wire/archive_codec.hpp"
 #include "schema/wire/backup_codec.hpp"
+#include "schema/wire/columns_codec.hpp"
 #include "schema/wire/convert.hpp"
 
 #include <algorithm>
@@ -25,6 +26,39 @@ archived_topic read_archived_topic(wire::ArchivedTopic::Reader in) {
   return out;
 }
 
+struct archived_columns_page {
+  std::map<topic_id, shared_columns> found;
+  bool more = false;
+};
+
+result<void> add_archived_columns(const cluster::state& state, const archive_id& archive,
+                                  archive_catalog& catalog) {
+  archived_columns_page page{{}, true};
+  while (page.more) {
+    const auto after = page.found.empty() ? topic_id{} : page.found.rbegin()->first;
+    PESSOA_TRY(page,
+               call_admin<archived_columns_page>(
+                   state, "reading the descriptions in archive " + to_string(archive), engine::repeat::always,
+                   [archive, after](wire::Admin::Client& to) {
+                     auto out = to.readArchivedColumnsRequest();
+                     wire::write(archive, out.initArchive());
+                     wire::write(after, out.initAfter());
+                     return out;
+                   },
+                   [](engine& /*core*/, auto& answer) {
+                     archived_columns_page out{{}, answer.getMore()};
+                     for (const auto entry : answer.getFound())
+                       out.found.emplace(wire::read<topic_id>(entry.getTopic()),
+                                         wire::read_columns(entry.getColumns()));
+                     return out;
+                   }));
+    for (auto& topic : catalog.topics)
+      if (const auto found = page.found.find(topic.id); found != page.found.end())
+        topic.columns = found->second;
+  }
+  return {};
+}
+
 } // namespace
 
 result<archive_list> archive_access::archives() const {
@@ -44,7 +78,7 @@ result<archive_list> archive_access::archives() const {
 }
 
 result<archive_catalog> archive_access::catalog(const archive_id& archive) const {
-  return call_admin<archive_catalog>(
+  auto answered = call_admin<std::pair<archive_catalog, bool>>(
       *cluster_.internals(), "reading the catalog of archive " + to_string(archive), engine::repeat::always,
       [archive](wire::Admin::Client& to) {
         auto out = to.readCatalogRequest();
@@ -56,8 +90,12 @@ result<archive_catalog> archive_access::catalog(const archive_id& archive) const
         archive_catalog out{wire::read<cluster_id>(in.getCluster()), timestamp{in.getWrittenMs()}};
         for (const auto topic : in.getTopics())
           out.topics.push_back(read_archived_topic(topic));
-        return out;
+        return std::pair{std::move(out), in.getHasColumns()};
       });
+  PESSOA_CHECK(answered);
+  auto& [found, has_columns] = *answered;
+  if (has_columns) PESSOA_CHECK(add_archived_columns(*cluster_.internals(), archive, found));
+  return std::move(found);
 }
 
 result<std::vector<archived_partition>> archive_access::partitions(const archive_id& archive,

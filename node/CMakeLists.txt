@@ -69,6 +69,7 @@ pessoa_library(pessoa_node_rpc
     rpc/queue_work.cpp
     rpc/relayed_membership.cpp
     rpc/remote_nodes.cpp
+    rpc/column_calls.cpp
     rpc/restore.cpp
     rpc/session.cpp
     rpc/transactions.cpp

@@ -73,6 +73,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/placement.cpp
     metadata/reconnect_waits.cpp
     metadata/recovery_rules.cpp
+    metadata/column_rules.cpp
     metadata/restore_rules.cpp
     metadata/term_history.cpp
     metadata/topic_rules.cpp

@@ -33,6 +33,7 @@ pessoa_library(pessoa_schema
     base/murmur2.cpp
     records/producer_table.cpp
     records/queue_progress.cpp
+    records/stored_columns.cpp
     records/transaction_records.cpp
     records/transaction_table.cpp
     batch/record_batch_builder.cpp

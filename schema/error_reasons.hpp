@@ -20,6 +20,7 @@
   REASON(group_refuses_member) \
   REASON(unknown_topic_setting) \
   REASON(invalid_api_argument) \
+  REASON(described_by_another) \
   /* reading */ \
   /* records and schemas */ \
   /* stream applications and connectors */ \

@@ -25,7 +25,9 @@ inline constexpr int32_t feature_level_2 = 2;
 inline constexpr int32_t feature_level_3 = 3;
 // Rehearsed restores, retries of selected dead letters, and partitions that continue from their objects in the bucket.
 inline constexpr int32_t feature_level_4 = 4;
-inline constexpr int32_t newest_feature_level = feature_level_4;
+// Descriptions of topics' columns.
+inline constexpr int32_t feature_level_5 = 5;
+inline constexpr int32_t newest_feature_level = feature_level_5;
 
 // Why the cluster lacks a level, given the nodes that lack it. Without such nodes it is about to be raised, and the error is retriable.
 [[nodiscard]] error feature_level_missing(const std::vector<node_id>& older_nodes);

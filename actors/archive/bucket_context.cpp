@@ -36,7 +36,7 @@ protocol::catalog bucket_context::make_catalog(const archive_id& archive) const 
   for (const auto& [name, id] : routes->by_name) {
     const auto& topic = *routes->find(id);
     out.topics.push_back({id, name, static_cast<int32_t>(topic.partitions.size()), topic.wanted_replicas,
-                          topic.chosen, topic.restore.running, topic.restore.mirror});
+                          topic.chosen, topic.restore.running, topic.restore.mirror, topic.columns});
   }
   return out;
 }

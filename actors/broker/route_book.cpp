@@ -134,6 +134,7 @@ void route_book::make_anew(const sources& from, const topic_id& id) {
   route->wanted_replicas = topic->wanted_replicas;
   route->config = topic->settings;
   route->restore = topic->restore;
+  route->columns = topic->columns;
   route->chosen = effective_config(topic->name, topic->config);
   std::vector<partition_route> partitions;
   partitions.reserve(topic->partitions.size());

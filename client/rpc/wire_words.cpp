@@ -92,6 +92,7 @@ known_topic read_topic(wire::Topic::Reader in) {
   out.info.restore_source = in.getRestoreSource();
   out.info.restoring = in.getRestoring();
   out.info.mirror = in.getMirror();
+  out.info.columns_digest = in.getColumnsDigest();
   for (const auto origin : in.getOrigins()) {
     auto& added = out.info.origins.emplace_back();
     added.id = pessoa::to_string(wire::read<topic_id>(origin.getTopic()));

@@ -9,6 +9,7 @@
 #include "node/rpc/bucket_calls.hpp"
 #include "node/rpc/bucket_restore.hpp"
 #include "node/rpc/call_rights.hpp"
+#include "node/rpc/column_calls.hpp"
 #include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
 #include "node/rpc/operations.hpp"
@@ -74,6 +75,14 @@ public:
   }
   kj::Promise<void> electFromBucket(ElectFromBucketContext context) override {
     return elect_from_bucket(*caller_, context);
+  }
+
+  kj::Promise<void> columns(ColumnsContext context) override { return read_columns(*caller_, context); }
+  kj::Promise<void> publishColumns(PublishColumnsContext context) override {
+    return publish_columns(*caller_, context);
+  }
+  kj::Promise<void> readArchivedColumns(ReadArchivedColumnsContext context) override {
+    return read_archived_columns(*caller_, context);
   }
 
   kj::Promise<void> changeHold(ChangeHoldContext context) override { return change_hold(*caller_, context); }

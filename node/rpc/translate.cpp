@@ -48,12 +48,13 @@ void write_topic(const actors::topic_route& topic, bool has_bucket, wire::Topic:
   out.setRestoreSource(topic.restore.source);
   out.setRestoring(topic.restore.running);
   out.setMirror(topic.restore.mirror);
+  out.setColumnsDigest(topic.columns.digest());
   if (const auto& origins = topic.restore.origins; !origins.empty())
     wire::write_origins(origins, out.initOrigins(static_cast<unsigned>(origins.size())));
 }
 
 size_t wire_bytes(const actors::topic_route& topic) {
-  constexpr size_t topic_bytes = 152, origin_bytes = 72, setting_bytes = 32, partition_bytes = 48, word = 8;
+  constexpr size_t topic_bytes = 160, origin_bytes = 72, setting_bytes = 32, partition_bytes = 48, word = 8;
   size_t bytes = topic_bytes + topic.name.size();
   for (auto& [key, value] : topic.config.entries())
     bytes += setting_bytes + key.size() + value.size();

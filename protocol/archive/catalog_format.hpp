@@ -6,6 +6,7 @@
 #include "schema/base/bytes.hpp"
 #include "schema/base/result.hpp"
 #include "schema/ids.hpp"
+#include "schema/records/stored_columns.hpp"
 
 #include <map>
 #include <optional>
@@ -39,6 +40,7 @@ struct catalog_topic {
   int16_t wanted_replicas = 0;
   std::map<std::string, std::string> config = {}; // that differs from the defaults
   bool restoring = false, mirror = false;         // restore_mark::running and ::mirror
+  shared_columns columns = {};
   friend bool operator==(const catalog_topic&, const catalog_topic&) = default;
 };
 

@@ -22,10 +22,11 @@ std::vector<uint8_t> seal_catalog_object(std::string_view magic, field_writer& f
   return out;
 }
 
-result<field_reader> open_catalog_object(std::string_view magic, std::string_view what, byte_view data) {
+result<field_reader> open_catalog_object(std::string_view magic, std::string_view what, byte_view data,
+                                         uint8_t newest) {
   if (data.size() < catalog_header_bytes || !as_text(data).starts_with(magic))
     return error{ec::corrupt_data, joined("it is no ", what)};
-  if (data[catalog_version_at] > catalog_version)
+  if (data[catalog_version_at] > newest)
     return error{ec::unsupported_version, joined("a later release has written this ", what, ": upgrade")};
   const auto fields = data.subspan(catalog_header_bytes);
   if (data[catalog_version_at] == 0 || load_le<uint32_t>(&data[catalog_crc_at]) != crc32c(fields))

@@ -7,10 +7,12 @@
 namespace pessoa::protocol {
 
 inline constexpr uint8_t catalog_version = 1;
+inline constexpr uint8_t catalog_version_with_columns = 2; // only of a catalog that has descriptions
 
-// Requires: `fields` began with catalog_version.
+// Requires: `fields` began with one of these versions.
 std::vector<uint8_t> seal_catalog_object(std::string_view magic, field_writer& fields);
 // `what` names the kind in messages. Errors: corrupt_data, unsupported_version.
-result<field_reader> open_catalog_object(std::string_view magic, std::string_view what, byte_view data);
+result<field_reader> open_catalog_object(std::string_view magic, std::string_view what, byte_view data,
+                                         uint8_t newest = catalog_version);
 
 } // namespace pessoa::protocol

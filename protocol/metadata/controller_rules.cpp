@@ -1,6 +1,7 @@
 #include "protocol/metadata/controller_rules.hpp"
 
 #include "protocol/metadata/bucket_choice.hpp"
+#include "protocol/metadata/column_rules.hpp"
 #include "protocol/metadata/election_rules.hpp"
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/hold_rules.hpp"
@@ -68,6 +69,9 @@ struct decider {
   decision operator()(const change_hold_request& request) const { return of(change_hold(request, image)); }
   decision operator()(const adopt_archive_request& request) const {
     return of(adopt_archive(request, image, view.wall));
+  }
+  decision operator()(const publish_columns_request& request) const {
+    return of(publish_columns(request, image));
   }
   decision operator()(const access_changed& change) const {
     const auto checked = check_access_change(change, image);

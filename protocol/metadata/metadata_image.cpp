@@ -433,6 +433,13 @@ result<void> metadata_image::take(const origins_changed& r, metadata_index /*ind
   return {};
 }
 
+result<void> metadata_image::take(const columns_published& r, metadata_index /*index*/) {
+  const auto found = topics_.find(r.topic);
+  if (found == topics_.end()) return wrong("topic ", r.topic, " gets a description and does not exist");
+  found->second.columns = shared_columns{r.columns};
+  return {};
+}
+
 result<void> metadata_image::take(const topic_restored& r, metadata_index) {
   auto found = topics_.find(r.topic);
   if (found == topics_.end()) return wrong("topic ", r.topic, " is restored and does not exist");
@@ -594,6 +601,7 @@ uint64_t metadata_image::digest() const {
       out.add(origin.topic);
       out.add(origin.cut);
     }
+    if (!topic.columns.empty()) out.add(static_cast<int64_t>(topic.columns.digest()));
     out.add(static_cast<int64_t>(topic.config.size()));
     for (auto& [key, value] : topic.config) {
       out.add(key);

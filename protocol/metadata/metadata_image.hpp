@@ -73,6 +73,7 @@ struct topic_state {
   topic_config settings;                     // that, with defaults
   std::vector<partition_state> partitions;   // by index
   restore_mark restore = {};
+  shared_columns columns = {};
   friend bool operator==(const topic_state&, const topic_state&) = default;
 };
 
@@ -173,6 +174,7 @@ private:
   result<void> take(const topic_created& r, metadata_index index);
   result<void> take(const origins_changed& r, metadata_index index);
   result<void> take(const partition_resumed& r, metadata_index index);
+  result<void> take(const columns_published& r, metadata_index index);
   result<void> take(const topic_restored& r, metadata_index index);
   result<void> take(const topic_deleted& r, metadata_index index);
   result<void> take(const topic_config_changed& r, metadata_index index);

@@ -21,6 +21,7 @@ struct archived_topic {
   int16_t replicas = 0;
   std::map<std::string, std::string> config = {};
   bool restoring = false, mirror = false;
+  shared_columns columns = {};
 };
 
 struct archive_catalog {

@@ -222,6 +222,14 @@ struct adopt_archive_request {
   friend bool operator==(const adopt_archive_request&, const adopt_archive_request&) = default;
 };
 
+// It needs feature level 5.
+struct publish_columns_request {
+  topic_id topic;
+  stored_columns columns; // without JSON, the description is removed
+  bool replaces = false;  // also that of another publisher or owner
+  friend bool operator==(const publish_columns_request&, const publish_columns_request&) = default;
+};
+
 using controller_request =
     std::variant<create_topic_request, alter_topic_request, delete_topic_request, register_node_request,
                  allocate_producer_ids_request, reserve_node_id_request, change_in_sync_request,
@@ -229,7 +237,7 @@ using controller_request =
                  mark_diverged_request, record_loss_request, move_partition_request, configure_moves_request,
                  elect_leader_request, check_stop_request, drain_node_request, remove_nodes_request,
                  describe_controller_request, access_changed, change_hold_request, choose_bucket_request,
-                 adopt_archive_request>;
+                 adopt_archive_request, publish_columns_request>;
 
 // How far a node has stored the metadata log.
 struct quorum_member {

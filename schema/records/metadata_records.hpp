@@ -6,6 +6,7 @@
 
 #include "schema/access/access_records.hpp"
 #include "schema/ids.hpp"
+#include "schema/records/stored_columns.hpp"
 
 #include <map>
 #include <optional>
@@ -113,6 +114,13 @@ struct partition_resumed {
   partition_key key;
   partition_origin origin; // takes its place in restore_mark::archived
   friend bool operator==(const partition_resumed&, const partition_resumed&) = default;
+};
+
+// Replaces the topic's description, or removes it. It needs feature level 5.
+struct columns_published {
+  topic_id topic;
+  stored_columns columns;
+  friend bool operator==(const columns_published&, const columns_published&) = default;
 };
 
 // The restore of the topic has finished.
@@ -311,6 +319,6 @@ using metadata_record =
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
                  moves_configured, topic_restored, access_changed, hold_changed, bucket_chosen,
-                 origins_changed, partition_resumed>;
+                 origins_changed, partition_resumed, columns_published>;
 
 } // namespace pessoa

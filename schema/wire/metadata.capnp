@@ -37,6 +37,7 @@ struct MetadataRecord {
     bucketChosen @25 :BucketChosen;
     originsChanged @26 :OriginsChanged;
     partitionResumed @27 :PartitionResumed;
+    columnsPublished @28 :ColumnsPublished;
   }
 }
 
@@ -74,6 +75,7 @@ struct TopicCreated {
   archived @9 :Client.ArchiveOrigin;
 }
 struct OriginsChanged { topic @0 :Client.Uuid; origins @1 :List(Client.TopicOrigin); }
+struct ColumnsPublished { topic @0 :Client.Uuid; columns @1 :Client.Columns; }
 struct TopicDeleted {
   topic @0 :Client.Uuid;
   nameHash @1 :UInt64;       # only in snapshots

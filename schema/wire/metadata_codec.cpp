@@ -3,6 +3,7 @@
 #include "schema/limits.hpp"
 #include "schema/wire/access_codec.hpp"
 #include "schema/wire/backup_codec.hpp"
+#include "schema/wire/columns_codec.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata.capnp.h"
 
@@ -106,6 +107,11 @@ struct writer {
     auto b = out.initOriginsChanged();
     write(r.topic, b.initTopic());
     write_origins(r.origins, b.initOrigins(static_cast<unsigned>(r.origins.size())));
+  }
+  void operator()(const columns_published& r) {
+    auto b = out.initColumnsPublished();
+    write(r.topic, b.initTopic());
+    write_columns(r.columns, b.initColumns());
   }
   void operator()(const partition_resumed& r) {
     auto b = out.initPartitionResumed();
@@ -385,6 +391,10 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   }
   case MetadataRecord::ORIGINS_CHANGED:
     return read_origins_changed(in.getOriginsChanged());
+  case MetadataRecord::COLUMNS_PUBLISHED: {
+    const auto r = in.getColumnsPublished();
+    return metadata_record{columns_published{read<topic_id>(r.getTopic()), read_columns(r.getColumns())}};
+  }
   case MetadataRecord::PARTITION_RESUMED: {
     const auto r = in.getPartitionResumed();
     return metadata_record{partition_resumed{{read<topic_id>(r.getTopic()), partition_id{r.getPartition()}},

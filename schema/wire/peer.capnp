@@ -140,6 +140,7 @@ struct AskController {
     chooseBucket @23 :ChooseBucket;
     recordLeaderLoss @24 :RecordLeaderLoss;
     adoptArchive @25 :AdoptArchive;
+    publishColumns @26 :PublishColumns;
   }
 }
 struct CreateTopic {
@@ -155,6 +156,7 @@ struct CreateTopic {
   id @9 :Client.Uuid;
   archived @10 :Client.ArchiveOrigin;
 }
+struct PublishColumns { topic @0 :Client.Uuid; columns @1 :Client.Columns; replaces @2 :Bool; }
 struct AdoptArchive { archive @0 :Client.Uuid; topics @1 :UInt32; rehearsal @2 :Bool; }
 struct AlterTopic {
   name @0 :Text;

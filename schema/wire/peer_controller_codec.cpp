@@ -3,6 +3,7 @@
 #include "schema/limits.hpp"
 #include "schema/wire/access_codec.hpp"
 #include "schema/wire/backup_codec.hpp"
+#include "schema/wire/columns_codec.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata_codec.hpp"
 #include "schema/wire/peer_flat.hpp"
@@ -175,6 +176,13 @@ struct request_writer {
     write(archive, b.initArchive());
     b.setTopics(topics);
     b.setRehearsal(rehearsal);
+  }
+  void operator()(const publish_columns_request& r) {
+    const auto& [topic, columns, replaces] = r;
+    auto b = out.initPublishColumns();
+    write(topic, b.initTopic());
+    write_columns(columns, b.initColumns());
+    b.setReplaces(replaces);
   }
   void operator()(const change_hold_request& r) {
     const auto& [what, hold, released] = r;
@@ -349,6 +357,11 @@ result<controller_request> read_request(AskController::What::Reader in) {
     const auto r = in.getAdoptArchive();
     return controller_request{
         adopt_archive_request{read<archive_id>(r.getArchive()), r.getTopics(), r.getRehearsal()}};
+  }
+  case what::PUBLISH_COLUMNS: {
+    const auto r = in.getPublishColumns();
+    return controller_request{
+        publish_columns_request{read<topic_id>(r.getTopic()), read_columns(r.getColumns()), r.getReplaces()}};
   }
   case what::CHANGE_HOLD: {
     const auto r = in.getChangeHold();

@@ -83,6 +83,7 @@ pessoa_library(pessoa_cli_schemas PRECOMPILED pessoa_cli_headers
     schemas/remote_registry.cpp
     schemas/schema_options.cpp
     schemas/text_encoder.cpp
+    schemas/topic_columns.cpp
   LINK pessoa_cli_base pessoa_http pessoa_registry)
 
 # Expressions and a metrics page, for the workers of streams and connectors.

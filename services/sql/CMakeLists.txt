@@ -5,6 +5,8 @@ pessoa_library(pessoa_sql_text
     text/time_text.cpp
   LINK pessoa_schema
   PRIVATE_LINK fmt::fmt)
+# The description of a topic's columns, for all that write or read one.
+pessoa_library(pessoa_sql_columns SOURCES columns/description.cpp LINK pessoa_schema PRIVATE_LINK pessoa_json)
 # Dates and amounts as spreadsheets save them, for CSV input and for the doubts of queries.
 pessoa_library(pessoa_sql_forms
   SOURCES
@@ -70,5 +72,5 @@ pessoa_library(pessoa_sql
     evaluator/time_reading.cpp
     execution/code_watch.cpp
     values/other_dates.cpp
-  LINK pessoa_sql_forms pessoa_sql_zones pessoa_client
+  LINK pessoa_sql_columns pessoa_sql_forms pessoa_sql_zones pessoa_client
   PRIVATE_LINK pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

@@ -1,5 +1,7 @@
 #include "simulations/workload/kafka_queue.hpp"
 
+#include "schema/records/producer_table.hpp"
+
 #include <algorithm>
 
 namespace pessoa::sim {
@@ -46,6 +48,9 @@ bool kafka_queue::must_wait(const batch_ptr& which, size_t session) const {
     return which->sequence >= 0 || next_ordinal_ - batches_.front()->ordinal >= options_.in_flight_max;
   }
   if (settling_) return true;
+  if (options_.idempotent && which->sequence < 0 && !is_first(which)
+      && next_ordinal_ - batches_.front()->ordinal >= producer_entry::batches_max)
+    return true;
   const bool waits_for_former_leader =
       options_.idempotent && (!proven_ || options_.style == kafka_style::librdkafka);
   return waits_for_former_leader && std::ranges::any_of(batches_, [session](const auto& batch) {

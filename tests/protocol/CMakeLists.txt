@@ -21,6 +21,7 @@ pessoa_test(protocol
     recovery_rules_test.cpp
     hold_rules_test.cpp
     restore_rules_test.cpp
+    column_rules_test.cpp
     group_member_test.cpp
     group_members_test.cpp
     group_offsets_test.cpp

@@ -93,7 +93,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(28)) {
+    switch (draw(29)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
@@ -153,6 +153,8 @@ struct any_records : metadata_fixture {
     case 26:
       return partition_resumed{{known_topic(), partition_id{small(2)}},
                                {small(9), offset{0}, offset{small(9)}}};
+    case 27:
+      return columns_published{known_topic(), {"query", "", std::string(draw(3), 'x')}};
     default:
       return any_change();
     }

@@ -69,6 +69,7 @@ std::vector<controller_request> one_of_each_request() {
       change_hold_request{change_hold_request::action::renew, metadata_index{12}, {key.topic}},
       choose_bucket_request{archive_id{{1}}, "s3://events/prod", archive_id{{2}}, true},
       adopt_archive_request{archive_id{{1}}, 3, true},
+      publish_columns_request{key.topic, {"query totals", "User:app", "{}"}, true},
   };
 }
 

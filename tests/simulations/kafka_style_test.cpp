@@ -108,6 +108,17 @@ TEST_CASE("kafka styles: librdkafka always waits for the former leader", "[sim]"
   CHECK(producer.send_to(1) == waiting);
 }
 
+TEST_CASE("kafka styles: the oldest open batch stays among those that a node remembers", "[sim]") {
+  styled_producer producer{kafka_style::generic};
+  producer.answer(producer.send_to(0), 0);
+  const auto stalled = producer.send_to(0);
+  for (int i = 0; i < 4; ++i)
+    producer.answer(producer.send_to(1), 0);
+  CHECK_FALSE(producer.send_to(1));
+  producer.answer(stalled, 0);
+  CHECK(producer.send_to(1));
+}
+
 TEST_CASE("kafka styles: Java sends to a new leader at once, and retries one batch at a time", "[sim]") {
   styled_producer producer{kafka_style::java};
   const auto first = producer.send_to(0);

@@ -56,6 +56,14 @@ struct topic_description {
   std::optional<std::map<std::string, std::string>> chosen_config = {};
 };
 
+// What a topic's writer says about its records. It is not enforced.
+struct published_columns {
+  std::string publisher;  // "query totals"
+  std::string json;       // docs/reference/columns.md
+  std::string owner = {}; // the user that published it; empty: any writer may speak for the publisher
+  friend bool operator==(const published_columns&, const published_columns&) = default;
+};
+
 struct transaction_info {
   std::string id;
   std::string state; // "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"
@@ -196,6 +204,14 @@ public:
   result<topic_description> describe_topic(std::string_view name) const;
   // In order of name.
   result<std::vector<topic_info>> list_topics() const { return cluster_.topics(); }
+
+  // -- the description of a topic's columns. Errors of all: unknown_topic, topic_denied ---
+  // None if nothing is published. A schema in the registry is not looked at.
+  [[nodiscard]] result<std::optional<published_columns>> columns(std::string_view topic) const;
+  // Empty JSON removes it. Without `replace` the caller becomes the owner, and another publisher's or owner's description stays.
+  // Errors also: invalid_argument (a limit; or with the reason described_by_another), unsupported_version.
+  [[nodiscard]] result<void> publish_columns(std::string_view topic, const published_columns& columns,
+                                             bool replace = false) const;
 
   // Removes the records below `before` (none: all below the high watermark). Returns the new start of the
   // log. Errors: unknown_topic, unknown_partition, offset_out_of_range (above the high watermark).

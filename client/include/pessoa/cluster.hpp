@@ -89,6 +89,7 @@ struct topic_info {
   std::vector<topic_origin> origins = {};
   // `pessoa mirror` has created it. While it is `restoring`, which lasts until its promotion, only producers are refused.
   bool mirror = false;
+  uint64_t columns_digest = 0; // changes with the answer of admin::columns(); 0: there is no description
 };
 
 class cluster {

@@ -1,0 +1,44 @@
+// The description of a topic's columns, on its way to the controller.
+#include "api/front.hpp"
+
+#include "api/rights.hpp"
+#include "schema/feature_level.hpp"
+
+namespace pessoa::api {
+
+namespace {
+
+result<void> permit_publication(const front& to, const publish_columns_request& request,
+                                const actors::topic_route* topic) {
+  if (!request.replaces) return permit(to, rights::publish_columns, request.topic);
+  const bool is_restore =
+      topic != nullptr && topic->restore.running && may(to, rights::restore_records, resource_kind::cluster);
+  return is_restore ? result<void>{} : permit(to, rights::replace_columns, request.topic);
+}
+
+} // namespace
+
+kj::Promise<result<controller_outcome>> front::publish_columns(publish_columns_request request) {
+  using outcome = result<controller_outcome>;
+  const auto snapshot = routes();
+  const auto* topic = snapshot->find(request.topic);
+  if (auto allowed = permit_publication(*this, request, topic); !allowed) return outcome{allowed.error()};
+  if (auto level = check_upgraded(*snapshot, feature_level_5); !level) return outcome{level.error()};
+  if (topic == nullptr) return outcome{no_topic_with_id(request.topic)};
+  if (!request.replaces) {
+    if (topic->restore.running) return outcome{still_restoring(*topic)};
+    request.columns.owner = who_.is_unrestricted() ? "" : who_.principal;
+  }
+  if (auto checked = check_stored_columns(request.columns); !checked) return outcome{checked.error()};
+  if (request.columns.json == topic->columns.get().json) return send_to_controller(std::move(request));
+  if (auto charged = charge_mutations(1); !charged) return outcome{charged.error()};
+  const auto note = change_logger(
+      (request.columns.json.empty() ? "removed the description of topic " : "described the columns of topic ")
+      + pessoa::quoted(topic->name));
+  return send_to_controller(std::move(request)).then([note](outcome done) {
+    if (done) note();
+    return done;
+  });
+}
+
+} // namespace pessoa::api

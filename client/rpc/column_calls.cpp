@@ -1,0 +1,71 @@
+#include "client/rpc/column_calls.hpp"
+
+#include "client/backup/batch_calls.hpp"
+#include "client/rpc/admin_request.hpp"
+#include "schema/wire/columns_codec.hpp"
+#include "schema/wire/convert.hpp"
+
+namespace pessoa::client {
+
+namespace {
+
+// Both calls name the topic by its id, and wait until the node knows as much as this client.
+template <class T, class Build, class Read>
+kj::Promise<result<T>> ask_about_columns(engine& core, const std::string& what, const topic_info& topic,
+                                         Build build, Read read) {
+  const auto id = parse_uuid(topic.id);
+  if (!id) return result<T>{ec::invalid_argument, "topic " + topic.name + " has no id"};
+  const auto request = [&core, build, id = topic_id{*id}](wire::Admin::Client& to) {
+    auto out = build(to);
+    wire::write(id, out.initTopic());
+    out.setAtLeast(core.metadata().index().value());
+    return out;
+  };
+  return core.ask<T>(what + topic.name, engine::repeat::always, [request, read, name = topic.name](link& at) {
+    return request_admin<T>(at, request, read).then([name](result<T> answer) {
+      if (!answer && answer.error().code == ec::unknown_topic_id)
+        return result<T>{ec::not_found, "topic " + name + " was deleted"};
+      return answer;
+    });
+  });
+}
+
+} // namespace
+
+kj::Promise<result<found_columns>> read_columns(engine& core, const std::string& topic) {
+  return core.topic(topic).then(
+      [&core](const result<known_topic>& known) -> kj::Promise<result<found_columns>> {
+        if (!known) return result<found_columns>{known.error()};
+        return read_columns(core, known->info);
+      });
+}
+
+kj::Promise<result<found_columns>> read_columns(engine& core, const topic_info& topic) {
+  if (topic.columns_digest == 0) return result<found_columns>{found_columns{}};
+  return ask_about_columns<found_columns>(
+      core, "asking for the columns of topic ", topic,
+      [](wire::Admin::Client& to) { return to.columnsRequest(); },
+      [](auto& answer) -> found_columns {
+        auto [publisher, owner, json] = wire::read_columns(answer.getColumns());
+        if (json.empty()) return std::nullopt;
+        return published_columns{std::move(publisher), std::move(json), std::move(owner)};
+      });
+}
+
+kj::Promise<result<bool>> publish_columns(engine& core, const topic_info& topic,
+                                          const published_columns& columns, bool replace) {
+  return ask_about_columns<bool>(
+      core, "describing the columns of topic ", topic,
+      [columns, replace](wire::Admin::Client& to) {
+        auto out = to.publishColumnsRequest();
+        wire::write_columns({columns.publisher, columns.owner, columns.json}, out.initColumns());
+        out.setReplace(replace);
+        return out;
+      },
+      [&core](auto& answer) {
+        see_change(core, answer.getIndex());
+        return true;
+      });
+}
+
+} // namespace pessoa::client

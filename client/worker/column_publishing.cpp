@@ -1,0 +1,49 @@
+#include "client/worker/column_publishing.hpp"
+
+#include "client/cluster_state.hpp"
+#include "client/rpc/column_calls.hpp"
+
+namespace pessoa::client {
+
+namespace {
+
+result<std::string> warning_of_offer(const result<bool>& published, const std::string& topic,
+                                     const std::string& publisher) {
+  if (published || published.error().code == ec::unsupported_version) return std::string{};
+  const auto& why = published.error();
+  if (why.code != ec::invalid_argument) return why;
+  if (why.reason != error_reason::described_by_another)
+    return "the columns of topic " + topic
+           + " are not described, so its readers guess their types: " + why.message;
+  return why.message + ", so readers do not get those of " + publisher
+         + "; if that description is outdated, run `pessoa topic columns " + topic
+         + " --remove`, and start this again";
+}
+
+kj::Promise<result<std::string>> offer_on_loop(engine& core, const std::string& topic,
+                                               const published_columns& columns) {
+  return core.topic(topic).then(
+      [&core, topic, columns](const result<known_topic>& known) -> kj::Promise<result<std::string>> {
+        if (!known) return result<std::string>{known.error()};
+        return publish_columns(core, known->info, columns)
+            .then([topic, publisher = columns.publisher](const result<bool>& published) {
+              return warning_of_offer(published, topic, publisher);
+            });
+      });
+}
+
+} // namespace
+
+pending<std::string> offer_columns(cluster_access& cluster, const std::string& topic,
+                                   const published_columns& columns) {
+  return cluster.call<std::string>(
+      [topic, columns](engine& core) { return offer_on_loop(core, topic, columns); });
+}
+
+result<std::string> offer_columns(const cluster& to, const std::string& topic,
+                                  const published_columns& columns) {
+  return to.internals()->wait<std::string>(
+      [topic, columns](engine& core) { return offer_on_loop(core, topic, columns); });
+}
+
+} // namespace pessoa::client

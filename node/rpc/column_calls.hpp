@@ -1,0 +1,19 @@
+// The calls of `Admin` that read and publish the description of a topic's columns.
+#pragma once
+
+#include "node/rpc/caller.hpp"
+
+namespace pessoa::node {
+
+kj::Promise<void>
+read_columns(rpc_caller& caller,
+             capnp::CallContext<wire::Admin::ColumnsParams, wire::Admin::ColumnsResults> context);
+kj::Promise<void> publish_columns(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::PublishColumnsParams, wire::Admin::PublishColumnsResults> context);
+kj::Promise<void> read_archived_columns(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::ReadArchivedColumnsParams, wire::Admin::ReadArchivedColumnsResults>
+        context);
+
+} // namespace pessoa::node
