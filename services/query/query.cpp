@@ -4,6 +4,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/remedies.hpp"
+#include "services/common/schemas/topic_columns.hpp"
 #include "services/query/look_ahead.hpp"
 #include "services/query/name_check.hpp"
 #include "services/query/part_decoder.hpp"
@@ -243,20 +244,32 @@ client::result<client::topic_info> find_source_topic(const client::cluster& clus
       .why;
 }
 
+client::result<void> add_description(const client::cluster& cluster, const std::string& topic,
+                                     const decoding_setup& decoding, sql::plan_options& options) {
+  auto* const schemas = decoding.parts.values ? decoding.source.get() : nullptr;
+  const auto warn = [&options](const std::string& text) { options.warnings.push_back(text); };
+  PESSOA_TRY(auto found, find_topic_columns(cluster, topic, schemas, warn));
+  if (found)
+    options.descriptions[topic] =
+        std::make_shared<const sql::record_description>(std::move(found->description));
+  return {};
+}
+
 } // namespace
 
 client::result<planned_query> plan_query(const client::cluster& cluster, sql::statement parsed,
-                                         const sql::time_zone& zone, bool is_continuous, sql::rule_set rules,
-                                         remedy_wording wording) {
-  planned_query out;
-  sql::plan_options options{.zone = zone, .rules = rules, .wording = wording};
+                                         const query_setup& setup) {
+  planned_query out{{}, {}, setup.decoding};
+  sql::plan_options options{.zone = setup.zone, .rules = setup.rules, .wording = setup.wording};
   std::map<std::string, client::topic_info> topics;
   for (const auto& source : parsed.sources) {
+    if (topics.contains(source.topic)) continue;
     PESSOA_TRY(auto topic, find_source_topic(cluster, source.topic));
     if (is_compacted(topic)) options.compacted.insert(topic.name);
+    PESSOA_CHECK(add_description(cluster, topic.name, setup.decoding, options));
     topics[source.topic] = std::move(topic);
   }
-  if (!is_continuous)
+  if (!setup.is_continuous)
     options.now_micros = std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};
   PESSOA_TRY(out.plan, sql::make_plan(std::move(parsed), options));
   for (const auto& source : out.plan->sources)

@@ -11,14 +11,20 @@ namespace pessoa::cli {
 struct planned_query {
   std::shared_ptr<const sql::plan> plan;
   std::vector<client::topic_info> topics; // of each source
-  decoding_setup decoding = {};           // the caller may set it
+  decoding_setup decoding = {};
+};
+
+struct query_setup {
+  sql::time_zone zone = {};
+  bool is_continuous = false;
+  sql::rule_set rules = sql::rule_set::current;
+  remedy_wording wording = remedy_wording::command;
+  decoding_setup decoding = {}; // if it decodes values, their schemas describe the topics
 };
 
 // Errors also: unknown_topic; invalid_argument for a statement outside the subset.
 client::result<planned_query> plan_query(const client::cluster& cluster, sql::statement parsed,
-                                         const sql::time_zone& zone, bool is_continuous,
-                                         sql::rule_set rules = sql::rule_set::current,
-                                         remedy_wording wording = remedy_wording::command);
+                                         const query_setup& setup);
 
 struct query_hooks {
   // Takes a result (services/sql/execution/result_row.hpp). It may throw sql::query_failure.

@@ -12,13 +12,27 @@ std::optional<std::string> schema_flags::find_contradiction() const {
 
 client::result<record_schemas> open_record_schemas(const schema_flags& flags, const client::cluster& cluster,
                                                    console& term, const std::string& target) {
-  if (!flags.decode.any() && !flags.encode.any()) return record_schemas{};
+  PESSOA_TRY(auto decoding, open_decoding(flags, cluster, term));
+  return open_encoding(std::move(decoding), flags, cluster, term, target);
+}
+
+client::result<decoding_setup> open_decoding(const schema_flags& flags, const client::cluster& cluster,
+                                             console& term) {
+  if (!flags.decode.any() && !flags.encode.any()) return decoding_setup{};
   PESSOA_TRY(auto source, open_schemas(flags.registry, cluster, term));
+  return decoding_setup{std::move(source), flags.decode};
+}
+
+client::result<record_schemas> open_encoding(decoding_setup decoding, const schema_flags& flags,
+                                             const client::cluster& cluster, console& term,
+                                             const std::string& target) {
+  const auto source = decoding.source;
+  if (!source) return record_schemas{};
   PESSOA_TRY(auto encoders, make_encoders(flags.encode, *source, target));
   PESSOA_CHECK(
       prepare_writing(encoders, *source, target, [&term](const std::string& text) { term.warn(text); }));
   const bool target_exists = flags.encode.any() && !target.empty() && cluster.topic(target).ok();
-  return record_schemas{{std::move(source), flags.decode}, std::move(encoders), target_exists};
+  return record_schemas{std::move(decoding), std::move(encoders), target_exists};
 }
 
 } // namespace pessoa::cli

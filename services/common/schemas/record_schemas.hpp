@@ -24,5 +24,11 @@ struct record_schemas {
 // make_encoders().
 client::result<record_schemas> open_record_schemas(const schema_flags& flags, const client::cluster& cluster,
                                                    console& term, const std::string& target = {});
+// Its two steps. Only the second may register a schema.
+client::result<decoding_setup> open_decoding(const schema_flags& flags, const client::cluster& cluster,
+                                             console& term);
+client::result<record_schemas> open_encoding(decoding_setup decoding, const schema_flags& flags,
+                                             const client::cluster& cluster, console& term,
+                                             const std::string& target);
 
 } // namespace pessoa::cli

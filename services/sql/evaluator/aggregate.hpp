@@ -36,6 +36,10 @@ public:
   [[nodiscard]] member_uses members() const {
     return function_ == function::count ? member_uses{} : argument_.members;
   }
+  // The type of those members, if it is known.
+  [[nodiscard]] std::shared_ptr<const data_type> described() const {
+    return function_ == function::count ? nullptr : argument_.described;
+  }
 
 private:
   friend class retractable_aggregate;

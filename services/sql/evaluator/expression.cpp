@@ -86,9 +86,14 @@ expression make_constant(type of, value constant) {
   return {of, [constant = std::move(constant)](const row&) { return constant; }, true};
 }
 
-expression make_column(type of, size_t source, size_t slot, std::string label, member_uses members) {
+expression make_column(type of, size_t source, size_t slot, std::string label, member_uses members,
+                       std::shared_ptr<const data_type> described) {
   auto read = [source, slot](const row& in) { return in[source] != nullptr ? in[source][slot] : value{}; };
-  return {.of = of, .evaluate = read, .label = std::move(label), .members = std::move(members)};
+  return {.of = of,
+          .evaluate = read,
+          .label = std::move(label),
+          .members = std::move(members),
+          .described = std::move(described)};
 }
 
 bool all_hold(const expressions& conditions, const row& in) {

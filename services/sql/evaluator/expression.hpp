@@ -3,6 +3,7 @@
 // Compiling throws refusal; evaluating throws data_error. An expression has no state, so any thread may evaluate it.
 #pragma once
 
+#include "services/sql/columns/description.hpp"
 #include "services/sql/parser/syntax.hpp"
 #include "services/sql/values/rule_set.hpp"
 #include "services/sql/values/value.hpp"
@@ -51,6 +52,8 @@ struct expression {
   member_uses members = {}; // those whose value it may pass on unconverted
   // Of a date plus an interval, for which PostgreSQL has a time without a zone: that time, as if it were UTC.
   std::function<value(const row&)> wall_clock = {};
+  // Of a member that passes on the values of described columns unchanged: their type. Else null.
+  std::shared_ptr<const data_type> described = {};
 
   void note_conversion(type to) const {
     for (const auto& each : members)
@@ -73,7 +76,8 @@ struct expression {
 using expressions = std::vector<expression>;
 
 expression make_constant(type of, value constant);
-expression make_column(type of, size_t source, size_t slot, std::string label = {}, member_uses members = {});
+expression make_column(type of, size_t source, size_t slot, std::string label = {}, member_uses members = {},
+                       std::shared_ptr<const data_type> described = {});
 // Stops at the first condition that is false or NULL, so that one can guard the next.
 bool all_hold(const expressions& conditions, const row& in);
 

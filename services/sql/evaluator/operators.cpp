@@ -281,6 +281,12 @@ expression choice_among(expressions& alternatives, const expression_compiler& co
   expression out{.of = unify(alternatives, compiler)};
   for (const auto& each : alternatives)
     out.members.insert(out.members.end(), each.members.begin(), each.members.end());
+  const auto first = std::ranges::find(alternatives, type::member, &expression::of);
+  if (first != alternatives.end() && first->described
+      && std::ranges::all_of(alternatives, [&first](const expression& each) {
+           return each.of == type::null || (each.described && *each.described == *first->described);
+         }))
+    out.described = first->described;
   return out;
 }
 
@@ -415,7 +421,8 @@ expression compile_nullif(const syntax& node, expressions arguments, const expre
                 return right(first, in) == 0 ? value{} : first;
               },
           .label = left.label,
-          .members = left.members};
+          .members = left.members,
+          .described = left.described};
 }
 
 expression compile_operation(const syntax& node, expressions arguments, const expression_compiler& compiler) {

@@ -151,7 +151,7 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
                             .try_emplace(text, grouping_plan::total{{node, rows_, rules_ >= rule_set::second},
                                                                     totals_.size()})
                             .first->second;
-    return make_column(added.of.result_type(), 1, added.slot, text, added.of.members());
+    return make_column(added.of.result_type(), 1, added.slot, text, added.of.members(), added.of.described());
   }
   if (out_.window
       && (is_window(node)
@@ -177,7 +177,7 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
 
 expression group_scope::key_column(size_t index) const {
   const auto& key = out_.keys[index];
-  return make_column(key.of, 0, index, key.label, key.members);
+  return make_column(key.of, 0, index, key.label, key.members, key.described);
 }
 
 // Over a stream, the library's operator records these.

@@ -8,8 +8,11 @@
 #include "services/sql/evaluator/aggregate.hpp"
 
 #include <atomic>
+#include <map>
 
 namespace pessoa::sql {
+
+using descriptions_by_topic = std::map<std::string, std::shared_ptr<const record_description>>;
 
 // The meaning of empty text in a member.
 enum class empty_text : uint8_t { text, null, by_other_values };
@@ -24,6 +27,8 @@ struct field {
   bool is_tested_for_null = false;
   bool is_guess = true; // only the planner has named it, so it may well be absent
   member_use use = {};  // left empty under the first rules
+  // Within the source's description, also under rules that do not compute by it. Null if that has no such column.
+  const described_column* described = nullptr;
 
   [[nodiscard]] bool is_member() const { return from == origin::member || from == origin::key_member; }
   [[nodiscard]] bool is_star() const { return from == origin::member && path.empty(); }
@@ -37,6 +42,7 @@ struct source_plan {
   expressions filter = {};                      // needs no other source
   std::set<std::string> qualifiers = {};        // as they were written; each hides a member of that name
   std::vector<std::string> hidden_members = {}; // names that GROUP BY takes for aliases
+  std::shared_ptr<const record_description> description = {}; // null: the topic has none
   // -- of all but the first ---
   bool is_left_join = false;
   expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources

@@ -30,6 +30,12 @@ void check_continuous(const statement& of) {
       throw refusal{each.position, "the query would read its own results", "insert into another topic"};
 }
 
+std::shared_ptr<const record_description> description_of(const std::string& topic,
+                                                         const plan_options& options) {
+  const auto found = options.descriptions.find(topic);
+  return found != options.descriptions.end() ? found->second : nullptr;
+}
+
 void add_sources(const statement& of, const plan_options& options, plan& out) {
   using reading = source_syntax::reading;
   for (const auto& each : of.sources)
@@ -40,6 +46,7 @@ void add_sources(const statement& of, const plan_options& options, plan& out) {
                            .is_compacted = options.compacted.contains(each.topic),
                            .reads_changes = each.read_as == reading::changes,
                            .hidden_members = each.hidden_members,
+                           .description = description_of(each.topic, options),
                            .is_left_join = each.is_left_join});
 }
 
@@ -107,6 +114,7 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
 
 client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options) {
   auto out = std::make_shared<plan>(plan{options.zone, options.wording});
+  out->warnings = options.warnings;
   try {
     compile_statement(parsed, options, *out);
   } catch (refusal& why) {

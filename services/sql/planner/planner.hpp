@@ -12,6 +12,8 @@ struct plan_options {
   std::optional<int64_t> now_micros = {}; // of a query that ends; none: the query is continuous
   rule_set rules = rule_set::current;
   remedy_wording wording = remedy_wording::command;
+  descriptions_by_topic descriptions = {};
+  std::vector<std::string> warnings = {}; // the plan's first
 };
 
 // Error: invalid_argument, with the position and a form that works.

@@ -32,6 +32,26 @@ field field_of(const syntax& node) {
   return out;
 }
 
+const described_column* find_part(const data_type& holder, const path_step& step) {
+  if (holder.kind == data_kind::record && !step.index) {
+    const auto found = std::ranges::find(holder.parts, step.name, &described_column::name);
+    return found != holder.parts.end() ? &*found : nullptr;
+  }
+  return holder.kind == (step.index ? data_kind::list : data_kind::map) && !holder.parts.empty()
+             ? &holder.parts.front()
+             : nullptr;
+}
+
+const described_column* find_described(const source_plan& source, const field& wanted) {
+  if (!source.description || wanted.from != field::origin::member || wanted.path.empty()
+      || wanted.path.front().index)
+    return nullptr;
+  const auto* out = source.description->find(wanted.path.front().name);
+  for (size_t i = 1; i < wanted.path.size() && out != nullptr; ++i)
+    out = find_part(out->type, wanted.path[i]);
+  return out;
+}
+
 type type_of(field::origin from) {
   if (from == field::origin::time) return type::timestamp;
   return from == field::origin::partition || from == field::origin::offset ? type::bigint : type::member;
@@ -123,8 +143,8 @@ void add_comparisons(member_use& to, const member_use& from) {
 } // namespace
 
 row_scope::row_scope(const statement& resolved, const plan_options& options, plan& out)
-    : compiler_(options.zone, options.now_micros, options.rules,
-                [this](const syntax& node) { return resolve(node); }) {
+    : sources_(out.sources), compiler_(options.zone, options.now_micros, options.rules,
+                                       [this](const syntax& node) { return resolve(node); }) {
   std::map<std::string, const syntax*> columns;
   auto note = [&columns, &out](const syntax& node) {
     if (node.of == syntax::kind::column && !node.written_qualifier.empty())
@@ -139,6 +159,7 @@ row_scope::row_scope(const statement& resolved, const plan_options& options, pla
     const auto known = out.sources[node->source].slot_of(wanted);
     slots_[text] = known.value_or(fields.size());
     if (known) continue;
+    wanted.described = find_described(out.sources[node->source], wanted);
     fields.push_back(std::move(wanted));
     uses_[node->source].push_back(std::make_shared<member_use>());
   }
@@ -259,7 +280,12 @@ std::vector<linked_members> row_scope::links() const {
 expression row_scope::column(const syntax& node) const {
   const auto text = to_text(node);
   const auto slot = slots_.at(text);
-  return make_column(type_of(field_of(node).from), node.source, slot, text, {uses_[node.source][slot]});
+  const auto& source = sources_[node.source];
+  const auto& read = source.fields[slot];
+  auto out = make_column(type_of(read.from), node.source, slot, text, {uses_[node.source][slot]});
+  if (read.described != nullptr && compiler_.rules() >= rule_set::third)
+    out.described = {source.description, &read.described->type};
+  return out;
 }
 
 expression row_scope::arrow(const syntax& node, const syntax& named) const {

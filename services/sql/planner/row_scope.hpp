@@ -34,6 +34,7 @@ private:
   std::set<std::pair<size_t, size_t>> watched_slots_; // with their sources; see watch_name()
   // The uses of the results of ->, by the source and slot of the field that has the same values.
   std::map<std::pair<size_t, size_t>, std::shared_ptr<member_use>> arrow_uses_;
+  const std::vector<source_plan>& sources_;
   expression_compiler compiler_;
 };
 

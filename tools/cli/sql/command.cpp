@@ -122,9 +122,15 @@ int run_statement(console& term, const sql_options& o, command app) {
   if (target)
     if (const auto recalled = recall_earlier_runs(*cluster, *target, continuous, term); !recalled)
       return fail_at_runtime(term, recalled.error());
-  auto query = plan_query(*cluster, std::move(*parsed), o.zone, target || o.follows, continuous.rules);
+  const auto decoding = open_decoding(o.schemas, *cluster, term);
+  if (!decoding) return fail(term, report_failed_start(*cluster, target, continuous, decoding.error()));
+  const auto query = plan_query(*cluster, std::move(*parsed),
+                                {.zone = o.zone,
+                                 .is_continuous = target || o.follows,
+                                 .rules = continuous.rules,
+                                 .decoding = *decoding});
   if (!query) return fail(term, report_failed_start(*cluster, target, continuous, query.error()));
-  const auto schemas = open_record_schemas(o.schemas, *cluster, term, target.value_or(""));
+  const auto schemas = open_encoding(*decoding, o.schemas, *cluster, term, target.value_or(""));
   if (!schemas) return fail(term, report_failed_start(*cluster, target, continuous, schemas.error()));
   for (const auto& encoder : {schemas->encoders.keys, schemas->encoders.values})
     if (encoder && encoder->schema().has_local_timestamps() && !o.zone.name().empty()
@@ -132,7 +138,6 @@ int run_statement(console& term, const sql_options& o, command app) {
       return term.refuse(exit_usage,
                          "the results' schema has a local timestamp, which --time-zone would shift to UTC",
                          "leave out --time-zone, or give the field a timestamp type with a zone");
-  query->decoding = schemas->decoding;
   return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, continuous, term)
                              : run_select(*cluster, *query, o, term);
 }

@@ -109,9 +109,10 @@ client::result<bounded_query> bounded_query::prepare(const client::cluster& clus
                                                      query_request wanted) {
   PESSOA_TRY(auto parsed, sql::parse_statement(wanted.statement, wanted.zone));
   if (parsed.target) return refuse_insert(wanted.statement);
-  PESSOA_TRY(auto planned, plan_query(cluster, std::move(parsed), wanted.zone, false, sql::rule_set::current,
-                                      remedy_wording::console));
-  planned.decoding = wanted.decoding;
+  PESSOA_TRY(
+      auto planned,
+      plan_query(cluster, std::move(parsed),
+                 {.zone = wanted.zone, .wording = remedy_wording::console, .decoding = wanted.decoding}));
   PESSOA_TRY(auto held, turn::take(user));
   return bounded_query{cluster, std::move(wanted), std::move(planned), std::move(held)};
 }

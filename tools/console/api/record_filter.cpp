@@ -65,8 +65,8 @@ client::result<record_condition> record_condition::compile(const client::cluster
                                                            const std::string& topic, std::string text,
                                                            const sql::time_zone& zone) {
   PESSOA_TRY(auto parsed, sql::parse_condition(std::move(text), topic));
-  PESSOA_TRY(auto planned, plan_query(cluster, std::move(parsed), zone, false, sql::rule_set::current,
-                                      remedy_wording::console));
+  PESSOA_TRY(auto planned,
+             plan_query(cluster, std::move(parsed), {.zone = zone, .wording = remedy_wording::console}));
   if (planned.plan->grouping)
     return client::with_remedy(ec::invalid_argument, "a condition on one record cannot have an aggregate",
                                "write a SELECT on the Query page");
