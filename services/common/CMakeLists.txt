@@ -78,6 +78,7 @@ pessoa_library(pessoa_cli_stream_reports PRECOMPILED pessoa_cli_headers
 # Decodes and encodes records, by the cluster's schemas or by another registry's.
 pessoa_library(pessoa_cli_schemas PRECOMPILED pessoa_cli_headers
   SOURCES
+    schemas/column_report.cpp
     schemas/record_decoding.cpp
     schemas/record_schemas.cpp
     schemas/remote_registry.cpp

@@ -44,6 +44,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     operations.cpp
     command/command.cpp
     command/completion.cpp
+    command/input_file.cpp
     command/sibling.cpp
     group/group.cpp
     group/group_describe.cpp
@@ -91,6 +92,8 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     streams/launcher.cpp
     topic/topic.cpp
     topic/topic_alter.cpp
+    topic/description_file.cpp
+    topic/topic_columns.cpp
     topic/topic_create.cpp
     topic/topic_delete.cpp
     topic/topic_describe.cpp

@@ -4,14 +4,11 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/files.hpp"
 #include "services/common/program/json.hpp"
 #include "services/common/program/values.hpp"
 #include "services/registry/formats/doubts.hpp"
 #include "services/registry/store/provenance_notes.hpp"
-
-#include <fcntl.h>
-#include <unistd.h>
+#include "tools/cli/command/input_file.hpp"
 
 namespace pessoa::cli {
 
@@ -33,30 +30,9 @@ result<schema_format> format_of_file(const std::string& file) {
                    + " does not end in .avsc, .proto or .json: give --type avro, protobuf or json"};
 }
 
-result<std::string> read_within_limit(int descriptor, const std::string& name) {
-  std::string text(registry::schema_bytes_max + 1, '\0');
-  for (size_t size = 0; size < text.size();) {
-    const auto got = ::read(descriptor, text.data() + size, text.size() - size);
-    if (got == 0) return text.substr(0, size);
-    if (got < 0 && errno != EINTR) return file_error("cannot read", name, errno);
-    if (got > 0) size += static_cast<size_t>(got);
-  }
-  return error{ec::message_too_large,
-               joined(name, " has more than ", registry::schema_bytes_max, " bytes, the limit of a schema")};
-}
-
-result<std::string> read_text(console& term, const std::string& file) {
-  if (file == "-") return read_within_limit(term.input(), "stdin");
-  const int descriptor = ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
-  if (descriptor < 0) return file_error("cannot open", file, errno);
-  auto text = read_within_limit(descriptor, file);
-  ::close(descriptor);
-  return text;
-}
-
 result<registry::schema_text> read_schema(console& term, const registration_options& o) {
   PESSOA_TRY(const auto format, o.format ? result<schema_format>{*o.format} : format_of_file(o.file));
-  PESSOA_TRY(auto text, read_text(term, o.file));
+  PESSOA_TRY(auto text, read_file_or_input(term, o.file, registry::schema_bytes_max, "a schema"));
   return registry::schema_text{format, normalize_schema_text(format, std::move(text)), o.references};
 }
 

@@ -86,6 +86,7 @@ void add_topic(command root, invocation& inv) {
   add_topic_create(app, inv);
   add_topic_list(app, inv);
   add_topic_describe(app, inv);
+  add_topic_columns(app, inv);
   add_topic_alter(app, inv);
   add_topic_move(app, inv);
   add_topic_elect(app, inv);

@@ -10,6 +10,7 @@
 namespace pessoa::cli {
 
 void add_topic_alter(command topic, invocation& inv);
+void add_topic_columns(command topic, invocation& inv);
 void add_topic_create(command topic, invocation& inv);
 void add_topic_delete(command topic, invocation& inv);
 void add_topic_describe(command topic, invocation& inv);

@@ -1,0 +1,26 @@
+// A topic's descriptions, as the commands and the HTTP API show them.
+#pragma once
+
+#include "services/common/program/json.hpp"
+#include "services/common/schemas/topic_columns.hpp"
+
+namespace pessoa::cli {
+
+struct column_report {
+  std::optional<topic_columns> registered; // for readers that decode
+  std::optional<topic_columns> published;
+
+  [[nodiscard]] bool empty() const { return !registered && !published; }
+};
+
+// As find_topic_columns(), with the same errors.
+client::result<column_report> read_column_report(const client::cluster& cluster, const std::string& topic,
+                                                 registry::schema_source& schemas,
+                                                 const registry::warning_handler& warn);
+
+// The description that takes precedence, with the other one as "published". Null if the report is empty.
+json columns_as_json(const column_report& report);
+// Tables for a terminal.
+std::string columns_as_text(const column_report& report);
+
+} // namespace pessoa::cli
