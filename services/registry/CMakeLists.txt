@@ -42,6 +42,10 @@ pessoa_library(pessoa_registry_formats
     protobuf/built_in_names.cpp
     protobuf/outline.cpp
     json_schema/validator.cpp
+    avro/columns.cpp
+    formats/schema_columns.cpp
+    json_schema/columns.cpp
+    protobuf/columns.cpp
   LINK pessoa_sql_columns pessoa_sql_text
   PRIVATE_LINK pessoa_protobuf pessoa_re2 pessoa_json fmt::fmt)
 target_include_directories(pessoa_registry_formats SYSTEM PRIVATE ${VALIJSON_INCLUDE})

@@ -9,15 +9,21 @@ namespace pessoa::cli {
 
 struct topic_columns {
   sql::record_description description;
-  std::string publisher; // "query totals", or "version 3 of subject orders-value"
+  std::string publisher; // "query totals", or "schema 3 of subject orders-value"
   bool is_from_registry = false;
 };
 
 // The topic's newest schema in `schemas`, unless that is null or has none; else what its writer has published; else nothing.
-// `warn` hears of a description that cannot be used. Blocks. Errors: those of admin::columns(), and of the source.
+// `warn` hears of a description that cannot be used, and of a source that refuses. Blocks. Errors: those of admin::columns(),
+// and an outage of the source (registry::is_outage()).
 client::result<std::optional<topic_columns>> find_topic_columns(const client::cluster& cluster,
                                                                 const std::string& topic,
                                                                 registry::schema_source* schemas,
                                                                 const registry::warning_handler& warn);
+
+// Only the schema's, with the key of `published`. Errors: those of the source, but not_found.
+client::result<std::optional<topic_columns>>
+find_schema_columns(registry::schema_source& schemas, const std::string& topic,
+                    const std::optional<topic_columns>& published);
 
 } // namespace pessoa::cli

@@ -189,13 +189,14 @@ result<void> check_time_unit(const type& of, int64_t count, remedy_wording wordi
 // Functions that return false have set the fault.
 class encoder {
 public:
-  encoder(std::string& data, size_t json_size, record_checks checks)
-      : data_(data), data_end_(data.size() + output_bytes_max),
-        steps_max_(steps_base + steps_per_byte * json_size), checks_(checks) {}
+  encoder(std::string& data, size_t steps_max, record_checks checks)
+      : data_(data), data_end_(data.size() + output_bytes_max), steps_max_(steps_max), checks_(checks) {}
 
-  result<void> run(const type& root, const json_value& value) {
+  [[nodiscard]] size_t steps() const { return steps_; }
+
+  result<void> run(const type& root, const json_value& value, spelling spelled) {
     const auto begin = data_.size();
-    if (!write(root, value, {}) || !is_within_limits()) return fault_.to_error(checks_.faults);
+    if (!write(root, value, {0, spelled}) || !is_within_limits()) return fault_.to_error(checks_.faults);
     // Confluent's serializers write no length if the whole schema is "bytes".
     if (root.is == kind::bytes) {
       const auto last = std::find_if(data_.begin() + static_cast<ptrdiff_t>(begin), data_.end(),
@@ -412,7 +413,14 @@ private:
 
 result<void> encode(const type& root, std::string_view json, std::string& data, record_checks checks) {
   PESSOA_TRY(const auto value, parse_json_value(json));
-  return encoder{data, json.size(), checks}.run(root, value);
+  return encoder{data, steps_base + steps_per_byte * json.size(), checks}.run(root, value, spelling::record);
+}
+
+result<void> encode_default(const field& of, std::string& data, size_t& steps_left) {
+  encoder writer{data, steps_left, {}};
+  auto done = writer.run(*of.of, of.default_value.value(), spelling::field_default);
+  steps_left -= std::min(steps_left, writer.steps());
+  return done;
 }
 
 } // namespace pessoa::registry::avro

@@ -2,6 +2,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
+#include "services/registry/avro/columns.hpp"
 #include "services/registry/avro/decoder.hpp"
 #include "services/registry/avro/encoder.hpp"
 #include "services/registry/avro/outline.hpp"
@@ -10,6 +11,7 @@
 #include "services/registry/formats/doubts.hpp"
 #include "services/registry/formats/json_text.hpp"
 #include "services/registry/formats/parsers.hpp"
+#include "services/registry/formats/schema_columns.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -505,6 +507,10 @@ result<schema_ptr> parse_avro(std::string_view text, const std::vector<dependenc
 std::vector<std::string> changed_avro_scales(const parsed_schema& next, const parsed_schema& former) {
   return avro::changed_scales(dynamic_cast<const avro::avro_schema&>(next).root(),
                               dynamic_cast<const avro::avro_schema&>(former).root());
+}
+
+std::optional<sql::record_description> describe_avro_columns(const parsed_schema& schema) {
+  return avro::columns_of(dynamic_cast<const avro::avro_schema&>(schema).root());
 }
 
 } // namespace pessoa::registry

@@ -1,6 +1,8 @@
 #include "services/registry/formats/doubts.hpp"
 #include "services/registry/formats/outline.hpp"
 #include "services/registry/formats/parsers.hpp"
+#include "services/registry/formats/schema_columns.hpp"
+#include "services/registry/json_schema/columns.hpp"
 #include "services/registry/json_schema/comparison.hpp"
 #include "services/registry/json_schema/json_value.hpp"
 #include "services/registry/json_schema/validator.hpp"
@@ -115,6 +117,10 @@ bool is_open_json_object(const parsed_schema& schema) {
   const auto* others = rules->additional_properties;
   return others == nullptr
          || (others->types == json_schema::all_types && !others->own && others->parts.empty());
+}
+
+std::optional<sql::record_description> describe_json_schema_columns(const parsed_schema& schema) {
+  return json_schema::columns_of(*dynamic_cast<const parsed_json_schema&>(schema).graph().root);
 }
 
 } // namespace pessoa::registry

@@ -1,6 +1,8 @@
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "services/registry/formats/parsers.hpp"
+#include "services/registry/formats/schema_columns.hpp"
+#include "services/registry/protobuf/columns.hpp"
 #include "services/registry/protobuf/comparison.hpp"
 #include "services/registry/protobuf/decoder.hpp"
 #include "services/registry/protobuf/encoder.hpp"
@@ -104,6 +106,8 @@ public:
     return serialized ? to_base64(descriptor_) : to_text(file_);
   }
 
+  [[nodiscard]] std::optional<sql::record_description> columns() const { return columns_of(file_, plain_); }
+
 private:
   result<void> append_encoded(std::string_view json, std::string_view message, std::string& data,
                               record_checks checks) const override {
@@ -153,6 +157,10 @@ result<schema_ptr> parse_protobuf(std::string_view text, const std::vector<depen
   } catch (const google::protobuf::FatalException& failure) {
     return protobuf::printable("the schema is invalid: " + failure.message());
   }
+}
+
+std::optional<sql::record_description> describe_protobuf_columns(const parsed_schema& schema) {
+  return dynamic_cast<const protobuf::protobuf_schema&>(schema).columns();
 }
 
 } // namespace pessoa::registry

@@ -9,7 +9,7 @@ namespace pessoa::cli {
 
 namespace {
 
-// What `topic columns --output json` adds, and values that mean the same as no member.
+// The members that `topic columns --output json` adds, and values that mean the same as no member.
 bool may_be_dropped(const std::string& name, const json& value) {
   if (name == "source" || name == "publisher" || name == "type_text") return true;
   if (name == "default") return false;

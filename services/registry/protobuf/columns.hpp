@@ -1,0 +1,13 @@
+// The columns of a Protobuf schema.
+#pragma once
+
+#include "services/registry/protobuf/plain_types.hpp"
+#include "services/sql/columns/description.hpp"
+
+namespace pessoa::registry::protobuf {
+
+// See describe_columns(). Each record names its own message, so this is true of the file's first message, and of the
+// other top-level ones that are no field's type.
+std::optional<sql::record_description> columns_of(const pb::FileDescriptor& file, const plain_types& plain);
+
+} // namespace pessoa::registry::protobuf
