@@ -2,6 +2,7 @@
 
 #include "client/cluster_state.hpp"
 #include "client/rpc/column_calls.hpp"
+#include "schema/error_reasons.hpp"
 
 namespace pessoa::client {
 

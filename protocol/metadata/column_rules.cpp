@@ -2,6 +2,7 @@
 
 #include "protocol/metadata/feature_rules.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/error_reasons.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 

@@ -1,6 +1,7 @@
 #include "protocol/metadata/column_rules.hpp"
 
 #include "protocol/archive/catalog_format.hpp"
+#include "schema/error_reasons.hpp"
 #include "tests/protocol/moves_fixture.hpp"
 
 using namespace pessoa;
