@@ -1,6 +1,7 @@
 // DescribeConfigs: the settings of topics and queues, and of this cluster's nodes what exists here under Kafka's names.
 // A setting without effect is listed only for a topic that was given it.
 #include "api/queue_settings.hpp"
+#include "kafka/codec/column_keys.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/sliced_reply.hpp"
 #include "kafka/handlers/topic_settings.hpp"
@@ -59,6 +60,28 @@ void describe(const describe_configs_request& asked, const resource_question& in
     }
     out.configs.push_back(std::move(entry));
   }
+}
+
+result<void> describe_columns(const exchange& x, const describe_configs_request& asked,
+                              const resource_question& in, const actors::topic_route& topic,
+                              resource_entry& out) {
+  const auto names = [&](std::string_view key) {
+    return in.configuration_keys && std::ranges::count(*in.configuration_keys, key) > 0;
+  };
+  const auto add = [&](std::string_view key, std::string value) {
+    out.configs.push_back(entry_of(asked, key, std::move(value), config_source::topic, config_type::string,
+                                   "for Pessoa's mirror"));
+    out.configs.back().read_only = true;
+  };
+  if (names(columns_digest_key)) add(columns_digest_key, std::to_string(topic.columns.digest()));
+  if (!names(columns_key) || asked.resources.size() > 1) return {};
+  PESSOA_CHECK(api::permit(x.to(), api::rights::see_columns, topic.id));
+  const auto& [publisher, owner, json] = topic.columns.get();
+  add(columns_key, publisher);
+  add(columns_key, owner);
+  for (size_t at = 0; at < json.size(); at += columns_part_bytes_max)
+    add(columns_key, json.substr(at, columns_part_bytes_max));
+  return {};
 }
 
 // -- queues ---
@@ -157,7 +180,8 @@ result<void> describe_resource(const exchange& x, const describe_configs_request
     PESSOA_CHECK(check_topic_name(in.resource_name));
     PESSOA_TRY(auto* topic, routes.topic_named(in.resource_name));
     describe(asked, in, *topic, x.to().has_bucket(), out);
-    return {};
+    return routes.feature_level >= feature_level_5 ? describe_columns(x, asked, in, *topic, out)
+                                                   : result<void>{};
   }
   case broker_resource:
     return describe_node(x, asked, in, routes, out);

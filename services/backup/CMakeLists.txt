@@ -13,6 +13,7 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     bucket_restore.cpp
     changed_topics.cpp
     checked_json.cpp
+    column_restore.cpp
     group_restore.cpp
     manifest.cpp
     open_transactions.cpp

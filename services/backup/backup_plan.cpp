@@ -61,6 +61,12 @@ client::result<std::optional<planned_topic>> plan_topic(const client::admin& adm
   PESSOA_CHECK(described);
   const auto& topic = described->topic;
   saved_topic entry{name, topic.id, now, topic.wanted_replicas, explicit_settings(*described), {}, {}};
+  if (topic.columns_digest != 0) {
+    auto columns = admin.columns(name);
+    if (!columns && (columns.error().code == ec::unknown_topic || columns.error().code == ec::not_found))
+      return std::optional<planned_topic>{};
+    PESSOA_TRY(entry.columns, std::move(columns));
+  }
   return std::optional{planned_topic{*described, std::move(entry), {}}};
 }
 

@@ -11,6 +11,7 @@
 #include "services/backup/archive_check.hpp"
 #include "services/backup/archive_plan.hpp"
 #include "services/backup/backup_directory.hpp"
+#include "services/backup/column_restore.hpp"
 #include "services/backup/group_restore.hpp"
 #include "services/backup/silence_watch.hpp"
 #include "services/common/program/table.hpp"
@@ -356,6 +357,9 @@ private:
     for (const auto& found : plan.topics) {
       report_.show_progress("restoring", created.size(), plan.topics.size(), 0);
       PESSOA_TRY(auto topic, create(archive, found));
+      if (const auto& saved = found.topic.columns.get(); !saved.json.empty())
+        PESSOA_CHECK(restore_columns(client::admin{cluster_}, topic,
+                                     {saved.publisher, saved.json, saved.owner}, report_));
       created.push_back(std::move(topic));
     }
     PESSOA_CHECK(end_retention(created));

@@ -57,6 +57,10 @@ json topic_to_json(const saved_topic& topic) {
   for (const auto& [id, cut, ends, stable_ends] : topic.origins)
     out["origins"].push_back({{"id", id}, {"cut", cut}, {"ends", ends}, {"stableEnds", stable_ends}});
   if (!topic.queues.empty()) out["queues"] = queue_progress_to_json(topic);
+  if (const auto& columns = topic.columns)
+    out["columns"] = {{"publisher", to_manifest_text(columns->publisher)},
+                      {"owner", to_manifest_text(columns->owner)},
+                      {"json", to_manifest_text(columns->json)}};
   return out;
 }
 
@@ -73,6 +77,12 @@ saved_topic topic_from_json(const json& in) {
     out.partitions.push_back(
         {file_from_json(p), p.contains("tail") ? std::optional{file_from_json(p.at("tail"))} : std::nullopt});
   out.cut = in.value("cut", "");
+  if (in.contains("columns")) {
+    const auto part = [&](const char* name) {
+      return from_manifest_text(in.at("columns").at(name).get<std::string>());
+    };
+    out.columns = {part("publisher"), part("json"), part("owner")};
+  }
   for (const auto& origin : in.value("origins", json::array()))
     out.origins.push_back({origin.at("id").get<std::string>(), origin.at("cut").get<std::string>(),
                            origin.at("ends").get<std::vector<int64_t>>(),
@@ -142,6 +152,7 @@ uint64_t saved_topic::fingerprint() const {
   auto content = topic_to_json(*this);
   content.erase("savedAtMs");
   content.erase("cut");
+  content.erase("columns"); // release 0.5 does not read them, and may have begun the restore
   const auto text = print(content);
   return (uint64_t{crc32c(as_bytes(text))} << 32 | static_cast<uint32_t>(murmur2(as_bytes(text)))) | 1;
 }

@@ -2,7 +2,7 @@
 // docs/internals/formats/backup.md.
 #pragma once
 
-#include "pessoa/cluster.hpp"
+#include "pessoa/admin.hpp"
 #include "schema/base/result.hpp"
 #include "schema/records/queue_progress.hpp"
 
@@ -60,6 +60,7 @@ struct saved_topic {
   std::string cut = {};                                 // empty: the backup was not one moment
   std::vector<client::topic_origin> origins = {};       // that the topic had itself
   std::map<std::string, saved_queue_topic> queues = {}; // by name
+  std::optional<client::published_columns> columns = {};
 
   [[nodiscard]] std::string file_name(size_t partition, uint32_t generation, file_kind kind) const;
   // For a topic that is restored from it.

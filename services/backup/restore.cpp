@@ -8,6 +8,7 @@
 #include "services/backup/applications.hpp"
 #include "services/backup/bucket_restore.hpp"
 #include "services/backup/changed_topics.hpp"
+#include "services/backup/column_restore.hpp"
 #include "services/backup/group_restore.hpp"
 #include "services/backup/partition_restore.hpp"
 #include "services/backup/queue_restore.hpp"
@@ -46,6 +47,7 @@ public:
     std::vector<client::topic_info> created;
     for (const auto* saved : topics) {
       PESSOA_TRY(auto topic, create(*saved));
+      if (saved->columns) PESSOA_CHECK(restore_columns(admin_, topic, *saved->columns, report_));
       created.push_back(std::move(topic));
     }
     PESSOA_CHECK(note_limits(topics, created));

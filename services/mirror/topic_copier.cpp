@@ -17,6 +17,8 @@ namespace pessoa::cli {
 namespace {
 
 using setting_map = std::map<std::string, std::string>;
+// None: the copy's description stays as it is.
+using changed_columns = std::optional<client::result<client::published_columns>>;
 
 class topic_copier {
 public:
@@ -39,13 +41,14 @@ public:
       }
     if (topics.empty()) return std::move(out_);
     PESSOA_TRY(const auto settings, mirror_.source->settings(names));
+    PESSOA_TRY(const auto columns, read_changed_columns(names));
     // Settings go by name, and those of a topic that was created again must not reach the old one's copy.
     PESSOA_TRY(const auto later, mirror_.source->metadata(names));
     for (size_t i = 0; i < topics.size(); ++i) {
       const auto* again = find_source_topic(later, names[i]);
       const auto done =
           again != nullptr && again->id == topics[i]->id
-              ? follow(*topics[i], settings[i])
+              ? follow(*topics[i], settings[i], columns[i])
               : client::error{ec::leader_not_available, "it was deleted at the source meanwhile"};
       if (done) {
         const std::lock_guard lock{mirror_.mutex};
@@ -107,13 +110,42 @@ private:
     return false;
   }
 
-  client::result<void> follow(const source_topic& topic, const client::result<setting_map>& given) {
-    PESSOA_CHECK(given);
-    PESSOA_TRY(const auto settings, mirrored_settings(*given));
-    return present_.contains(topic.name) ? update(topic, settings) : create(topic, settings);
+  client::result<std::vector<changed_columns>> read_changed_columns(const std::vector<std::string>& names) {
+    PESSOA_TRY(const auto digests, mirror_.source->columns_digests(names));
+    std::vector<changed_columns> out(names.size());
+    for (size_t i = 0; i < names.size(); ++i) {
+      const auto copy = present_.find(names[i]);
+      if (digests[i] && *digests[i] != (copy == present_.end() ? 0 : copy->second.columns_digest))
+        out[i] = mirror_.source->columns(names[i]);
+    }
+    return out;
   }
 
-  client::result<void> create(const source_topic& topic, setting_map settings) {
+  client::result<void> follow(const source_topic& topic, const client::result<setting_map>& given,
+                              const changed_columns& columns) {
+    PESSOA_CHECK(given);
+    PESSOA_TRY(const auto settings, mirrored_settings(*given));
+    return present_.contains(topic.name) ? update(topic, settings, columns)
+                                         : create(topic, settings, columns);
+  }
+
+  client::result<void> describe(const std::string& name, const changed_columns& columns) {
+    if (!columns) return {};
+    PESSOA_CHECK(*columns);
+    auto published = admin_.publish_columns(name, **columns, true);
+    if (published || published.error().code != ec::unsupported_version) return published;
+    std::unique_lock lock{mirror_.mutex};
+    const bool is_new = mirror_.undescribed_topics.insert(name).second;
+    lock.unlock();
+    if (is_new)
+      mirror_.warn(
+          "topic " + name
+          + " gets the description of its columns only when all nodes of the destination are upgraded");
+    return {};
+  }
+
+  client::result<void> create(const source_topic& topic, setting_map settings,
+                              const changed_columns& columns) {
     if (unanswered_) return *unanswered_;
     std::erase_if(settings, [](const auto& each) { return each.second.empty(); });
     // Nodes of earlier releases would begin a plain restore. They do not know this setting, and refuse it.
@@ -134,9 +166,10 @@ private:
     // A copy that the user may not describe would look deleted.
     PESSOA_CHECK(mirror_.destination.topic(topic.name));
     mirror_.say("mirroring topic " + topic.name + " with " + counted(topic.partitions.size(), "partition"));
+    auto described = describe(topic.name, columns); // before its first record can be read
     attach(*created);
     if (topic.name == schemas_topic) warn_of_own_topics();
-    return {};
+    return described;
   }
 
   // A store that is a mirror can keep no note about them.
@@ -149,7 +182,8 @@ private:
                           schemas_topic, " here, and give --no-schemas"));
   }
 
-  client::result<void> update(const source_topic& topic, const setting_map& settings) {
+  client::result<void> update(const source_topic& topic, const setting_map& settings,
+                              const changed_columns& columns) {
     const auto before = copying_partitions(topic.name);
     // The changes go by name, so this look comes just before them.
     PESSOA_TRY(const auto found, admin_.describe_topic(topic.name));
@@ -167,7 +201,7 @@ private:
       PESSOA_TRY(const auto changed, admin_.alter_topic(change));
       attach(changed);
     }
-    client::result<void> outcome;
+    auto outcome = describe(topic.name, columns);
     for (const auto& one : before) {
       if (one.copy->index >= std::ssize(found.partitions)) continue;
       auto done = follow_bounds(one, found.partitions[static_cast<size_t>(one.copy->index)], settings);

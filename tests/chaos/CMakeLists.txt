@@ -44,7 +44,7 @@ endfunction()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/releases.md)
 execute_process(COMMAND ${CMAKE_SOURCE_DIR}/scripts/build-release --last
   OUTPUT_VARIABLE last_release OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-earlier_release(${last_release} pessoa)
+earlier_release(${last_release} pessoa pessoa-streams pessoa-connect)
 earlier_release(0.4 pessoa pessoa-streams pessoa-connect)
 earlier_release(0.3 pessoa pessoa-connect)
 

@@ -14,6 +14,12 @@ set(environment PESSOA_BIN=$<TARGET_FILE:pessoa> PESSOA_OLD_BIN=${CMAKE_SOURCE_D
   PYTHONPATH=${tests}/system:${tests}/sql)
 set_tests_properties(released.17c1c2f.queries PROPERTIES ENVIRONMENT "${environment}" FIXTURES_REQUIRED release_0.4 TIMEOUT 600 LABELS long)
 pessoa_starts(pessoa-streams released.17c1c2f.queries)
+add_test(NAME released.6d47bb6b.pipeline COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_pipeline_test.py)
+set(environment PESSOA_BIN=$<TARGET_FILE:pessoa> PESSOA_OLD_BIN=${CMAKE_SOURCE_DIR}/build/releases/0.5/build/release/pessoa
+  PYTHONPATH=${tests}/system:${tests}/security:${tests}/connect:${tests}/chaos)
+set_tests_properties(released.6d47bb6b.pipeline PROPERTIES ENVIRONMENT "${environment}" FIXTURES_REQUIRED release_0.5 TIMEOUT 600 LABELS long)
+pessoa_starts(pessoa-streams released.6d47bb6b.pipeline)
+pessoa_starts(pessoa-connect released.6d47bb6b.pipeline)
 
 # released_test(NAME [NEEDS fixture] [STARTS programs...] [ENVIRONMENT NAME=VALUE...] COMMAND words...): a test of ${release},
 # whose programs are in ${sources}. One that needs a fixture has C++ to build, and is long.

@@ -36,7 +36,8 @@ ROWS = {
                                "finishRestore", "changeAccess", "exportAccess", "changeHold", "pauseCommits", "resumeCommits",
                                "listArchives", "readCatalog", "readArchivedPartitions", "readArchivedGroups", "adoptArchive",
                                "rehearseArchive", "readSignsOfLife", "checkArchivedChains", "electFromBucket", "acceptLoss",
-                               "listGroupOffsets"), "alter C"), "cutPartition": "describe T", "deleteTopic": "delete T"},
+                               "readArchivedColumns", "listGroupOffsets"), "alter C"), "cutPartition": "describe T",
+              "columns": "read T", "publishColumns": "write T", "deleteTopic": "delete T"},
 }
 
 
@@ -63,7 +64,8 @@ def parameters(method, topic):
         "alterTopic": {"request": {"name": "orders", "partitions": 1, "replicas": 1, "config": [{"key": "retention.ms", "value": "-1"}]}},
         **dict.fromkeys(("describeTopic", "deleteTopic"), {"name": "orders"}),
         **dict.fromkeys(("deleteRecords", "verifyPartition", "movePartition", "electLeader", "electFromBucket", "acceptLoss"), named),
-        **dict.fromkeys(("verifyReplica", "restoreBatches", "cutPartition"), {"topic": topic}), "changeHold": {"action": "renew"},
+        **dict.fromkeys(("verifyReplica", "restoreBatches", "cutPartition", "columns", "publishColumns"), {"topic": topic}),
+        "changeHold": {"action": "renew"},
         "purgeBucket": {"folder": "B" * 21 + "A"},
     }.get(method, {})
 

@@ -1,5 +1,6 @@
 #include "services/mirror/source/source_cluster.hpp"
 
+#include "kafka/codec/column_keys.hpp"
 #include "kafka/messages/describe_acls.hpp"
 #include "kafka/messages/describe_configs.hpp"
 #include "kafka/messages/metadata.hpp"
@@ -29,6 +30,35 @@ client::result<source_topic_settings> settings_in(const kafka::describe_configs_
   source_topic_settings out;
   for (const auto& setting : found->configs)
     if (setting.value) out[setting.name] = *setting.value;
+  return out;
+}
+
+// Without a key it asks for all.
+kafka::describe_configs_request settings_request(std::span<const std::string> topics, std::string_view key) {
+  constexpr int8_t topic_resource = 2;
+  kafka::describe_configs_request request;
+  for (const auto& topic : topics) {
+    auto& resource = request.resources.emplace_back();
+    resource.resource_type = topic_resource;
+    resource.resource_name = topic;
+    if (!key.empty()) resource.configuration_keys.emplace().emplace_back(key);
+  }
+  return request;
+}
+
+client::result<std::vector<client::result<source_topic_settings>>>
+read_settings(source_brokers& brokers, const std::vector<std::string>& topics, std::string_view key = {}) {
+  constexpr size_t topics_per_request = 200;
+  PESSOA_TRY(const auto connection, brokers.borrow_any());
+  std::vector<client::result<source_topic_settings>> out;
+  while (out.size() < topics.size()) {
+    const auto some =
+        std::span{topics}.subspan(out.size(), std::min(topics_per_request, topics.size() - out.size()));
+    PESSOA_TRY(const auto answer, connection->call<kafka::describe_configs_response>(
+                                      settings_request(some, key), brokers.deadline()));
+    for (const auto& topic : some)
+      out.push_back(settings_in(answer, topic));
+  }
   return out;
 }
 
@@ -80,24 +110,32 @@ std::vector<client::result<int64_t>> source_cluster::offsets(const std::vector<s
 
 client::result<std::vector<client::result<source_topic_settings>>>
 source_cluster::settings(const std::vector<std::string>& topics) {
-  constexpr size_t topics_per_request = 200;
-  constexpr int8_t topic_resource = 2;
+  return read_settings(*state_, topics);
+}
+
+client::result<std::vector<std::optional<uint64_t>>>
+source_cluster::columns_digests(const std::vector<std::string>& topics) {
+  const std::string key{kafka::columns_digest_key};
+  PESSOA_TRY(const auto found, read_settings(*state_, topics, key));
+  std::vector<std::optional<uint64_t>> out(found.size());
+  for (size_t i = 0; i < found.size(); ++i)
+    if (found[i] && found[i]->contains(key)) out[i] = std::strtoull(found[i]->at(key).c_str(), nullptr, 10);
+  return out;
+}
+
+client::result<client::published_columns> source_cluster::columns(const std::string& topic) {
+  const auto subject = "the columns of topic " + pessoa::quoted(topic, 260);
   PESSOA_TRY(const auto connection, state_->borrow_any());
-  std::vector<client::result<source_topic_settings>> out;
-  while (out.size() < topics.size()) {
-    const auto some =
-        std::span{topics}.subspan(out.size(), std::min(topics_per_request, topics.size() - out.size()));
-    kafka::describe_configs_request request;
-    for (const auto& topic : some) {
-      auto& resource = request.resources.emplace_back();
-      resource.resource_type = topic_resource;
-      resource.resource_name = topic;
-    }
-    PESSOA_TRY(const auto answer,
-               connection->call<kafka::describe_configs_response>(request, state_->deadline()));
-    for (const auto& topic : some)
-      out.push_back(settings_in(answer, topic));
-  }
+  PESSOA_TRY(const auto answer, connection->call<kafka::describe_configs_response>(
+                                    settings_request({&topic, 1}, kafka::columns_key), state_->deadline()));
+  if (answer.results.size() == 1 && answer.results.front().error_code != 0)
+    return source_refusal(answer.results.front().error_code, subject);
+  if (answer.results.size() != 1 || answer.results.front().configs.size() < 2)
+    return source_error(ec::leader_not_available, subject + " are missing in the source's answer");
+  const auto& parts = answer.results.front().configs;
+  client::published_columns out{parts[0].value.value_or(""), "", parts[1].value.value_or("")};
+  for (size_t i = 2; i < parts.size(); ++i)
+    out.json += parts[i].value.value_or("");
   return out;
 }
 

@@ -12,6 +12,7 @@
 // The errors of a topic, partition or group are in its entry. All errors are fit to print, and have no secret.
 #pragma once
 
+#include "pessoa/admin.hpp"
 #include "pessoa/error.hpp"
 #include "schema/base/bytes.hpp"
 #include "schema/host_port.hpp"
@@ -149,6 +150,11 @@ public:
   // For each topic, in their order: all settings that have a value, whether it is the topic's own or a default.
   client::result<std::vector<client::result<std::map<std::string, std::string>>>>
   settings(const std::vector<std::string>& topics);
+  // Likewise, topic_info::columns_digest. None where the source does not tell, as Kafka does not.
+  client::result<std::vector<std::optional<uint64_t>>>
+  columns_digests(const std::vector<std::string>& topics);
+  // Its JSON is empty if the topic has no description. Requires: the source has told a digest.
+  client::result<client::published_columns> columns(const std::string& topic);
 
   // Of all brokers, by name. Fails if one broker does not answer, or is still loading its groups. Groups that the user may
   // not describe are left out by the source, without a word.

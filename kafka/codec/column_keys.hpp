@@ -1,0 +1,16 @@
+// The keys by which `pessoa mirror` asks DescribeConfigs for the description of a topic's columns. A node lists them only if the
+// request names them, so other clients never see them, and Kafka ignores keys that it does not know.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+namespace pessoa::kafka {
+
+// shared_columns::digest() as a decimal number. Missing below feature level 5.
+inline constexpr std::string_view columns_digest_key = "pessoa.columns.digest";
+// Answered only in a request for one topic, with the publisher, the owner, and then the JSON in parts. Each is an entry of this name.
+inline constexpr std::string_view columns_key = "pessoa.columns";
+inline constexpr size_t columns_part_bytes_max = 32'000; // a string of Kafka's has at most 32,767
+
+} // namespace pessoa::kafka
