@@ -10,8 +10,10 @@ pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers
 # Continuous queries. A library of its own, so that the console does not link them.
 pessoa_library(pessoa_query_streams PRECOMPILED pessoa_cli_headers
   SOURCES
+    column_loss.cpp
     day_calendar.cpp
     followed_tables.cpp
+    schema_watch.cpp
     stream_schemas.cpp
     topology.cpp
     query_topology.cpp

@@ -16,11 +16,6 @@ namespace {
 constexpr std::chrono::seconds idle_round_interval{1}, stall_time{10}, start_check_interval{10},
     unmatched_report_interval{60};
 
-bool is_temporary(const client::error& why) {
-  if (why.code == ec::unknown_topic || why.code == ec::unknown_topic_id) return false;
-  return why.code == ec::timed_out || why.code == ec::disconnected || why.retriable();
-}
-
 std::string setting_of(const client::topic_info& topic, const char* name, const char* otherwise) {
   const auto found = topic.config.find(name);
   return found == topic.config.end() ? otherwise : found->second;
@@ -43,6 +38,11 @@ bool expects_misses(const sql::source_plan& table) {
 }
 
 } // namespace
+
+bool is_temporary(const client::error& why) {
+  if (why.code == ec::unknown_topic || why.code == ec::unknown_topic_id) return false;
+  return why.code == ec::timed_out || why.code == ec::disconnected || why.retriable();
+}
 
 bool is_captured_row(const client::received& record) {
   return !captured_row::header_of(record, "lsn").empty() && !captured_row::header_of(record, "op").empty();

@@ -271,7 +271,8 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
   }
   if (!setup.is_continuous)
     options.now_micros = std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};
-  PESSOA_TRY(out.plan, sql::make_plan(std::move(parsed), options));
+  PESSOA_TRY(out.plan, setup.earlier ? sql::make_plan_after(*setup.earlier, parsed, options)
+                                     : sql::make_plan(std::move(parsed), options));
   for (const auto& source : out.plan->sources)
     out.topics.push_back(topics.at(source.topic));
   return out;

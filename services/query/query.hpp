@@ -4,7 +4,7 @@
 #include "pessoa/client.hpp"
 #include "services/common/schemas/record_decoding.hpp"
 #include "services/sql/execution/memory_budget.hpp"
-#include "services/sql/planner/planner.hpp"
+#include "services/sql/planner/type_record.hpp"
 
 namespace pessoa::cli {
 
@@ -19,7 +19,8 @@ struct query_setup {
   bool is_continuous = false;
   sql::rule_set rules = sql::rule_set::current;
   remedy_wording wording = remedy_wording::command;
-  decoding_setup decoding = {}; // if it decodes values, their schemas describe the topics
+  decoding_setup decoding = {};                 // if it decodes values, their schemas describe the topics
+  std::optional<sql::earlier_run> earlier = {}; // of an INSERT
 };
 
 // Errors also: unknown_topic; invalid_argument for a statement outside the subset.

@@ -4,6 +4,8 @@
 #include "schema/base/joined.hpp"
 #include "services/query/part_decoder.hpp"
 #include "services/sql/execution/result_row.hpp"
+#include "services/sql/planner/type_record.hpp"
+#include "services/streams/core/column_tags.hpp"
 #include "services/streams/core/statement_tag.hpp"
 #include "services/streams/core/store.hpp"
 
@@ -57,7 +59,20 @@ std::string statement_checksum(std::string_view text) {
 
 void query_topology::record_statement(std::string_view text, sql::rule_set rules) {
   rules_ = rules;
-  app_.tag(streams::statement_tag, statement_checksum(text) + rules_suffix(rules));
+  const auto types = sql::type_record::of(plan_);
+  const auto digest = types.digest_of_state();
+  app_.tag(streams::statement_tag,
+           statement_checksum(text) + (digest.empty() ? "" : "; types " + digest) + rules_suffix(rules));
+  if (rules >= sql::rule_set::third) app_.tag(streams::types_tag, types.encode());
+}
+
+void query_topology::tag_descriptions(const std::vector<client::topic_info>& sources,
+                                      const std::string& target, const std::set<std::string>& read_columns) {
+  for (const auto& each : sources)
+    app_.tag(streams::source_tag + each.name, streams::description_version(each));
+  app_.tag(streams::output_tag + target, sql::encode_description(plan_.results));
+  for (const auto& each : read_columns)
+    app_.tag(streams::read_column_tag + each, {});
 }
 
 std::vector<std::string> query_topology::take_warnings(bool at_end) {

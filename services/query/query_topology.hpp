@@ -28,6 +28,10 @@ public:
   [[nodiscard]] const streams::topology& application() const { return app_; }
   // Workers of one application must have the same statement, apart from its spaces.
   void record_statement(std::string_view text, sql::rule_set rules);
+  // The worker of an INSERT publishes the description of the results, records the columns, and ends when one of the
+  // `sources` gets another description.
+  void tag_descriptions(const std::vector<client::topic_info>& sources, const std::string& target,
+                        const std::set<std::string>& read_columns);
   std::vector<std::string> take_warnings(bool at_end);
   // Something that its user should know, and that is no fault.
   virtual std::optional<std::string> take_notice() { return std::nullopt; }

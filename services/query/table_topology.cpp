@@ -3,6 +3,7 @@
 #include "pessoa/streams/join_changes.hpp"
 #include "schema/base/crc32c.hpp"
 #include "services/sql/parser/parser.hpp"
+#include "services/sql/planner/type_record.hpp"
 #include "services/sql/values/value_codec.hpp"
 #include "services/streams/core/reread_tag.hpp"
 
@@ -58,7 +59,9 @@ table_topology::table_topology(const sql::plan& of, const std::string& statement
                                const std::string& application, const std::string& target,
                                followed_tables* tables, stream_schemas& schemas)
     : query_topology(of, application, tables, schemas) {
-  app_.tag(streams::reread_tag, std::to_string(crc32c(as_bytes(sql::join_tokens(statement)))));
+  const auto types = sql::type_record::of(of).digest_of_results();
+  app_.tag(streams::reread_tag, std::to_string(crc32c(as_bytes(sql::join_tokens(statement))))
+                                    + (types.empty() ? "" : streams::reread_types_label + types));
   mapper_.report_lookups([this](size_t source, const std::string& key) {
     lookups_.push_back(streams::detail::join_digest(source, key));
   });

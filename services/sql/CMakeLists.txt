@@ -6,7 +6,7 @@ pessoa_library(pessoa_sql_text
   LINK pessoa_schema
   PRIVATE_LINK fmt::fmt)
 # The description of a topic's columns, for all that write or read one.
-pessoa_library(pessoa_sql_columns SOURCES columns/description.cpp LINK pessoa_schema PRIVATE_LINK pessoa_json)
+pessoa_library(pessoa_sql_columns SOURCES columns/alternatives.cpp columns/description.cpp LINK pessoa_schema PRIVATE_LINK pessoa_json)
 # Dates and amounts as spreadsheets save them, for CSV input and for the doubts of queries.
 pessoa_library(pessoa_sql_forms
   SOURCES
@@ -48,6 +48,8 @@ pessoa_library(pessoa_sql
     planner/joins.cpp
     planner/names.cpp
     planner/planner.cpp
+    planner/read_columns.cpp
+    planner/result_description.cpp
     planner/row_scope.cpp
     values/comparison.cpp
     values/decimal.cpp
@@ -72,5 +74,12 @@ pessoa_library(pessoa_sql
     evaluator/time_reading.cpp
     execution/code_watch.cpp
     values/other_dates.cpp
+    evaluator/described_members.cpp
+    evaluator/integer_division.cpp
+    execution/member_defaults.cpp
+    execution/misfit_count.cpp
+    planner/described_fields.cpp
+    planner/type_record.cpp
+    values/cell_type.cpp
   LINK pessoa_sql_columns pessoa_sql_forms pessoa_sql_zones pessoa_client
   PRIVATE_LINK pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

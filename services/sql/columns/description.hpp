@@ -65,7 +65,9 @@ struct described_column {
 // A member of the JSON object that is a record's key.
 struct key_member {
   std::string name;
-  std::string column; // that has the same value; empty: none has
+  // The column that has an equal value, which may be spelt otherwise (7.50 for 7.5), and is NULL if the member is. Empty:
+  // none has, not even one with the member's name.
+  std::string column;
   // The column is a time so much later than the member, as a window's end is.
   int64_t column_later_ms = 0;
 
@@ -74,7 +76,7 @@ struct key_member {
 
 struct record_description {
   std::vector<described_column> columns = {};
-  // None: the records have no key, or it is unknown. Empty: all records are versions of one row.
+  // None: the records have no key, or it is unknown. Empty: all records are versions of one row, with the key {}.
   std::optional<std::vector<key_member>> key = {};
   // Records may have further members, as those of a `*` over a topic without a description do.
   bool is_open = false;

@@ -1,6 +1,7 @@
 #include "services/sql/evaluator/aggregate.hpp"
 
-#include "services/sql/evaluator/member_links.hpp"
+#include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/values/comparison.hpp"
 
@@ -48,8 +49,17 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bo
   if (is_distinct_ && function_ != function::count)
     throw refusal{node.position, "only count has DISTINCT", "leave it out"};
   argument_ = count == 0 ? make_constant(type::boolean, true) : compiler.compile(node.arguments[0]);
-  if (is_distinct_) link_members(argument_);
-  if (function_ == function::min || function_ == function::max) argument_.note_ordering();
+  if (is_distinct_) argument_ = as_key(std::move(argument_), zone_);
+  const auto bits = integer_bits_of(argument_);
+  if (function_ == function::min || function_ == function::max) {
+    order_ = order_of(argument_, zone_);
+    integer_bits_ = bits;
+  } else if (function_ != function::count) {
+    argument_ = with_time_type(std::move(argument_), compiler);
+    // PostgreSQL sums larger integers as numeric.
+    if (function_ == function::sum && argument_.of != type::bigint && bits > 0 && bits <= 32)
+      integer_bits_ = 64;
+  }
   sums_integers_ = has_integer_sums && function_ == function::sum && argument_.of == type::bigint
                    && is_small_integer(node.arguments[0]);
   if ((function_ == function::sum || function_ == function::avg) && argument_.of != type::interval)
@@ -104,8 +114,12 @@ bool aggregate::is_better(const value& candidate, const value& best) const {
   if (is_typed(argument_.of)) return sign * compare(candidate, best) > 0;
   // Text sorts behind numbers and times, but an empty cell of CSV must not be their maximum.
   auto is_empty = [](const value& of) { return text_in(of) != nullptr && text_in(of)->empty(); };
-  if (function_ == function::max && (is_empty(candidate) || is_empty(best))) return is_empty(best);
-  return sign * compare(sort_key(candidate, zone_), sort_key(best, zone_)) > 0;
+  if (skips_empty_text() && (is_empty(candidate) || is_empty(best))) return is_empty(best);
+  return sign * compare(sort_key_of(candidate), sort_key_of(best)) > 0;
+}
+
+value aggregate::sort_key_of(const value& member) const {
+  return order_ ? order_->sort_key(member) : sort_key(member, zone_);
 }
 
 value aggregate::result_of(const accumulator& state) const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "services/sql/evaluator/expression.hpp"
+#include "services/sql/values/cell_type.hpp"
 
 #include <set>
 
@@ -40,6 +41,8 @@ public:
   [[nodiscard]] std::shared_ptr<const data_type> described() const {
     return function_ == function::count ? nullptr : argument_.described;
   }
+  // Of the result; see integer_division.hpp.
+  [[nodiscard]] int32_t integer_bits() const { return integer_bits_; }
 
 private:
   friend class retractable_aggregate;
@@ -47,12 +50,18 @@ private:
 
   void add_to_total(accumulator& state, const value& input) const;
   [[nodiscard]] bool is_better(const value& candidate, const value& best) const;
+  [[nodiscard]] bool skips_empty_text() const {
+    return function_ == function::max && !(order_ && holds_text(order_->type()));
+  }
+  [[nodiscard]] value sort_key_of(const value& member) const;
 
   function function_;
   bool is_distinct_, sums_integers_ = false;
   expression argument_;
   std::optional<expression> filter_;
   time_zone zone_;
+  std::optional<cell_type> order_; // of the min or max of a described member
+  int32_t integer_bits_ = 0;
 };
 
 } // namespace pessoa::sql

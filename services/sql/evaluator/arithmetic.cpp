@@ -1,5 +1,9 @@
 // The operators + - * / % on numbers, times and intervals.
+#include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/operators.hpp"
+
+#include <algorithm>
 
 namespace pessoa::sql {
 
@@ -155,6 +159,21 @@ std::optional<expression> compile_on_wall_clock(char sign, const signature& form
   return out;
 }
 
+// Described numbers stay members, so that they compute as numeric. Only the days beside a date are integers.
+void apply_described_types(char sign, expressions& arguments, const expression_compiler& compiler) {
+  const bool subtracts_clocks = sign == '-' && arguments.size() == 2
+                                && family_of(arguments[0]) == type_family::clock
+                                && family_of(arguments[1]) == type_family::clock;
+  for (auto& each : arguments) {
+    if (subtracts_clocks)
+      each.described = std::make_shared<const data_type>(data_type{.kind = data_kind::interval});
+    each = with_time_type(std::move(each), compiler);
+  }
+  for (auto& each : arguments)
+    if (integer_bits_of(each) > 0 && std::ranges::count(arguments, type::date, &expression::of) > 0)
+      each = compiler.coerce(std::move(each), type::bigint);
+}
+
 } // namespace
 
 value add_intervals(const value& a, const value& b) { return compute_interval('+', a, b); }
@@ -164,11 +183,13 @@ value divide_interval(const value& span, const decimal& divisor) {
 
 expression compile_arithmetic(const syntax& node, expressions arguments,
                               const expression_compiler& compiler) {
+  const char sign = node.name.front();
+  apply_described_types(sign, arguments, compiler);
   if (arguments.size() == 1)
     arguments.insert(arguments.begin(), arguments[0].of == type::interval
                                             ? make_constant(type::interval, interval_value{})
                                             : make_constant(type::bigint, int64_t{0}));
-  const char sign = node.name.front();
+  const auto integer_bits = integer_bits_of(arguments);
   const bool has_date = arguments[0].of == type::date || arguments[1].of == type::date;
   if (has_date && (arguments[0].of == type::member || arguments[1].of == type::member))
     throw refusal{node.position, "a field beside a date needs a type",
@@ -188,8 +209,12 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
             return move_time(sign, std::get<time_value>(given[time]),
                              std::get<interval_value>(given[1 - time]), zone);
           });
-    return make_strict(each.result, std::move(arguments),
-                       [sign, apply = each.apply](auto& given) { return apply(sign, given[0], given[1]); });
+    auto out = make_strict(each.result, std::move(arguments), [sign, apply = each.apply](auto& given) {
+      return apply(sign, given[0], given[1]);
+    });
+    if (each.result == type::numeric) out.integer_bits = integer_bits;
+    if (sign == '/' && out.integer_bits > 0) compiler.note_division(node);
+    return out;
   }
   throw refusal{node.position,
                 node.name + " does not apply to " + name_of(arguments[0].of) + " and "

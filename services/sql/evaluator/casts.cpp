@@ -1,4 +1,5 @@
 // CAST, and its short forms x::numeric and interval '1 hour'.
+#include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
 
@@ -85,7 +86,7 @@ expression compile_cast(const syntax& node, expressions arguments, const express
   if (arguments.size() > 1) limits.emplace(node, arguments);
   arguments.resize(1);
   arguments[0].note_conversion(target.of);
-  if (target.of == type::text) arguments[0] = compiler.spell_time(std::move(arguments[0]));
+  if (target.of == type::text) arguments[0] = without_padding(compiler.spell_time(std::move(arguments[0])));
   // A member is a moment, whose day depends on the zone; text has the day that it spells, as in PostgreSQL.
   const bool spells_day = target.of == type::date && from != type::member;
   // A member is a number however it is written; text must spell an integer, as in PostgreSQL.

@@ -1,5 +1,7 @@
 #include "services/sql/evaluator/expression.hpp"
 
+#include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/text/time_text.hpp"
 
@@ -150,6 +152,10 @@ void expression_compiler::count_constant(const expression& constant) const {
                   "shorten them"};
 }
 
+void expression_compiler::note_division(const syntax& node) const {
+  if (division_notice_->empty()) *division_notice_ = explain_division(node);
+}
+
 expression expression_compiler::spell_time(expression from) const {
   if (from.of != type::timestamp || rules_ < rule_set::second) return from;
   return make_strict(type::text, {std::move(from)}, [zone = zone_](auto& given) {
@@ -160,6 +166,7 @@ expression expression_compiler::spell_time(expression from) const {
 expression expression_compiler::coerce(expression from, type to) const {
   if (from.of == to || !is_typed(to)) return from;
   from.note_conversion(to);
+  if (to == type::text) from = without_padding(std::move(from));
   if (is_typed(from.of) && !(is_number(from.of) && is_number(to))
       && !(from.of == type::date && to == type::timestamp))
     throw refusal{from.position, "this is " + name_of(from.of) + ", where " + name_of(to) + " is needed",

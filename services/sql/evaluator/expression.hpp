@@ -35,6 +35,8 @@ struct member_use {
   // Of those, the ones in x >= b or x < b, and the ones in x <= b or x > b.
   std::set<std::string, std::less<>> range_starts, range_ends;
   bool is_never_empty = false; // the statement makes its empty text NULL
+  // A described type decides a result, and also by its order. Such a use leaves none of the findings above.
+  bool uses_type = false, uses_order = false;
   std::shared_ptr<member_use>
       parent; // see member_links.hpp; null in the root, which speaks for all that are linked
   // -- of a root ---
@@ -54,6 +56,7 @@ struct expression {
   std::function<value(const row&)> wall_clock = {};
   // Of a member that passes on the values of described columns unchanged: their type. Else null.
   std::shared_ptr<const data_type> described = {};
+  int32_t integer_bits = 0; // of a numeric that is computed from described integers; see integer_division.hpp
 
   void note_conversion(type to) const {
     for (const auto& each : members)
@@ -107,6 +110,10 @@ public:
   // For an operand that becomes text: a time is spelt in the zone, and any other stays as it is.
   [[nodiscard]] expression spell_time(expression from) const;
 
+  // Keeps the first for the user.
+  void note_division(const syntax& node) const;
+  [[nodiscard]] const std::string& division_notice() const { return *division_notice_; }
+
   [[nodiscard]] const time_zone& zone() const { return zone_; }
   [[nodiscard]] const std::optional<int64_t>& now_micros() const { return now_micros_; }
   [[nodiscard]] rule_set rules() const { return rules_; }
@@ -120,6 +127,7 @@ private:
   rule_set rules_;
   resolver resolve_;
   std::shared_ptr<size_t> constant_bytes_ = std::make_shared<size_t>(); // of the texts that it has computed
+  std::shared_ptr<std::string> division_notice_ = std::make_shared<std::string>();
   bool is_unreachable_ = false; // it compiles a branch that constants rule out
 };
 

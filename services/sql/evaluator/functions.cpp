@@ -1,6 +1,8 @@
 // The functions that a statement can call, but for aggregates and windows.
 #include "schema/base/text.hpp"
 #include "schema/base/utf8.hpp"
+#include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/evaluator/patterns.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
@@ -133,9 +135,11 @@ expression compile_plain(const plain_function& called, const syntax& node, expre
       || called.parameters[count - 1] == type::null)
     refuse_arguments(node, called.usage);
   const bool keeps_bigint = node.name == "abs" && arguments[0].of == type::bigint;
+  const auto integer_bits = node.name == "abs" ? integer_bits_of(arguments[0]) : 0;
   for (size_t i = 0; i < count; ++i)
     arguments[i] = compiler.coerce(std::move(arguments[i]), called.parameters[i]);
   auto out = make_strict(called.result, std::move(arguments), called.apply);
+  out.integer_bits = integer_bits;
   return compiler.coerce(std::move(out), keeps_bigint ? type::bigint : called.result);
 }
 
@@ -154,6 +158,7 @@ expression compile_time_field(const syntax& node, expressions arguments,
   const bool truncates = node.name == "date_trunc";
   if (arguments.size() != 2) refuse_arguments(node, "date_trunc('day', at) or extract(hour from at)");
   const auto field = constant_text(arguments[0], "the field");
+  arguments[1] = with_time_type(std::move(arguments[1]), compiler);
   if (!truncates && arguments[1].of == type::interval) {
     if (lower_case(field) != "epoch")
       refuse_arguments(node, "extract(epoch from x) for the seconds of an interval");

@@ -195,11 +195,12 @@ struct member_lister {
     out.emplace_back(name, value{});
     return in_object;
   }
-  static place element(place, int32_t) { return elsewhere; }
+  place element(place parent, int32_t) { return lists_elements ? member(parent, {}) : elsewhere; }
   static bool wants(place at) { return at == in_object; }
   void take(place, value&& member) { out.back().second = std::move(member); }
 
-  named_values out;
+  bool lists_elements = false;
+  named_values out = {};
 };
 
 struct part_finder {
@@ -253,6 +254,23 @@ named_values members_of(const std::string& object) {
   member_lister lister;
   json_walk{object, buffer, lister, member_lister::object}.run("a value");
   return std::move(lister.out);
+}
+
+values elements_of(const std::string& array) {
+  std::string buffer;
+  member_lister lister{.lists_elements = true};
+  json_walk{array, buffer, lister, member_lister::object}.run("a value");
+  values out;
+  for (auto& [name, element] : lister.out)
+    out.push_back(std::move(element));
+  return out;
+}
+
+std::string array_of(const values& elements) {
+  std::string out = "[";
+  for (const auto& each : elements)
+    append_json(out.size() > 1 ? out += ',' : out, each);
+  return out += ']';
 }
 
 std::string object_of(const named_values& members) {

@@ -46,6 +46,9 @@ using named_values = std::vector<std::pair<std::string, value>>;
 named_values members_of(const std::string& object);
 // The reverse, on one line.
 std::string object_of(const named_values& members);
+// The same two for an array.
+values elements_of(const std::string& array);
+std::string array_of(const values& elements);
 
 // Whether the text begins as an object or an array does.
 bool begins_json_tree(std::string_view text);

@@ -1,6 +1,8 @@
 // Comparisons, logic, patterns, and the expressions that choose among their arguments.
 #include "services/sql/evaluator/operators.hpp"
 
+#include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/patterns.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
@@ -45,10 +47,16 @@ public:
       : orders_(tested != relation::equal), to_type_{comparison_type(left, right, orders_, position),
                                                      compiler.zone(), left.label},
         converts_left_(is_typed(to_type_.to) && left.of != to_type_.to),
-        converts_codes_(compiler.rules() < rule_set::third), right_(compiler.coerce(right, to_type_.to)) {
+        converts_codes_(compiler.rules() < rule_set::third),
+        typed_(typed_comparison::find(left, right, orders_, compiler.zone())),
+        right_(compiler.coerce(right, to_type_.to)) {
     left.note_conversion(to_type_.to);
     is_literal_left_ = left.of == type::literal;
     if (is_literal_left_) literal_left_ = compiler.coerce(left, to_type_.to).evaluate({});
+    if (typed_) {
+      right_cell_ = right.evaluate;
+      return;
+    }
     if (to_type_.to == type::member && !orders_) note_equality(left);
     if (to_type_.to == type::numeric && !orders_) {
       note_number(left, right);
@@ -59,10 +67,12 @@ public:
 
   // None: NULL.
   std::optional<int> operator()(const value& left, const row& in) const {
+    if (const auto order = typed_ ? (*typed_)(left, right_cell_(in)) : std::nullopt) return order;
     return converts_left_ ? compare_to(converted(left), right_.evaluate(in))
                           : compare_to(left, right_.evaluate(in));
   }
   [[nodiscard]] bool is_distinct_from(const value& left, const row& in) const {
+    if (const auto order = typed_ ? (*typed_)(left, right_cell_(in)) : std::nullopt) return order != 0;
     const auto a = converted(left), b = right_.evaluate(in);
     return is_null(a) || is_null(b) ? is_null(a) != is_null(b) : compare_to(a, b) != 0;
   }
@@ -125,6 +135,8 @@ private:
   bool orders_;
   converter to_type_;
   bool converts_left_, converts_codes_, is_literal_left_ = false;
+  std::optional<typed_comparison> typed_;       // the other rules then apply only to misfits
+  std::function<value(const row&)> right_cell_; // unconverted, for that
   expression right_;
   value literal_left_;
 };
@@ -212,7 +224,7 @@ expression compile_test(const syntax& node, expressions arguments, const express
 expression compile_concatenation(const syntax&, expressions arguments, const expression_compiler& compiler) {
   for (auto& each : arguments) {
     each.note_conversion(type::text);
-    each = compiler.spell_time(std::move(each));
+    each = without_padding(compiler.spell_time(std::move(each)));
   }
   return make_strict(type::text, std::move(arguments), [](auto& given) {
     auto out = to_text(given[0]) + to_text(given[1]);
@@ -222,6 +234,7 @@ expression compile_concatenation(const syntax&, expressions arguments, const exp
 }
 
 expression compile_match(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  arguments[0].described = nullptr; // as in PostgreSQL, a pattern sees the padding
   for (auto& each : arguments)
     each = compiler.coerce(std::move(each), type::text);
   if (node.name.starts_with('~')) {
@@ -257,6 +270,9 @@ type unify(expressions& alternatives, const expression_compiler& compiler) {
   const auto has = [&](type wanted) {
     return std::ranges::any_of(alternatives, [wanted](const expression& each) { return each.of == wanted; });
   };
+  if (has(type::date))
+    for (auto& each : alternatives)
+      each = with_time_type(std::move(each), compiler);
   if (has(type::date) && has(type::member) && !has(type::timestamp))
     throw refusal{alternatives.front().position, "a field beside a date needs a type",
                   "cast it, as in x::date or x::timestamptz"};
@@ -277,16 +293,13 @@ type unify(expressions& alternatives, const expression_compiler& compiler) {
 }
 
 // An expression that passes on one of the alternatives, which have one type. It lacks only its function.
-expression choice_among(expressions& alternatives, const expression_compiler& compiler) {
-  expression out{.of = unify(alternatives, compiler)};
+expression choice_among(expressions& alternatives, const expression_compiler& compiler,
+                        bool ordered = false) {
+  expression out{.described = common_description(alternatives, ordered),
+                 .integer_bits = integer_bits_of(alternatives)};
+  out.of = unify(alternatives, compiler);
   for (const auto& each : alternatives)
     out.members.insert(out.members.end(), each.members.begin(), each.members.end());
-  const auto first = std::ranges::find(alternatives, type::member, &expression::of);
-  if (first != alternatives.end() && first->described
-      && std::ranges::all_of(alternatives, [&first](const expression& each) {
-           return each.of == type::null || (each.described && *each.described == *first->described);
-         }))
-    out.described = first->described;
   return out;
 }
 
@@ -367,21 +380,25 @@ expression compile_coalesce(const syntax&, expressions arguments, const expressi
 
 expression compile_extreme(const syntax& node, expressions arguments, const expression_compiler& compiler) {
   // Such a constant is a number in the result, unless a field beside it has text, which may be a code such as 01234.
-  const bool has_numbers = compiler.rules() >= rule_set::third && are_members_and_numbers(arguments);
+  bool has_numbers = compiler.rules() >= rule_set::third && are_members_and_numbers(arguments);
   std::vector<bool> is_literal;
   for (const auto& each : arguments)
     is_literal.push_back(each.of == type::literal);
-  auto out = choice_among(arguments, compiler);
-  out.note_ordering();
+  auto out = choice_among(arguments, compiler, true);
+  const auto by_type = order_of(out, compiler.zone());
+  has_numbers = has_numbers && (!by_type || family_of(out) == type_family::number);
   out.evaluate = [arguments = std::move(arguments), has_type = is_typed(out.of), has_numbers, is_literal,
-                  sign = node.name == "greatest" ? 1 : -1, zone = compiler.zone()](const row& in) {
+                  by_type, sign = node.name == "greatest" ? 1 : -1, zone = compiler.zone()](const row& in) {
     value best;
     bool gives_number = has_numbers;
     for (size_t i = 0; i < arguments.size(); ++i) {
       auto one = arguments[i].evaluate(in);
       if (is_null(one)) continue;
       gives_number = gives_number && (is_literal[i] || std::holds_alternative<json_number>(one));
+      const auto key = by_type ? by_type->read(one) : std::nullopt,
+                 best_key = key ? by_type->read(best) : std::nullopt;
       const auto order = is_null(best) ? sign
+                         : best_key    ? compare(*key, *best_key)
                          : has_type    ? compare(one, best)
                                        : compare_members(one, best, zone);
       if (order ? sign * *order > 0 : is_empty_text(best)) best = std::move(one);
@@ -394,13 +411,15 @@ expression compile_extreme(const syntax& node, expressions arguments, const expr
 expression compile_using(const syntax&, expressions arguments, const expression_compiler& compiler) {
   auto out = choice_among(arguments, compiler);
   out.evaluate = [arguments = std::move(arguments),
+                  by_type = typed_comparison::find(out, out, false, compiler.zone()),
                   converts_codes = compiler.rules() < rule_set::third](const row& in) {
     value found;
     for (const auto& each : arguments) {
       auto one = each.evaluate(in);
       if (is_null(found))
         found = std::move(one);
-      else if (!is_null(one) && !are_equal_members(found, one, converts_codes))
+      else if (!is_null(one) && !(by_type && (*by_type)(found, one) == 0)
+               && !are_equal_members(found, one, converts_codes))
         throw data_error{"USING is ambiguous: " + each.label
                          + " differs from that member of an earlier topic, so join with ON"};
     }
@@ -413,6 +432,7 @@ expression compile_nullif(const syntax& node, expressions arguments, const expre
   comparand right{arguments[0], arguments[1], relation::equal, node.position, compiler};
   const auto of = arguments[0].of == type::member || arguments[0].of == type::date ? arguments[0].of
                                                                                    : right.compared_as();
+  const auto integer_bits = integer_bits_of(arguments[0]);
   auto left = compiler.coerce(std::move(arguments[0]), of);
   return {.of = of,
           .evaluate =
@@ -422,7 +442,8 @@ expression compile_nullif(const syntax& node, expressions arguments, const expre
               },
           .label = left.label,
           .members = left.members,
-          .described = left.described};
+          .described = left.described,
+          .integer_bits = integer_bits};
 }
 
 expression compile_operation(const syntax& node, expressions arguments, const expression_compiler& compiler) {

@@ -136,10 +136,10 @@ std::string retractable_aggregate::extreme_key(const value& input, std::string_v
   const bool is_max = of_.function_ == aggregate::function::max;
   if (is_typed(of_.argument_.of))
     append_sortable(key, input);
-  else if (is_max && is_empty_text(input))
+  else if (of_.skips_empty_text() && is_empty_text(input))
     key += '\0';
   else
-    append_sortable(key, sort_key(input, of_.zone_));
+    append_sortable(key, of_.sort_key_of(input));
   key.resize(std::min(key.size(), sorted_bytes_max));
   if (is_max) invert_bytes(key, begin);
   if (encoded.size() < digest_bytes) return key.append(encoded);

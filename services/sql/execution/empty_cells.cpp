@@ -1,6 +1,7 @@
 #include "services/sql/execution/empty_cells.hpp"
 
 #include "services/sql/evaluator/json_paths.hpp"
+#include "services/sql/values/cell_type.hpp"
 
 #include <algorithm>
 
@@ -78,6 +79,7 @@ bool empty_cells::means_null(size_t slot) {
 
 void empty_cells::warn_of_text_use(size_t slot) {
   const auto& member = source_.fields[slot];
+  if (const auto* type = source_.type_of(member); type != nullptr && holds_text(*type)) return;
   if (rules_[slot] != empty_text::null) {
     if (member.is_member() && member.use.is_converted && !member.use.constants.contains("")
         && warned_slots_.insert(slot).second)
@@ -99,6 +101,9 @@ void empty_cells::replace_in_star(std::string& object, size_t slot) {
   bool has_changed = false;
   for (auto& [name, cell] : members) {
     if (!is_empty_text(cell)) continue;
+    if (const auto* column = source_.uses_description ? source_.description->find(name) : nullptr;
+        column != nullptr && holds_text(column->type))
+      continue;
     const field member{field::origin::member, {{name}}, {}};
     const auto named = source_.slot_of(member);
     if (!named && rules_[slot] != source_.fields[slot].empty_is && warned_slots_.insert(slot).second)

@@ -2,9 +2,6 @@
 
 #include "schema/base/text.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
-#include "services/sql/values/comparison.hpp"
-
-#include <algorithm>
 
 namespace pessoa::sql {
 
@@ -23,24 +20,19 @@ values make_result(const plan& of, const row& in) {
   }
   for (const auto& each : of.order) {
     out.push_back(each.value.evaluate(in));
-    if (each.value.of == type::member) out.back() = sort_key(out.back(), of.zone);
     check_text_size(bytes += heap_bytes(out.back()));
   }
   return out;
 }
 
 named_values name_columns(const plan& of, values result) {
-  const bool has_several_stars = std::ranges::count(of.columns, true, &output_column::is_star) > 1;
   named_values out;
   for (size_t i = 0; i < of.columns.size(); ++i) {
     if (!of.columns[i].is_star) {
       out.emplace_back(of.columns[i].name, std::move(result[i]));
     } else if (!is_null(result[i])) {
-      for (auto& [name, member] : members_of(*text_in(result[i]))) {
-        const bool needs_prefix =
-            has_several_stars || std::ranges::count(of.columns, name, &output_column::name) > 0;
-        out.emplace_back(needs_prefix ? of.columns[i].name + name : std::move(name), std::move(member));
-      }
+      for (auto& [name, member] : members_of(*text_in(result[i])))
+        out.emplace_back(of.name_in_star(of.columns[i], std::move(name)), std::move(member));
     }
   }
   return out;

@@ -1,5 +1,6 @@
 #include "services/sql/execution/row_mapper.hpp"
 
+#include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/execution/group.hpp"
 #include "services/sql/execution/result_row.hpp"
 #include "services/sql/text/time_text.hpp"
@@ -71,16 +72,21 @@ void row_mapper::watch_keys(const values& item) {
   const auto columns = plan_.sources.empty() ? 0 : plan_.sources.front().fields.size();
   spellings_.resize(keys + columns);
   for (size_t i = 0; i < keys; ++i)
-    watch_key(spellings_[i], item[i]);
+    if (family_of(grouping ? grouping->keys[i] : plan_.columns[i].value) == type_family::none)
+      watch_key(spellings_[i], item[i]);
   for (size_t i = 0; grouping && !plan_.matches_spellings() && i < keys; ++i)
-    if (grouping->keys[i].of == type::member && !respells_times(plan_)) watch_time(spellings_[i], item[i]);
+    if (grouping->keys[i].of == type::member && family_of(grouping->keys[i]) == type_family::none
+        && !respells_times(plan_))
+      watch_time(spellings_[i], item[i]);
   // The input of count(DISTINCT x) is a key already, and no longer tells numbers from text.
   bool counts_distinct = false;
   for (size_t i = 0; grouping && i < grouping->totals.size(); ++i)
     counts_distinct |= grouping->totals[i].of.result_type() == type::bigint
                        && std::holds_alternative<std::string>(item[keys + i]);
   for (size_t i = 0; counts_distinct && i < columns; ++i)
-    watch_key(spellings_[keys + i], row_[0][i]);
+    if (const auto& each = plan_.sources.front().fields[i];
+        each.use.is_matched || plan_.sources.front().type_of(each) == nullptr)
+      watch_key(spellings_[keys + i], row_[0][i]);
 }
 
 // "7.5" and "7.50" differ, and both equal 7.5. So no choice of groups agrees with =.

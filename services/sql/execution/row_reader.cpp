@@ -6,6 +6,7 @@
 #include "schema/row_headers.hpp"
 #include "services/sql/evaluator/similar_names.hpp"
 #include "services/sql/parser/parser.hpp"
+#include "services/sql/planner/described_fields.hpp"
 #include "services/sql/text/time_text.hpp"
 #include "services/sql/values/comparison.hpp"
 
@@ -113,8 +114,8 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
     : source_(of.sources[source]), index_(source), wording_(of.wording), decode_(std::move(decode)),
       found_(source_.fields.size()), refuses_repeats_(!source_.is_table && !of.only_lists),
       empty_cells_(source_, find_content), spellings_(of, source, std::move(find_content)),
-      order_(of, source), similar_(source_.fields.size()), hidden_members_(source_.hidden_members),
-      versions_(make_version_watch(of, source_)) {
+      order_(of, source), misfits_(of, source), similar_(source_.fields.size()),
+      hidden_members_(source_.hidden_members), versions_(make_version_watch(of, source_)) {
   for (const auto& name : hidden_members_)
     in_value_.add({path_step{name}}, std::nullopt);
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
@@ -124,6 +125,9 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
     if (each.from == field::origin::member || each.from == field::origin::key_member) {
       (each.from == field::origin::member ? in_value_ : in_key_).add(each.path, slot);
       if (each.use.is_read_as_json) json_slots_.push_back(slot);
+      found_[slot] = has_default(source_, each);
+      if (auto meant = find_meant_path(source_, each))
+        similar_[slot] = spell_member(each.from, std::move(*meant));
     } else {
       metadata_slots_.push_back(slot);
       found_[slot] = true;
@@ -137,7 +141,9 @@ void row_reader::read_unchanged(const client::received& record, source_row& out)
   record_parts parts{record.key, record.value};
   if (decode_ && uses_key_ && parts.key) parts.key = decode_(true, *parts.key);
   if (decode_ && uses_value_) parts.value = decode_(false, *parts.value);
-  if (!in_value_.empty()) extract(in_value_, *parts.value, "its value", out.columns, found_, wording_);
+  defaults_.preset(out.columns);
+  if (!in_value_.empty())
+    extract(in_value_, defaults_.complete(*parts.value), "its value", out.columns, found_, wording_);
   if (!in_key_.empty() && parts.key) extract(in_key_, *parts.key, "its key", out.columns, found_, wording_);
   if (in_value_.has_similar_name()) note_similar_names(field::origin::member, *parts.value);
   if (in_key_.has_similar_name() && parts.key) note_similar_names(field::origin::key_member, *parts.key);
@@ -152,6 +158,7 @@ void row_reader::read_unchanged(const client::received& record, source_row& out)
 bool row_reader::read(const client::received& record, source_row& out) {
   read_unchanged(record, out);
   empty_cells_.replace(out.columns);
+  misfits_.add(record, out.columns);
   order_.add(record.key, out.columns);
   codes_.watch(out.columns);
   spellings_.respell(out.columns);
@@ -175,7 +182,8 @@ void row_reader::note_similar_names(field::origin part, std::string_view text) {
   for (size_t slot = 0; slot < found_.size(); ++slot)
     if (const auto& wanted = source_.fields[slot];
         !found_[slot] && similar_[slot].empty() && wanted.from == part)
-      if (auto path = find_similar_member(text, wanted.path))
+      if (auto path = find_similar_member(text, wanted.path);
+          path && !are_both_described(source_, wanted, *path))
         similar_[slot] = spell_member(part, std::move(*path));
 }
 
@@ -213,6 +221,7 @@ std::vector<misspelling> row_reader::misspellings() const {
 std::vector<std::string> row_reader::take_warnings(bool at_end) {
   auto out = empty_cells_.take_warnings();
   if (auto warning = std::exchange(version_warning_, std::nullopt)) out.push_back(std::move(*warning));
+  if (auto warning = misfits_.take_warning(at_end)) out.push_back(std::move(*warning));
   for (auto& each : spellings_.take_warnings(at_end))
     out.push_back(std::move(each));
   for (auto& each : codes_.take_warnings(at_end))

@@ -5,7 +5,9 @@
 #include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/execution/code_watch.hpp"
 #include "services/sql/execution/empty_cells.hpp"
+#include "services/sql/execution/member_defaults.hpp"
 #include "services/sql/execution/member_spellings.hpp"
+#include "services/sql/execution/misfit_count.hpp"
 #include "services/sql/execution/order_watch.hpp"
 #include "services/sql/execution/version_watch.hpp"
 #include "services/sql/planner/plan.hpp"
@@ -27,10 +29,11 @@ struct source_row {
 // The text of a key or a value, valid until that part is decoded again. Throws data_error or query_failure.
 using part_decoder = std::function<std::string_view(bool is_key, std::string_view bytes)>;
 
-// A member that no record has had so far, while one has had a similar name.
+// A member that no record has had so far, while a record or a closed description has a similar name.
 struct misspelling {
   size_t slot;
   std::string written, found; // without a qualifier
+  bool is_described = false;  // the similar name is from the topic's description
 };
 
 class row_reader {
@@ -40,7 +43,7 @@ public:
 
   // False if the row fails the source's filter. Throws data_error. Requires: the record has a value.
   bool read(const client::received& record, source_row& out);
-  // Only the columns, as the record has them. Throws and requires the same.
+  // Only the columns, as the record and the defaults have them. Throws and requires the same.
   void read_unchanged(const client::received& record, source_row& out);
   // The columns of that row, without those of other sources.
   [[nodiscard]] row alone(const source_row& of) const;
@@ -50,7 +53,10 @@ public:
   [[nodiscard]] bool watches_versions() const { return versions_.has_value(); }
   void watch_version(const client::received& record);
 
-  void note_deleted_row(std::string_view key) { order_.remove(key); }
+  void note_deleted_row(std::string_view key) {
+    order_.remove(key);
+    misfits_.remove(key);
+  }
   [[nodiscard]] const order_watch& order() const { return order_; }
 
   // One for each member that the first 1,000 records lack. With `at_end` fewer records suffice. They are given once.
@@ -83,6 +89,8 @@ private:
   member_spellings spellings_;
   code_watch codes_{source_};
   order_watch order_;
+  member_defaults defaults_{source_};
+  misfit_count misfits_;
   std::vector<std::string> similar_;        // by slot; empty: none
   std::vector<std::string> hidden_members_; // without a warning so far
   std::optional<version_watch> versions_;

@@ -1,7 +1,7 @@
 #include "services/sql/planner/group_scope.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/sql/evaluator/member_links.hpp"
+#include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/joins.hpp"
 #include "services/sql/planner/names.hpp"
@@ -26,14 +26,6 @@ int64_t window_span_ms(const syntax& node, const expression_compiler& compiler) 
                   "a window's length is a constant interval of whole milliseconds, up to 100 years",
                   "write '1 minute'"};
   return micros / micros_per_ms;
-}
-
-// A name of USING behind several sources is the member of whichever has it, so either may stand for the other.
-bool is_merged_into(const syntax& member, const syntax& merged) {
-  return merged.is_operation("using")
-         && std::ranges::any_of(merged.arguments, [text = to_text(member)](const syntax& each) {
-              return to_text(each) == text;
-            });
 }
 
 // The normal form has topics in place of aliases, and does not quote keywords.
@@ -119,18 +111,18 @@ void group_scope::align_window(const syntax& call) {
 }
 
 void group_scope::add_key(const syntax& key) {
-  key_texts_.push_back(to_text(key));
+  out_.key_texts.push_back(to_text(key));
   key_nodes_.push_back(&key);
-  link_members(out_.keys.emplace_back(rows_.compile(key)));
+  out_.keys.push_back(as_key(rows_.compile(key), plan_.zone));
   auto name = default_name(key);
   const auto selected = std::ranges::find_if(statement_.select, [this](const select_item& item) {
-    return item.alias && to_text(item.value) == key_texts_.back();
+    return item.alias && to_text(item.value) == out_.key_texts.back();
   });
   if (selected != statement_.select.end()) name = *selected->alias;
   out_.key_names.push_back(unique_name(name.empty() ? "key" : name, out_.key_names));
   if (!statement_.target || !(follows_table_ || statement_.having)) return;
   for (const auto& item : statement_.select)
-    if (item.alias == out_.key_names.back() && to_text(item.value) != key_texts_.back()
+    if (item.alias == out_.key_names.back() && to_text(item.value) != out_.key_texts.back()
         && !is_merged_into(item.value, key) && !is_merged_into(key, item.value))
       plan_.warnings.push_back(
           joined("the result ", *item.alias,
@@ -147,22 +139,26 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
       throw refusal{node.position,
                     "a continuous query over a stream has no DISTINCT: its state would grow without end",
                     "group by that column too, or run it as a SELECT that ends"};
-    const auto& added = totals_
-                            .try_emplace(text, grouping_plan::total{{node, rows_, rules_ >= rule_set::second},
-                                                                    totals_.size()})
-                            .first->second;
-    return make_column(added.of.result_type(), 1, added.slot, text, added.of.members(), added.of.described());
+    const auto& added =
+        totals_
+            .try_emplace(
+                text, grouping_plan::total{{node, rows_, rules_ >= rule_set::second}, totals_.size(), text})
+            .first->second;
+    auto out =
+        make_column(added.of.result_type(), 1, added.slot, text, added.of.members(), added.of.described());
+    out.integer_bits = added.of.integer_bits();
+    return out;
   }
   if (out_.window
       && (is_window(node)
           || (node.of == syntax::kind::column && node.path.back().name.starts_with("window_")
-              && std::ranges::count(key_texts_, text) == 0)))
+              && std::ranges::count(out_.key_texts, text) == 0)))
     throw refusal{node.position, "a window's bounds are window_start and window_end",
                   "write one of them, without an alias in front"};
   if (sources_of(node) == 0) return std::nullopt;
-  for (size_t i = 0; i < key_texts_.size(); ++i)
-    if (key_texts_[i] == text) return key_column(i);
-  for (size_t i = 0; i < key_texts_.size(); ++i)
+  for (size_t i = 0; i < out_.key_texts.size(); ++i)
+    if (out_.key_texts[i] == text) return key_column(i);
+  for (size_t i = 0; i < out_.key_texts.size(); ++i)
     if (is_merged_into(node, *key_nodes_[i]) || is_merged_into(*key_nodes_[i], node)) return key_column(i);
   if (!node.reads_record()) return std::nullopt;
   const bool is_alias =
@@ -177,7 +173,11 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
 
 expression group_scope::key_column(size_t index) const {
   const auto& key = out_.keys[index];
-  return make_column(key.of, 0, index, key.label, key.members, key.described);
+  auto out = make_column(key.of, 0, index, key.label, key.members, key.described);
+  out.integer_bits = key.integer_bits;
+  if (family_of(key) != type_family::none)
+    out.evaluate = [read = std::move(out.evaluate)](const row& in) { return as_spelt(read(in)); };
+  return out;
 }
 
 // Over a stream, the library's operator records these.
@@ -190,9 +190,9 @@ std::string group_scope::define_buckets() const {
 void group_scope::finish() {
   out_.definition = define_inputs(plan_) + "; group by";
   // The names make the keys of a changelog, whose earlier records would not be replaced after a change.
-  for (size_t i = 0; i < key_texts_.size(); ++i)
-    out_.definition += " " + key_texts_[i]
-                       + ((out_.window && !follows_table_) || out_.key_names[i] == key_texts_[i]
+  for (size_t i = 0; i < out_.key_texts.size(); ++i)
+    out_.definition += " " + out_.key_texts[i]
+                       + ((out_.window && !follows_table_) || out_.key_names[i] == out_.key_texts[i]
                               ? ""
                               : " as " + out_.key_names[i]);
   out_.definition += time_text_ + define_buckets() + "; aggregates";

@@ -31,7 +31,6 @@ private:
   grouping_plan& out_;
   bool follows_table_, follows_stream_; // neither: the query ends
   rule_set rules_;
-  std::vector<std::string> key_texts_;
   std::vector<const syntax*> key_nodes_;
   std::string time_text_;
   std::map<std::string, grouping_plan::total>

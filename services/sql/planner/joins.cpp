@@ -1,5 +1,6 @@
 #include "services/sql/planner/joins.hpp"
 
+#include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/names.hpp"
 #include "services/sql/text/time_text.hpp"
@@ -200,6 +201,9 @@ private:
   void add_key(source_plan& source, const syntax& key, const syntax& probe) {
     auto own = compiler_.compile(key), other = compiler_.compile(probe);
     const auto compared_as = comparison_type(own, other, false, key.position);
+    if (const auto by_type = typed_comparison::find(own, other, false, out_.zone);
+        by_type && compared_as == type::member)
+      by_type->make_keys(own, other);
     source.keys.push_back(compiler_.coerce(std::move(own), compared_as));
     source.probe_keys.push_back(compiler_.coerce(std::move(other), compared_as));
     source.guesses_probe = source.guesses_probe || probe.is_operation("using");

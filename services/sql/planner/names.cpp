@@ -4,6 +4,7 @@
 #include "schema/base/text.hpp"
 #include "services/sql/evaluator/aggregate.hpp"
 #include "services/sql/parser/parser.hpp"
+#include "services/sql/planner/described_fields.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -132,11 +133,13 @@ void resolve_window_bounds(statement& of) {
 
 class qualifiers {
 public:
-  explicit qualifiers(std::vector<source_syntax>& sources) {
+  qualifiers(std::vector<source_syntax>& sources, const descriptions_by_topic& descriptions) {
     std::vector<std::string> topics;
     for (auto& each : sources) {
       auto& added = sources_.emplace_back();
       if (!each.alias) added.full_name = split_at(lower_case(each.topic), '.');
+      if (const auto found = descriptions.find(each.topic); found != descriptions.end())
+        added.description = found->second.get();
       each.alias = alias_of(each);
       added.alias = lower_case(*each.alias);
       if (std::ranges::count(sources_, added.alias, &source::alias) > 1)
@@ -165,7 +168,8 @@ public:
       node.group_alias = std::move(alias);
       return resolve(node);
     }
-    if ((!is_qualified && sources_.size() > 1) || (node.of != column && !node.path.empty()))
+    if ((!is_qualified && sources_.size() > 1 && !find_only_source(node))
+        || (node.of != column && !node.path.empty()))
       throw refusal{node.position, to_text(node) + " does not begin with the alias of a topic",
                     "write " + list_qualified(node)};
     node.qualifier = sources_[node.source].prefix;
@@ -180,6 +184,7 @@ private:
     std::string alias;
     std::vector<std::string> full_name; // of a topic without an alias
     std::string prefix;
+    const record_description* description = nullptr;
   };
 
   struct source_range {
@@ -223,6 +228,41 @@ private:
     return out;
   }
 
+  // False unless it is a member of a value, and all sources are described.
+  bool find_only_source(syntax& node) const {
+    static constexpr std::string_view record_parts[] = {"_key", "_value", "_time", "_partition", "_offset"};
+    if (node.of != column || std::ranges::count(record_parts, node.path.front().name) > 0
+        || std::ranges::count(sources_, nullptr, &source::description) > 0)
+      return false;
+    const auto& name = node.path.front().name;
+    std::vector<size_t> holders;
+    for (size_t i = 0; i < sources_.size(); ++i)
+      if (sources_[i].description->find(name) != nullptr) holders.push_back(i);
+    if (holders.empty()) refuse_unknown(node);
+    std::string choices;
+    for (const auto i : holders)
+      choices += joined(choices.empty() ? "" : " or ", to_sql({{sources_[i].alias}}), ".", to_sql(node.path));
+    if (holders.size() > 1)
+      throw refusal{node.position, "several topics of the join have the column " + describe(name),
+                    "write " + choices};
+    node.source = holders.front();
+    return true;
+  }
+
+  [[noreturn]] void refuse_unknown(const syntax& node) const {
+    const auto& name = node.path.front().name;
+    std::string meant;
+    for (const auto& each : sources_)
+      if (const auto* similar =
+              meant.empty() ? find_similar_column(each.description->columns, name) : nullptr)
+        meant = "; did you mean " + describe(similar->name) + "?";
+    throw refusal{node.position,
+                  "no topic of the join is described with the column " + describe(name) + meant,
+                  "correct the name, in double quotes if it has capitals; or, for a member that is not "
+                  "described, write "
+                      + list_qualified(node)};
+  }
+
   bool take_qualifier(syntax& node) const {
     auto& path = node.path;
     auto begins_with = [&](const std::vector<std::string>& names) {
@@ -250,14 +290,14 @@ private:
 
 } // namespace
 
-void resolve_names(statement& of, bool is_stored) {
+void resolve_names(statement& of, bool is_stored, const descriptions_by_topic& descriptions) {
   if (of.group_by.size() + of.order_by.size() > references_max)
     throw refusal{0, joined("GROUP BY and ORDER BY have more than ", references_max, " items"), "use fewer"};
   substitute_groups(of);
   name_results(of, is_stored);
   substitute_order(of);
   resolve_window_bounds(of);
-  const qualifiers known{of.sources};
+  const qualifiers known{of.sources, descriptions};
   for (auto& item : std::exchange(of.select, {})) {
     item.alias = item.stored_as;
     if (item.value.of != star || !item.value.path.empty() || of.sources.size() < 2)
@@ -271,6 +311,13 @@ void resolve_names(statement& of, bool is_stored) {
 
 bool is_window(const syntax& node) {
   return node.of == call && (node.name == "tumble" || node.name == "hop" || node.name == "session");
+}
+
+bool is_merged_into(const syntax& member, const syntax& merged) {
+  return merged.is_operation("using")
+         && std::ranges::any_of(merged.arguments, [text = to_text(member)](const syntax& each) {
+              return to_text(each) == text;
+            });
 }
 
 std::string default_name(const syntax& node) {

@@ -1,19 +1,22 @@
 // Resolves the names in a statement: qualifiers, references to the select list, and the names of results. Throws refusal.
 #pragma once
 
-#include "services/sql/parser/syntax.hpp"
+#include "services/sql/planner/plan.hpp"
 
 namespace pessoa::sql {
 
 // Afterwards:
 // - each item of the select list has a unique alias, and each star belongs to one source;
 // - each source has an alias, and each column its source; USING has become a condition;
+// - a column of a join without a qualifier belongs to the one source that is described to have it;
 // - GROUP BY and ORDER BY have the items that they named by position or alias;
 // - window_start and window_end are the window's bounds where they mean those, and not in GROUP BY.
 // `is_stored`: the results go to a topic, so their names must be the user's choice.
-void resolve_names(statement& of, bool is_stored);
+void resolve_names(statement& of, bool is_stored, const descriptions_by_topic& descriptions);
 
 bool is_window(const syntax& node);
+// A name of USING after several sources is the member of whichever has it, so either may stand for the other.
+bool is_merged_into(const syntax& member, const syntax& merged);
 // The name that an expression gives its result; empty if it has none.
 std::string default_name(const syntax& node);
 // `name`, or else the first of name_2, name_3 and so on that is not taken.

@@ -43,6 +43,7 @@ struct source_plan {
   std::set<std::string> qualifiers = {};        // as they were written; each hides a member of that name
   std::vector<std::string> hidden_members = {}; // names that GROUP BY takes for aliases
   std::shared_ptr<const record_description> description = {}; // null: the topic has none
+  bool uses_description = false;                              // its types and defaults decide results
   // -- of all but the first ---
   bool is_left_join = false;
   expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources
@@ -54,6 +55,10 @@ struct source_plan {
     for (size_t slot = 0; slot < fields.size(); ++slot)
       if (fields[slot].from == wanted.from && fields[slot].path == wanted.path) return slot;
     return std::nullopt;
+  }
+  // Null unless the query computes with the field by that type.
+  [[nodiscard]] const data_type* type_of(const field& member) const {
+    return uses_description && member.described != nullptr ? &member.described->type : nullptr;
   }
 };
 
@@ -76,9 +81,10 @@ struct grouping_plan {
   struct total {
     sql::aggregate of;
     size_t slot; // among the results
+    std::string text;
   };
   expressions keys;
-  std::vector<std::string> key_names;
+  std::vector<std::string> key_texts, key_names;
   std::optional<window_plan> window;
   std::vector<total> totals;
   expressions having;
@@ -92,7 +98,7 @@ struct output_column {
 };
 
 struct order_key {
-  expression value;
+  expression value; // for compare()
   bool descends = false, nulls_first = false;
 };
 
@@ -120,9 +126,19 @@ struct plan {
   bool only_lists = false; // it ends, and neither groups nor joins
   std::vector<std::string> warnings = {};
   std::vector<linked_members> links = {}; // each matched member is in one
+  // -- of an INSERT ---
+  record_description results = {};
+  // For each field that is read only as an argument of coalesce, the other fields there. All go by their names.
+  std::map<std::string, std::set<std::string>> alternatives = {};
 
   [[nodiscard]] const window_plan* window() const {
     return grouping && grouping->window ? &*grouping->window : nullptr;
+  }
+  // The name under which a member of that star is written.
+  [[nodiscard]] std::string name_in_star(const output_column& star, std::string member) const {
+    for (const auto& each : columns)
+      if ((each.is_star && &each != &star) || each.name == member) return star.name + member;
+    return member;
   }
   // Whether a continuous result replaces the earlier one with its key.
   [[nodiscard]] bool writes_table() const {

@@ -1,13 +1,16 @@
 #include "services/sql/planner/planner.hpp"
 
 #include "schema/remedies.hpp"
-#include "services/sql/evaluator/member_links.hpp"
+#include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/parser/statement_text.hpp"
 #include "services/sql/planner/comma_joins.hpp"
 #include "services/sql/planner/group_aliases.hpp"
 #include "services/sql/planner/group_scope.hpp"
 #include "services/sql/planner/joins.hpp"
 #include "services/sql/planner/names.hpp"
+#include "services/sql/planner/read_columns.hpp"
+#include "services/sql/planner/result_description.hpp"
 
 #include <algorithm>
 
@@ -39,15 +42,29 @@ std::shared_ptr<const record_description> description_of(const std::string& topi
 void add_sources(const statement& of, const plan_options& options, plan& out) {
   using reading = source_syntax::reading;
   for (const auto& each : of.sources)
-    out.sources.push_back({.topic = each.topic,
-                           .is_table = each.read_as == reading::by_topic
-                                           ? options.compacted.contains(each.topic)
-                                           : each.read_as == reading::latest,
-                           .is_compacted = options.compacted.contains(each.topic),
-                           .reads_changes = each.read_as == reading::changes,
-                           .hidden_members = each.hidden_members,
-                           .description = description_of(each.topic, options),
-                           .is_left_join = each.is_left_join});
+    out.sources.push_back(
+        {.topic = each.topic,
+         .is_table = each.read_as == reading::by_topic ? options.compacted.contains(each.topic)
+                                                       : each.read_as == reading::latest,
+         .is_compacted = options.compacted.contains(each.topic),
+         .reads_changes = each.read_as == reading::changes,
+         .hidden_members = each.hidden_members,
+         .description = description_of(each.topic, options),
+         .uses_description = options.rules >= rule_set::third && options.descriptions.contains(each.topic)
+                             && !options.untyped_topics.contains(each.topic),
+         .is_left_join = each.is_left_join});
+}
+
+// Without a match it has NULL in each described column. A sink would keep the earlier value of an absent member.
+expression compile_star(const syntax& node, const row_scope& rows, const source_plan& source) {
+  auto out = rows.column(node);
+  if (!source.is_left_join || !source.description || rows.compiler().rules() < rule_set::third) return out;
+  named_values nulls;
+  for (const auto& each : source.description->columns)
+    nulls.emplace_back(each.name, value{});
+  out.evaluate = [read = std::move(out.evaluate), unmatched = value{json_tree{object_of(nulls)}},
+                  index = node.source](const row& in) { return in[index] != nullptr ? read(in) : unmatched; };
+  return out;
 }
 
 void add_order(const statement& of, const expression_compiler& compiler, plan& out) {
@@ -59,8 +76,7 @@ void add_order(const statement& of, const expression_compiler& compiler, plan& o
     if (of.is_distinct && std::ranges::none_of(of.select, has_key))
       throw refusal{key.value.position, "with DISTINCT, ORDER BY takes only items of the select list",
                     "select it too"};
-    out.order.push_back({compiler.compile(key.value), key.descends, key.nulls_first});
-    out.order.back().value.note_ordering();
+    out.order.push_back({as_sort_key(compiler.compile(key.value), out.zone), key.descends, key.nulls_first});
   }
 }
 
@@ -76,7 +92,7 @@ std::optional<uint64_t> row_count_of(const syntax& node, const std::string& clau
 
 void compile_statement(statement& of, const plan_options& options, plan& out) {
   if (!options.now_micros) check_continuous(of);
-  resolve_names(of, of.target.has_value());
+  resolve_names(of, of.target.has_value(), options.descriptions);
   resolve_comma_joins(of);
   resolve_group_aliases(of, !options.now_micros);
   add_sources(of, options, out);
@@ -87,7 +103,8 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   const auto& compiler = groups ? groups->compiler() : rows.compiler();
   for (const auto& item : of.select)
     if (item.value.of == syntax::kind::star && !groups)
-      out.columns.push_back({*of.sources[item.value.source].alias + ".", rows.column(item.value), true});
+      out.columns.push_back({*of.sources[item.value.source].alias + ".",
+                             compile_star(item.value, rows, out.sources[item.value.source]), true});
     else
       out.columns.push_back({item.alias.value_or(""), compiler.compile(item.value)});
   for (const auto& condition : conjuncts_of(of.having))
@@ -96,14 +113,22 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   out.ends = options.now_micros.has_value();
   out.is_distinct = of.is_distinct;
   if (of.is_distinct)
-    for (const auto& each : out.columns)
-      link_members(each.value);
+    for (auto& each : out.columns)
+      each.value = as_key(std::move(each.value), out.zone);
   add_order(of, compiler, out);
   if (of.limit) out.limit = row_count_of(*of.limit, "LIMIT", rows.compiler());
   if (of.offset) out.offset = row_count_of(*of.offset, "OFFSET", rows.compiler()).value_or(0);
   if (groups) groups->finish();
+  if (const auto& notice =
+          (compiler.division_notice().empty() ? rows.compiler() : compiler).division_notice();
+      !notice.empty())
+    out.warnings.push_back(notice);
   if (options.rules >= rule_set::second) rows.decide_members(of, out);
   out.links = rows.links();
+  if (of.target) {
+    out.results = describe_results(of, out);
+    out.alternatives = find_alternatives(of);
+  }
   // Over a stream, only times match by value.
   if (!out.ends && options.rules >= rule_set::second)
     for (const auto& each : out.links)

@@ -13,7 +13,8 @@ struct plan_options {
   rule_set rules = rule_set::current;
   remedy_wording wording = remedy_wording::command;
   descriptions_by_topic descriptions = {};
-  std::vector<std::string> warnings = {}; // the plan's first
+  std::set<std::string> untyped_topics = {}; // the query computes as if they had no description
+  std::vector<std::string> warnings = {};    // the plan's first
 };
 
 // Error: invalid_argument, with the position and a form that works.

@@ -2,7 +2,9 @@
 
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/operators.hpp"
+#include "services/sql/planner/described_fields.hpp"
 #include "services/sql/planner/names.hpp"
+#include "services/sql/values/cell_type.hpp"
 
 #include <algorithm>
 
@@ -32,24 +34,9 @@ field field_of(const syntax& node) {
   return out;
 }
 
-const described_column* find_part(const data_type& holder, const path_step& step) {
-  if (holder.kind == data_kind::record && !step.index) {
-    const auto found = std::ranges::find(holder.parts, step.name, &described_column::name);
-    return found != holder.parts.end() ? &*found : nullptr;
-  }
-  return holder.kind == (step.index ? data_kind::list : data_kind::map) && !holder.parts.empty()
-             ? &holder.parts.front()
-             : nullptr;
-}
-
-const described_column* find_described(const source_plan& source, const field& wanted) {
-  if (!source.description || wanted.from != field::origin::member || wanted.path.empty()
-      || wanted.path.front().index)
-    return nullptr;
-  const auto* out = source.description->find(wanted.path.front().name);
-  for (size_t i = 1; i < wanted.path.size() && out != nullptr; ++i)
-    out = find_part(out->type, wanted.path[i]);
-  return out;
+std::shared_ptr<const data_type> shared_type_of(const source_plan& source, const field& member) {
+  const auto* type = source.type_of(member);
+  return type != nullptr ? std::shared_ptr<const data_type>{source.description, type} : nullptr;
 }
 
 type type_of(field::origin from) {
@@ -135,6 +122,8 @@ std::optional<syntax> column_behind_arrows(const syntax& node) {
 // An arrow reads its own value, so only the findings that the reader checks carry over, and none that change a cell.
 void add_comparisons(member_use& to, const member_use& from) {
   to.is_ordered = to.is_ordered || from.is_ordered;
+  to.uses_type = to.uses_type || from.uses_type;
+  to.uses_order = to.uses_order || from.uses_order;
   to.is_sorted = to.is_sorted || from.is_sorted;
   for (const auto texts : {&member_use::bounds, &member_use::range_starts, &member_use::range_ends})
     (to.*texts).insert((from.*texts).begin(), (from.*texts).end());
@@ -194,6 +183,7 @@ void row_scope::watch_name(const syntax& column, source_plan& source) {
   arrow_uses_.emplace(std::pair{column.source, slot}, std::make_shared<member_use>());
   if (slot < source.fields.size()) return;
   watched.is_guess = column.is_guess;
+  watched.described = find_described(source, watched);
   watched_slots_.emplace(column.source, slot);
   source.fields.push_back(std::move(watched));
   uses_[column.source].push_back(std::make_shared<member_use>());
@@ -255,7 +245,10 @@ void row_scope::decide_members(const statement& resolved, plan& out) const {
     for (size_t slot = 0; slot < uses_[source].size(); ++slot) {
       auto& each = out.sources[source].fields[slot];
       auto& use = *uses_[source][slot];
-      if (each.is_member() && !keeps_text.contains({source, slot}))
+      const auto* type = out.sources[source].type_of(each);
+      if (type != nullptr && holds_text(*type))
+        use.uses_type = use.uses_type || use.is_converted; // its empty text would be NULL otherwise
+      else if (each.is_member() && !keeps_text.contains({source, slot}))
         each.empty_is = use.is_converted ? empty_text::null : otherwise;
       use.is_never_empty = each.empty_is == empty_text::null;
       each.use = use;
@@ -282,16 +275,16 @@ expression row_scope::column(const syntax& node) const {
   const auto slot = slots_.at(text);
   const auto& source = sources_[node.source];
   const auto& read = source.fields[slot];
-  auto out = make_column(type_of(read.from), node.source, slot, text, {uses_[node.source][slot]});
-  if (read.described != nullptr && compiler_.rules() >= rule_set::third)
-    out.described = {source.description, &read.described->type};
-  return out;
+  return make_column(type_of(read.from), node.source, slot, text, {uses_[node.source][slot]},
+                     shared_type_of(source, read));
 }
 
 expression row_scope::arrow(const syntax& node, const syntax& named) const {
   auto out = compile_arrow(node, {compiler_.compile(node.arguments[0]), compiler_.compile(node.arguments[1])},
                            compiler_);
-  out.members = {arrow_uses_.at({named.source, slots_.at(to_text(named))})};
+  const auto slot = slots_.at(to_text(named));
+  out.members = {arrow_uses_.at({named.source, slot})};
+  out.described = shared_type_of(sources_[named.source], sources_[named.source].fields[slot]);
   return out;
 }
 

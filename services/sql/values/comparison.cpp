@@ -22,15 +22,6 @@ std::string_view without_trailing_zeros(std::string_view plain_number) {
   return plain_number == "-0" ? "0" : plain_number;
 }
 
-// Times are compared in microseconds, so finer ones stay text.
-bool has_finer_digits(std::string_view time) {
-  constexpr size_t fraction_digits_max = 6;
-  const auto point = time.find_first_of(".,");
-  if (point == std::string_view::npos) return false;
-  const auto fraction = time.substr(point + 1, time.find_first_not_of("0123456789", point + 1) - point - 1);
-  return fraction.find_first_not_of('0', fraction_digits_max) != std::string_view::npos;
-}
-
 // The sign, the position of the first digit, and the digits without zeros at either end.
 void append_sortable_number(std::string& out, const decimal& number) {
   auto digits = number.to_string();
@@ -60,6 +51,14 @@ std::optional<std::string_view> normal_number(std::string_view text) {
   const auto number = split_number(text);
   if (!number || !number->is_plain) return std::nullopt;
   return without_trailing_zeros(text);
+}
+
+bool has_finer_digits(std::string_view time) {
+  constexpr size_t fraction_digits_max = 6;
+  const auto point = time.find_first_of(".,");
+  if (point == std::string_view::npos) return false;
+  const auto fraction = time.substr(point + 1, time.find_first_not_of("0123456789", point + 1) - point - 1);
+  return fraction.find_first_not_of('0', fraction_digits_max) != std::string_view::npos;
 }
 
 std::optional<std::string> normal_time(std::string_view text, const time_zone& zone) {
@@ -141,7 +140,8 @@ void append_group_key(std::string& out, const value& of) {
 }
 
 void append_join_key(std::string& out, const value& of) {
-  const auto* text = std::get_if<std::string>(&of);
+  const auto* respelt = std::get_if<respelt_text>(&of);
+  const auto* text = respelt != nullptr ? &respelt->text->normal : std::get_if<std::string>(&of);
   if (const auto number = text != nullptr ? normal_number(*text) : std::nullopt)
     return append_bytes(out += 's', *number);
   append_group_key(out, of);

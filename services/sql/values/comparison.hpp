@@ -14,6 +14,8 @@ value sort_key(const value& member, const time_zone& zone);
 // The normal spellings: "7.5" for "7.50", and RFC 3339 in UTC. None for other text, also for codes such as "07".
 std::optional<std::string_view> normal_number(std::string_view text);
 std::optional<std::string> normal_time(std::string_view text, const time_zone& zone);
+// Times are compared in microseconds, so finer ones have no normal spelling.
+bool has_finer_digits(std::string_view time);
 // The length of a plain number from its point on.
 size_t scale_of(std::string_view number);
 

@@ -12,6 +12,7 @@ enum class rule_set : uint8_t {
   first = 1,
   second = 2,
   // An interval moves a date on the wall clock, "007" never equals the JSON number 7, and greatest(x, '8') is a number.
+  // Described columns have their types and defaults.
   third = 3,
   current = third
 };

@@ -3,6 +3,7 @@
 #include "schema/base/result.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
+#include "services/streams/core/column_tags.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/core/reread_tag.hpp"
 #include "services/streams/core/statement_tag.hpp"
@@ -262,7 +263,7 @@ result<std::shared_ptr<const plan>> plan::make(const detail::graph& from) {
   out->uses_event_time = std::ranges::any_of(from.nodes, needs_event_time);
   PESSOA_CHECK(planner{*out}.run());
   for (const auto& [name, text] : from.tags)
-    if (name != statement_tag && name != reread_tag && out->find(name) == nullptr)
+    if (name != statement_tag && name != reread_tag && !is_column_tag(name) && out->find(name) == nullptr)
       return refuse_topology("no operator has the tagged name " + pessoa::quoted(name),
                              "tag the name of a store or a key_by");
   return std::shared_ptr<const plan>{std::move(out)};

@@ -5,5 +5,7 @@
 namespace pessoa::streams {
 
 inline constexpr const char* reread_tag = "#reread";
+// Its text goes on with this and a digest, if the description of a topic decides results.
+inline constexpr const char* reread_types_label = "; columns ";
 
 } // namespace pessoa::streams

@@ -47,7 +47,10 @@ row_operator::start row_operator::resume(int64_t group_offset, bool has_missed_d
         joined("its rows are those up to offset ", progress_.group_offset, ", and the group has ",
                group_offset < 0 ? "no offset" : joined("offset ", group_offset));
   else if (progress_.statement != statement_)
-    out.reread_cause = "the statement has changed";
+    out.reread_cause = progress_.statement.substr(0, progress_.statement.find(reread_types_label))
+                               == statement_.substr(0, statement_.find(reread_types_label))
+                           ? "the types or defaults of its columns have changed"
+                           : "the statement has changed";
   else if (new_output != nullptr)
     out.reread_cause = "the output topic " + new_output->name + " is new";
   else if (has_missed_deletions)

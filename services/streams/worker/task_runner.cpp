@@ -189,6 +189,11 @@ result<void> task_runner::on_read_error(session& at, size_t input, const error& 
 // -- committing ---
 
 routine<void> task_runner::commit(session& at) {
+  // The records of a repartition were confirmed before they were written.
+  if (worker_.descriptions.has_sources() && !stage_.inputs.front().written_by) {
+    PESSOA_AWAIT_TRY(const bool are_unchanged, worker_.descriptions.confirm());
+    if (!are_unchanged) co_return fatal({ec::shutting_down, "the description of a source has changed"});
+  }
   for (size_t i = 0; i < at.readers.size(); ++i)
     if (auto& input = at.core->input(i); at.core->groups_of(i) != nullptr && input.position())
       input.set_epoch(at.readers[i].epoch(*input.position()));

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "services/streams/core/key_sample.hpp"
+#include "services/streams/worker/description_watch.hpp"
 #include "services/streams/worker/end_probe.hpp"
 #include "services/streams/worker/local_state.hpp"
 #include "services/streams/worker/task_report.hpp"
@@ -31,6 +32,7 @@ struct worker_context {
   std::map<std::string, instant> logged_at = {};
   std::shared_ptr<key_sample> keys = std::make_shared<key_sample>();
   bool is_reading_output = false; // a task compares its rows with the output topic
+  description_watch descriptions{cluster, *of};
 
   // At most once a minute for each subject.
   void log_sparingly(const std::string& subject, const std::string& message);

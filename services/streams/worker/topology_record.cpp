@@ -3,6 +3,7 @@
 #include "schema/base/json_io.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
+#include "services/streams/core/column_tags.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/core/statement_tag.hpp"
 
@@ -33,6 +34,9 @@ topology_record topology_record::of(const plan& from, const std::vector<int32_t>
   topology_record out;
   if (const auto tag = from.graph.tags.find(statement_tag); tag != from.graph.tags.end())
     out.statement = tag->second;
+  if (const auto tag = from.graph.tags.find(types_tag); tag != from.graph.tags.end()) out.types = tag->second;
+  for (const auto& [column, text] : tags_with_prefix(from.graph.tags, read_column_tag))
+    out.read_columns.insert(column);
   for (const auto& part : from.names) {
     if (!part.is_recorded) continue;
     // As it will be read back, also if a tag is not UTF-8.
@@ -72,6 +76,8 @@ result<void> topology_record::apply(const client::received& record) {
     }
     input_ids = value.value("inputIds", std::map<std::string, std::string>{});
     statement = value.value("statement", std::string{});
+    read_columns = value.value("readColumns", std::set<std::string>{});
+    types = value.value("types", std::string{});
     table_outputs.clear();
     const auto outputs = value.value("tableOutputs", json::object());
     for (const auto& each : outputs.items())
@@ -102,13 +108,15 @@ std::vector<client::record> topology_record::changes_to(const topology_record& n
                                        {"partitions", wanted.partitions},
                                        {"topics", wanted.topic_ids}}));
   if (stages == next.stages && input_ids == next.input_ids && statement == next.statement
-      && table_outputs == next.table_outputs)
+      && table_outputs == next.table_outputs && read_columns == next.read_columns && types == next.types)
     return out;
   auto list = json::array();
   for (const auto& each : next.stages)
     list.push_back({{"inputs", each.inputs}, {"outputs", each.outputs}});
   json value{{"stages", list}, {"inputIds", next.input_ids}};
   if (!next.statement.empty()) value["statement"] = next.statement;
+  if (!next.read_columns.empty()) value["readColumns"] = next.read_columns;
+  if (!next.types.empty()) value["types"] = next.types;
   for (const auto& [name, output] : next.table_outputs)
     value["tableOutputs"][name] = json{{"id", output.id}, {"partitions", output.partitions}};
   out.push_back(json_record(std::string{stages_key}, std::move(value)));

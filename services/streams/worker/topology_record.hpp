@@ -36,6 +36,8 @@ struct topology_record {
   std::string statement;                        // see statement_tag; empty for other applications
   bool allows_provenance = false;               // in repartitions; no worker of release 0.4 can start then
   std::map<std::string, recorded_output> table_outputs = {}; // by name
+  std::set<std::string> read_columns = {};                   // see read_column_tag
+  std::string types = {};                                    // see types_tag
 
   // Without topic ids.
   static topology_record of(const plan& from, const std::vector<int32_t>& task_counts);

@@ -74,7 +74,8 @@ void worker::stop() {
 }
 
 void worker::fail(const error& why) {
-  if (!failure_) failure_ = why;
+  // The change may be the cause. Otherwise the next run fails in the same way.
+  if (!failure_ && !context_.descriptions.has_changed()) failure_ = why;
   stop();
 }
 
@@ -90,6 +91,10 @@ routine<void> worker::live() {
     context_.log_sparingly("setup", "the topics are not ready, trying again: " + to_string(layout.error()));
     PESSOA_AWAIT_CHECK(cluster_.sleep(500ms));
   }
+  if (context_.descriptions.has_sources()) {
+    PESSOA_AWAIT_CHECK(context_.descriptions.publish_outputs(context_.options));
+    if (context_.descriptions.has_changed()) co_return result<void>{};
+  }
   std::vector<std::vector<std::string>> bundles;
   for (const auto& each : context_.of->stages) {
     bundles.emplace_back();
@@ -101,7 +106,8 @@ routine<void> worker::live() {
   reporter_.start(context_.layout.topology_topic);
 
   auto watch = watch_unassigned_inputs();
-  std::optional<routine<void>> output_watch, statement_check;
+  std::optional<routine<void>> output_watch, source_watch, statement_check;
+  if (context_.descriptions.has_sources()) source_watch.emplace(context_.descriptions.await_change());
   if (const auto& outputs = context_.layout.table_outputs; !outputs.empty())
     output_watch.emplace(watch_table_outputs(cluster_, *context_.of, outputs, context_.options));
   bool awaits_check = false; // before its first records
@@ -109,6 +115,7 @@ routine<void> worker::live() {
     if (const auto why = group_->failure()) fail(*why);
     if (!stop_by_ && watch.poll()) fail(watch.take().error());
     if (!stop_by_ && output_watch && output_watch->poll()) fail(output_watch->take().error());
+    if (!stop_by_ && source_watch && source_watch->poll()) stop();
     if (!awaits_check || stop_by_) poll_tasks();
     if (stop_by_ && tasks_.empty()) break;
     const auto held_before = held_.size();

@@ -124,11 +124,15 @@ int run_statement(console& term, const sql_options& o, command app) {
       return fail_at_runtime(term, recalled.error());
   const auto decoding = open_decoding(o.schemas, *cluster, term);
   if (!decoding) return fail(term, report_failed_start(*cluster, target, continuous, decoding.error()));
-  const auto query = plan_query(*cluster, std::move(*parsed),
-                                {.zone = o.zone,
-                                 .is_continuous = target || o.follows,
-                                 .rules = continuous.rules,
-                                 .decoding = *decoding});
+  query_setup setup{
+      .zone = o.zone, .is_continuous = target || o.follows, .rules = continuous.rules, .decoding = *decoding};
+  const auto plan = [&]() -> client::result<planned_query> {
+    if (target) {
+      PESSOA_TRY(setup.earlier, recall_types(*cluster, *target, continuous, term));
+    }
+    return plan_query(*cluster, *parsed, setup);
+  };
+  const auto query = plan();
   if (!query) return fail(term, report_failed_start(*cluster, target, continuous, query.error()));
   const auto schemas = open_encoding(*decoding, o.schemas, *cluster, term, target.value_or(""));
   if (!schemas) return fail(term, report_failed_start(*cluster, target, continuous, schemas.error()));
@@ -138,7 +142,7 @@ int run_statement(console& term, const sql_options& o, command app) {
       return term.refuse(exit_usage,
                          "the results' schema has a local timestamp, which --time-zone would shift to UTC",
                          "leave out --time-zone, or give the field a timestamp type with a zone");
-  return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, continuous, term)
+  return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, continuous, plan, term)
                              : run_select(*cluster, *query, o, term);
 }
 

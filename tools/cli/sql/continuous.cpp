@@ -4,9 +4,12 @@
 #include "client/scan.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/common/program/values.hpp"
+#include "services/query/column_loss.hpp"
 #include "services/query/name_check.hpp"
+#include "services/query/schema_watch.hpp"
 #include "services/query/table_topology.hpp"
 #include "services/query/topology.hpp"
+#include "services/streams/core/column_tags.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/worker/start_failure.hpp"
 #include "services/streams/worker/table_topics.hpp"
@@ -99,27 +102,37 @@ client::result<bool> stores_rows(const client::cluster& cluster, const sql::plan
   return is_allowed;
 }
 
+// Gives an INSERT that decodes values a source of schemas that notices a newer description. Null for other queries.
+std::shared_ptr<schema_watch> watch_schemas(const client::cluster& cluster, planned_query& query,
+                                            record_schemas& schemas, bool inserts) {
+  if (!inserts || !query.decoding.parts.values) return nullptr;
+  auto out = std::make_shared<schema_watch>(cluster, query);
+  query.decoding.source = schemas.decoding.source = out;
+  return out;
+}
+
 class continuous_run {
 public:
   continuous_run(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
-                 const continuous_options& options, console& term)
+                 const continuous_options& options, const schema_watch* watch, const interrupts& signals,
+                 console& term)
       : cluster_(cluster), query_(query), plan_(*query.plan), options_(options), flags_(options.worker),
-        memory_bytes_(flags_.settings.memory_bytes), term_(term),
+        memory_bytes_(flags_.settings.memory_bytes), term_(term), signals_(signals), schema_watch_(watch),
         schemas_(schemas, [&term](const std::string& text) { term.warn(text); }) {
     flags_.settings.memory_bytes =
         std::max(memory_bytes_ / 4, std::min(memory_bytes_, worker_memory_bytes_min));
   }
 
   client::result<void> run(const std::optional<std::string>& target) {
-    if (const auto checked = target ? check_names() : client::result<void>{}; !checked)
+    if (const auto checked = target ? check_columns(*target) : client::result<void>{}; !checked)
       return report_failed_start(cluster_, target, options_, checked.error());
     const auto revises =
         target ? stores_rows(cluster_, plan_, options_, application_of(options_, *target), term_)
                : client::result<bool>{plan_.revises_results()};
     if (!revises) return report_failed_start(cluster_, target, options_, revises.error());
-    if (const auto loaded = load_tables(*revises); !loaded)
+    if (const auto loaded = load_tables(*revises); !loaded && !has_newer_schema())
       return report_failed_start(cluster_, target, options_, loaded.error());
-    if (signals_.raised()) return {};
+    if (signals_.raised() || has_newer_schema()) return {};
     if (!target) schemas_.preview_signals = &signals_;
     const std::string application = target ? application_of(options_, *target) : preview_name;
     const auto output = target.value_or(preview_name);
@@ -130,16 +143,32 @@ public:
       topology_ = std::make_unique<sql_topology>(plan_, application, output, options_.grace.value_or(0ms),
                                                  tables_.get(), schemas_);
     topology_->record_statement(options_.statement, options_.rules);
+    if (target) topology_->tag_descriptions(query_.topics, *target, read_columns_);
     auto ended = target ? insert(*target) : follow();
     report(true);
     if (ended) return {};
     return streams::with_remedy_for(remedy_wording::sql, ended.error(), application);
   }
 
+  [[nodiscard]] bool has_unchecked_names() const { return checks_names() && records_read_ == 0; }
+
 private:
   // A query that began under earlier rules only warns, and so does one that goes on with its statement.
-  client::result<void> check_names() {
-    if (!options_.is_new && !(options_.has_changed && options_.rules == sql::rule_set::current)) return {};
+  [[nodiscard]] bool checks_names() const {
+    return options_.is_new || options_.has_unchecked_names
+           || (options_.has_changed && options_.rules == sql::rule_set::current);
+  }
+
+  [[nodiscard]] bool has_newer_schema() const {
+    return schema_watch_ != nullptr && schema_watch_->has_changed();
+  }
+
+  client::result<void> check_columns(const std::string& target) {
+    auto columns = sql::compare_read_columns(plan_, options_.read_columns);
+    PESSOA_CHECK(report_column_losses(plan_, columns, options_.rules, application_of(options_, target),
+                                      target, [this](const std::string& text) { term_.warn(text); }));
+    read_columns_ = std::move(columns.to_record);
+    if (!checks_names()) return {};
     return check_member_names(cluster_, query_, schemas_.decoding, [this] { return !signals_.raised(); });
   }
 
@@ -188,7 +217,7 @@ private:
   [[nodiscard]] client::result<void> explain_end(const client::result<void>& outcome,
                                                  const std::string& application) const {
     const auto ended = outcome ? check_tables() : outcome;
-    if (ended) return {};
+    if (ended || has_newer_schema()) return {};
     auto why = streams::with_remedy_for(remedy_wording::sql, ended.error(), application);
     if (why.reason == error_reason::group_refuses_member || why.reason == error_reason::group_is_queue)
       why.hint = "stop the workers of the other statement, or give this one a --name of its own";
@@ -263,14 +292,67 @@ private:
   worker_flags flags_;
   size_t memory_bytes_;
   console& term_;
-  const interrupts signals_;
+  const interrupts& signals_;
+  const schema_watch* schema_watch_; // may be null
   stream_schemas schemas_;
   std::unique_ptr<followed_tables> tables_;
   std::unique_ptr<query_topology> topology_;
+  std::set<std::string> read_columns_;
   uint64_t records_read_ = 0;
   steady_clock::time_point busy_at_ = steady_clock::now(), partitions_checked_at_ = busy_at_;
   bool has_named_idleness_ = false;
 };
+
+void take_earlier_runs(const streams::topology_record& earlier, continuous_options& options) {
+  options.is_new = earlier.stages.empty();
+  options.has_groups = earlier.names.contains(totals_name);
+  options.has_rows = !earlier.table_outputs.empty();
+  const auto checksum = earlier.statement.substr(0, earlier.statement.find(';'));
+  options.has_changed = !checksum.empty() && checksum != statement_checksum(options.statement);
+  options.read_columns = earlier.read_columns;
+}
+
+bool has_changed_description(const client::cluster& cluster, const planned_query& query) {
+  return std::ranges::any_of(query.topics, [&cluster](const client::topic_info& before) {
+    const auto now = cluster.topic(before.name);
+    return now && streams::has_other_description(*now, streams::description_version(before));
+  });
+}
+
+// A worker that has ended by itself without an error has seen a description change. One that has failed may have met the
+// records that followed the change.
+client::result<void> run_with_current_plans(const client::cluster& cluster, planned_query query,
+                                            record_schemas schemas, const std::optional<std::string>& target,
+                                            continuous_options options,
+                                            const std::function<client::result<planned_query>()>& plan_again,
+                                            console& term) {
+  const interrupts signals;
+  for (;;) {
+    {
+      const auto watch = watch_schemas(cluster, query, schemas, target.has_value());
+      continuous_run run{cluster, query, schemas, options, watch.get(), signals, term};
+      auto ended = run.run(target);
+      if (!target || signals.raised() || (!ended && !has_changed_description(cluster, query))) {
+        // The thread of the tables may be waiting for a node.
+        client::cluster{cluster}.close();
+        return ended;
+      }
+      options.has_unchecked_names = run.has_unchecked_names();
+    }
+    term.say(
+        "the description of a source has changed; the query goes on from its last commit with the new one");
+    PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application_of(options, *target), term));
+    take_earlier_runs(earlier, options);
+    auto planned = plan_again();
+    while (!planned && is_temporary(planned.error()) && signals.wait_for(1s))
+      planned = plan_again();
+    if (signals.raised()) return {};
+    if (!planned) return report_failed_start(cluster, target, options, planned.error());
+    for (const auto& each : planned->plan->warnings)
+      if (std::ranges::count(query.plan->warnings, each) == 0) term.warn(each);
+    query = std::move(*planned);
+  }
+}
 
 } // namespace
 
@@ -278,11 +360,7 @@ client::result<void> recall_earlier_runs(const client::cluster& cluster, const s
                                          continuous_options& options, console& term) {
   const auto application = application_of(options, target);
   PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application, term));
-  options.is_new = earlier.stages.empty();
-  options.has_groups = earlier.names.contains(totals_name);
-  options.has_rows = !earlier.table_outputs.empty();
-  const auto checksum = earlier.statement.substr(0, earlier.statement.find(';'));
-  options.has_changed = !checksum.empty() && checksum != statement_checksum(options.statement);
+  take_earlier_runs(earlier, options);
   if (options.is_new) return {};
   const auto rules = recorded_rules(earlier.statement);
   if (!rules)
@@ -298,6 +376,26 @@ client::result<void> recall_earlier_runs(const client::cluster& cluster, const s
   return {};
 }
 
+client::result<std::optional<sql::earlier_run>> recall_types(const client::cluster& cluster,
+                                                             const std::string& target,
+                                                             const continuous_options& options,
+                                                             console& term) {
+  const auto application = application_of(options, target);
+  PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application, term));
+  auto types = sql::type_record::decode(earlier.types);
+  if (!types) return std::optional<sql::earlier_run>{};
+  auto recalled = options;
+  take_earlier_runs(earlier, recalled);
+  const auto has_committed = [&cluster, application] {
+    const auto group = client::admin{cluster}.describe_group(application);
+    if (!group) return group.error().code != ec::not_found;
+    return std::ranges::any_of(group->offsets, [](const auto& each) { return each.committed > 0; });
+  };
+  return std::optional{sql::earlier_run{
+      std::move(*types), recalled.has_changed, has_committed,
+      joined("pessoa streams reset ", application, " --yes; pessoa topic delete ", target, " --yes")}};
+}
+
 client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,
                                   const continuous_options& options, client::error why) {
   if (target && !options.is_new)
@@ -307,7 +405,7 @@ client::error report_failed_start(const client::cluster& cluster, const std::opt
 
 int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
                    const std::optional<std::string>& target, const continuous_options& options,
-                   console& term) {
+                   const std::function<client::result<planned_query>()>& plan_again, console& term) {
   const bool has_event_time = has_closing_windows(*query.plan) || query.plan->stream_join;
   if (has_event_time && !options.grace)
     return term.refuse(
@@ -330,10 +428,7 @@ int run_continuous(const client::cluster& cluster, const planned_query& query, c
   if (target && (options.is_new || (query.plan->revises_results() && !options.has_groups)))
     if (const auto checked = check_earlier_results(cluster, *query.plan, *target, schemas, term); !checked)
       return fail_at_runtime(term, checked.error());
-  continuous_run run{cluster, query, schemas, options, term};
-  const auto ended = run.run(target);
-  // The thread of the tables may be waiting for a node.
-  client::cluster{cluster}.close();
+  const auto ended = run_with_current_plans(cluster, query, schemas, target, options, plan_again, term);
   return ended ? exit_ok : fail_at_runtime(term, ended.error());
 }
 

@@ -13,23 +13,31 @@ struct continuous_options {
   std::optional<std::chrono::milliseconds> grace;
   std::string statement = {}; // with the flags that decide its results
   sql::rule_set rules = sql::rule_set::current;
-  bool is_new = true;       // it has never run, or was reset
-  bool has_groups = false;  // it has run with aggregates
-  bool has_rows = false;    // its last run has stored the rows of a table
-  bool has_changed = false; // its last run had another statement
+  bool is_new = true;                      // it has never run, or was reset
+  bool has_groups = false;                 // it has run with aggregates
+  bool has_rows = false;                   // its last run has stored the rows of a table
+  bool has_changed = false;                // its last run had another statement
+  bool has_unchecked_names = false;        // no record has followed its last check of names, in this process
+  std::set<std::string> read_columns = {}; // as its last run has recorded them
 };
 
 // Sets whether an INSERT is new, and otherwise the rules under which it has begun.
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
                                          continuous_options& options, console& term);
+// What the next plan of an INSERT has to fit. None if no run has recorded its types. `cluster` outlives it.
+client::result<std::optional<sql::earlier_run>> recall_types(const client::cluster& cluster,
+                                                             const std::string& target,
+                                                             const continuous_options& options,
+                                                             console& term);
 
 // Leaves in the cluster an error that keeps an INSERT from starting its worker. Returns that error.
 client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,
                                   const continuous_options& options, client::error why);
 
-// Returns the exit status, after a signal or an error.
+// Returns the exit status, after a signal or an error. An INSERT calls `plan_again` when the description of a source has
+// changed, and goes on with that plan.
 int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
                    const std::optional<std::string>& target, const continuous_options& options,
-                   console& term);
+                   const std::function<client::result<planned_query>()>& plan_again, console& term);
 
 } // namespace pessoa::cli

@@ -1,0 +1,55 @@
+#include "services/query/column_loss.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
+#include "services/sql/execution/memory_budget.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+std::string describe_loss(const sql::source_plan& source, const std::set<std::string>& lost) {
+  constexpr size_t listed_columns_max = 20;
+  std::string names, present;
+  for (const auto& each : lost)
+    names += (names.empty() ? "" : ", ") + each;
+  const auto& columns = source.description->columns;
+  for (size_t i = 0; i < std::min(columns.size(), listed_columns_max); ++i)
+    present += (i == 0 ? "; it has " : ", ") + pessoa::quoted(columns[i].name);
+  return joined("topic ", source.topic, " no longer has the column", lost.size() == 1 ? " " : "s ", names,
+                ", which the query reads", present, columns.size() > listed_columns_max ? " and more" : "");
+}
+
+// A table's source sends all rows again, whereas a stream keeps the records with the former name.
+std::string advise_on_loss(const sql::plan& of, const sql::source_plan& source, const std::string& column,
+                           const std::string& application, const std::string& target) {
+  auto out = joined("if it was renamed, write ",
+                    source.is_table ? "its new name" : "coalesce(NEW_NAME, " + column + ")",
+                    " in the statement; if it was dropped, take it out");
+  if (!of.grouping && !of.stream_join) return out;
+  return joined(
+      out, ". If the new statement does not fit the stored state, start over with: pessoa streams reset ",
+      application, " --yes; pessoa topic delete ", target, " --yes");
+}
+
+} // namespace
+
+client::result<void> report_column_losses(const sql::plan& of, const sql::read_columns& columns,
+                                          sql::rule_set rules, const std::string& application,
+                                          const std::string& target,
+                                          const std::function<void(const std::string&)>& warn) {
+  for (const auto& topic : columns.uncertain_topics)
+    warn("topic " + topic
+         + " no longer describes all columns that the query reads, so it guesses their types, and would not "
+           "notice a rename");
+  for (const auto& [index, lost] : columns.lost) {
+    const auto& source = of.sources[index];
+    const auto loss = describe_loss(source, lost);
+    const auto remedy = advise_on_loss(of, source, *lost.begin(), application, target);
+    if (rules >= sql::rule_set::third) return sql::query_failure{ec::invalid_config, loss, remedy}.why;
+    warn(joined(loss, ". The query goes on with NULL for it; ", remedy));
+  }
+  return {};
+}
+
+} // namespace pessoa::cli

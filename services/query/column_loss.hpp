@@ -1,0 +1,15 @@
+// What a continuous query says when a column that it reads has left its topic's description, as after a rename.
+#pragma once
+
+#include "pessoa/error.hpp"
+#include "services/sql/planner/read_columns.hpp"
+
+namespace pessoa::cli {
+
+// Error: invalid_config, with a remedy. A query that began under earlier rules only warns.
+client::result<void> report_column_losses(const sql::plan& of, const sql::read_columns& columns,
+                                          sql::rule_set rules, const std::string& application,
+                                          const std::string& target,
+                                          const std::function<void(const std::string&)>& warn);
+
+} // namespace pessoa::cli

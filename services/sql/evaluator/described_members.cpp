@@ -1,0 +1,243 @@
+#include "services/sql/evaluator/described_members.hpp"
+
+#include "schema/base/joined.hpp"
+#include "services/sql/evaluator/member_links.hpp"
+#include "services/sql/evaluator/operators.hpp"
+#include "services/sql/values/comparison.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+using type_pointer = std::shared_ptr<const data_type>;
+
+type_pointer make_type(data_type type) { return std::make_shared<const data_type>(std::move(type)); }
+
+void note_type_use(const expression& of, bool orders) {
+  for (const auto& each : of.members) {
+    each->uses_type = true;
+    each->uses_order = each->uses_order || orders;
+  }
+}
+
+bool is_label(const expression& literal, const data_type& type) { return fits(literal.evaluate({}), type); }
+
+void check_label(const expression& literal, const expression& column) {
+  constexpr size_t listed_labels_max = 20;
+  const auto& labels = column.described->labels;
+  if (is_label(literal, *column.described)) return;
+  std::string list;
+  for (size_t i = 0; i < std::min(labels.size(), listed_labels_max); ++i)
+    list += (i > 0 ? ", " : "") + describe(labels[i]);
+  if (labels.size() > listed_labels_max) list += joined(" and ", labels.size() - listed_labels_max, " more");
+  throw refusal{literal.position,
+                joined(describe(literal.evaluate({})), " is no label of ",
+                       column.label.empty() ? "this enum" : column.label, ", which has ",
+                       labels.empty() ? "none" : list),
+                "write one of its labels; or cast the column with ::text to compare text"};
+}
+
+// The type by which the other operand of a comparison is read. Null if the two do not go together.
+type_pointer type_beside(const expression& described, const expression& other) {
+  const auto family = family_of(described);
+  const auto if_family = [&](type_family wanted, type_pointer type) {
+    return family == wanted ? std::move(type) : nullptr;
+  };
+  switch (other.of) {
+  case type::literal:
+    return described.described;
+  case type::member:
+    return family_of(other) == type_family::none ? described.described
+                                                 : if_family(family_of(other), other.described);
+  case type::bigint:
+  case type::numeric:
+    return if_family(type_family::number, described.described);
+  case type::date:
+    return if_family(type_family::calendar, make_type({.kind = data_kind::date}));
+  case type::timestamp:
+    return if_family(type_family::calendar, make_type({.kind = data_kind::timestamp, .has_zone = true}));
+  case type::interval:
+    return if_family(type_family::interval, described.described);
+  case type::text:
+    return if_family(type_family::text, make_type({.kind = data_kind::text}));
+  default:
+    return nullptr;
+  }
+}
+
+// Labels are equal if their texts are, also those of two enums, or of an enum and text.
+expression with_labels_as_text(expression of) {
+  if (family_of(of) == type_family::enumeration) of.described = make_type({.kind = data_kind::text});
+  return of;
+}
+
+void wrap(expression& of, std::function<value(value)> change) {
+  of.evaluate = [read = std::move(of.evaluate), change = std::move(change)](const row& in) {
+    return change(read(in));
+  };
+}
+
+void respell(expression& of, const cell_type& type) {
+  wrap(of, [type](value cell) { return type.as_key(std::move(cell)); });
+}
+
+// A type for the values of both. None if they are not spelt alike.
+std::optional<data_type> widened(data_type a, const data_type& b) {
+  if (a == b) return a;
+  if (family_of(a) != family_of(b) || family_of(a) == type_family::none) return std::nullopt;
+  if (a.kind != b.kind) {
+    if (family_of(a) != type_family::number) return std::nullopt;
+    const bool has_float = a.kind == data_kind::floating || b.kind == data_kind::floating;
+    return data_type{.kind = has_float ? data_kind::floating : data_kind::decimal};
+  }
+  if (a.has_zone != b.has_zone || a.is_hex != b.is_hex || a.is_padded != b.is_padded || a.labels != b.labels)
+    return std::nullopt;
+  a.bits = std::max(a.bits, b.bits);
+  a.precision = a.scale = a.length = std::nullopt;
+  return a;
+}
+
+// The same for a string constant, which is passed on as it is written.
+std::optional<data_type> widened(data_type type, const std::string& constant) {
+  if (type.kind == data_kind::enumeration && !fits(constant, type)) return data_type{.kind = data_kind::text};
+  if (family_of(type) == type_family::none || !fits(constant, type)) return std::nullopt;
+  if (type.length && std::ssize(constant) > *type.length) type.length.reset();
+  type.precision = type.scale = std::nullopt;
+  if (family_of(type) == type_family::number) type.bits = data_type{}.bits;
+  return type;
+}
+
+} // namespace
+
+type_family family_of(const expression& of) {
+  return of.of == type::member && of.described ? family_of(*of.described) : type_family::none;
+}
+
+// -- comparisons ---
+
+std::optional<typed_comparison> typed_comparison::find(const expression& left, const expression& right,
+                                                       bool orders, const time_zone& zone) {
+  const bool is_left = family_of(left) != type_family::none;
+  const auto &column = is_left ? left : right, &other = is_left ? right : left;
+  const auto family = family_of(column);
+  if (family == type_family::none) return std::nullopt;
+  const bool is_literal = other.of == type::literal;
+  const auto literal = is_literal ? to_text(other.evaluate({})) : std::string{};
+  // A test for empty text finds the empty cells of any column.
+  if (is_literal && literal.empty() && family != type_family::text) return std::nullopt;
+  if (is_literal && family == type_family::enumeration) check_label(other, column);
+  if (!orders && (family == type_family::enumeration || family_of(other) == type_family::enumeration))
+    return find(with_labels_as_text(left), with_labels_as_text(right), orders, zone);
+
+  auto own_type = column.described, other_type = type_beside(column, other);
+  if (!other_type || own_type->labels != other_type->labels) return std::nullopt;
+  // PostgreSQL compares varchar with char as char.
+  if (own_type->is_padded && other_type->length) other_type = own_type;
+  if (other_type->is_padded && own_type->length) own_type = other_type;
+  const bool is_member = other.of == type::member;
+  const bool is_instant =
+      own_type->has_zone || other_type->has_zone || (is_member && family_of(other) == type_family::none);
+  operand own{{own_type, zone, is_instant}}, beside{{other_type, zone, is_instant}};
+  if (other.is_constant) {
+    beside.constant = is_literal ? beside.type.read_constant(literal) : beside.type.read(other.evaluate({}));
+    if (!beside.constant) return std::nullopt;
+  }
+  note_type_use(left, orders);
+  note_type_use(right, orders);
+  if (!is_left) std::swap(own, beside);
+  return typed_comparison{std::move(own), std::move(beside), is_member && !orders};
+}
+
+std::optional<int> typed_comparison::operator()(const value& left, const value& right) const {
+  if (needs_all_digits_ && !(left_.type.is_read_exactly(left) && right_.type.is_read_exactly(right)))
+    return std::nullopt;
+  const auto a = left_.constant ? std::nullopt : left_.type.read(left),
+             b = right_.constant ? std::nullopt : right_.type.read(right);
+  const auto &first = left_.constant ? left_.constant : a, &second = right_.constant ? right_.constant : b;
+  return first && second ? std::optional{compare(*first, *second)} : std::nullopt;
+}
+
+void typed_comparison::make_keys(expression& left, expression& right) const {
+  respell(left, left_.type);
+  respell(right, right_.type);
+}
+
+// -- keys ---
+
+expression as_key(expression of, const time_zone& zone) {
+  if (family_of(of) == type_family::none) {
+    link_members(of);
+    return of;
+  }
+  note_type_use(of, false);
+  respell(of, {of.described, zone});
+  return of;
+}
+
+std::optional<cell_type> order_of(const expression& of, const time_zone& zone) {
+  if (family_of(of) == type_family::none) {
+    of.note_ordering();
+    return std::nullopt;
+  }
+  note_type_use(of, true);
+  return cell_type{of.described, zone};
+}
+
+expression as_sort_key(expression of, const time_zone& zone) {
+  if (const auto order = order_of(of, zone))
+    wrap(of, [type = *order](const value& cell) { return type.sort_key(cell); });
+  else if (of.of == type::member)
+    wrap(of, [zone](const value& cell) { return sort_key(cell, zone); });
+  return of;
+}
+
+// -- conversions ---
+
+expression with_time_type(expression of, const expression_compiler& compiler) {
+  const auto family = family_of(of);
+  if (family != type_family::calendar && family != type_family::interval) return of;
+  note_type_use(of, false);
+  if (family == type_family::interval) return compiler.coerce(std::move(of), type::interval);
+  if (of.described->kind == data_kind::date) return compiler.coerce(std::move(of), type::date);
+  auto out = compiler.coerce(of, type::timestamp);
+  if (of.described->has_zone) return out;
+  wrap(of,
+       [local = cell_type{of.described, compiler.zone()},
+        to_time = converter{type::timestamp, compiler.zone(), of.label}](const value& cell) -> value {
+         if (const auto key = local.read(cell); key && std::holds_alternative<time_value>(*key))
+           return make_time(std::get<time_value>(*key).micros);
+         const auto moment = to_time(cell);
+         if (is_null(moment)) return {};
+         const auto micros = std::get<time_value>(moment).micros;
+         return make_time(micros + to_time.zone.offset_at(micros));
+       });
+  out.wall_clock = std::move(of.evaluate);
+  return out;
+}
+
+expression without_padding(expression of) {
+  if (family_of(of) != type_family::text || !of.described->is_padded) return of;
+  note_type_use(of, false);
+  wrap(of,
+       [type = cell_type{of.described, {}}](const value& cell) { return type.read(cell).value_or(cell); });
+  return of;
+}
+
+std::shared_ptr<const data_type> common_description(const expressions& alternatives, bool ordered) {
+  const auto first = std::ranges::find(alternatives, type::member, &expression::of);
+  if (first == alternatives.end() || !first->described) return nullptr;
+  std::optional<data_type> out = *first->described;
+  for (const auto& each : alternatives) {
+    if (each.of == type::literal && ordered && out->kind == data_kind::enumeration) check_label(each, *first);
+    if (each.of == type::literal)
+      out = widened(std::move(*out), to_text(each.evaluate({})));
+    else if (each.of != type::null)
+      out = each.described ? widened(std::move(*out), *each.described) : std::nullopt;
+    if (!out) return nullptr;
+  }
+  return make_type(std::move(*out));
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,295 @@
+#include "services/sql/planner/result_description.hpp"
+
+#include "services/sql/planner/names.hpp"
+#include "services/sql/planner/row_scope.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+data_type computed_type(type of) {
+  switch (of) {
+  case type::boolean:
+    return {data_kind::boolean};
+  case type::bigint:
+    return {data_kind::integer};
+  case type::numeric:
+    return {data_kind::decimal};
+  case type::literal:
+  case type::text:
+    return {data_kind::text};
+  case type::date:
+    return {data_kind::date};
+  case type::timestamp:
+    return {.kind = data_kind::timestamp, .has_zone = true};
+  case type::interval:
+    return {data_kind::interval};
+  default:
+    return {};
+  }
+}
+
+bool is_exact_number(data_kind kind) { return kind == data_kind::integer || kind == data_kind::decimal; }
+
+// The type that has the values of both.
+data_type common_data_type(const data_type& a, const data_type& b) {
+  if (a == b) return a;
+  if (a.kind != b.kind)
+    return {is_exact_number(a.kind) && is_exact_number(b.kind) ? data_kind::decimal : data_kind::json};
+  if (a.labels != b.labels) return {data_kind::text};
+  if (a.parts != b.parts || a.has_zone != b.has_zone || a.is_hex != b.is_hex || a.name != b.name) return {};
+  return {.kind = a.kind, .bits = std::max(a.bits, b.bits), .has_zone = a.has_zone};
+}
+
+// The type that also has a string of the statement, as in coalesce(land, 'unknown').
+data_type with_constant(const data_type& of, const std::string& text) {
+  if (std::ranges::count(of.labels, text) > 0) return of;
+  if (of.kind == data_kind::text || of.kind == data_kind::enumeration) return {data_kind::text};
+  if (is_exact_number(of.kind) && split_number(text)) return {data_kind::decimal};
+  const auto time = parse_calendar_time(text);
+  const bool has_clock = text.find(':') != std::string::npos;
+  if (time && of.kind == data_kind::date && !has_clock) return of;
+  if (time && of.kind == data_kind::timestamp && has_clock && time->has_zone == of.has_zone)
+    return {.kind = of.kind, .has_zone = of.has_zone};
+  return {};
+}
+
+bool is_call_of(const syntax& node, std::initializer_list<std::string_view> names) {
+  return node.of == syntax::kind::call && std::ranges::count(names, node.name) > 0;
+}
+
+// The operands of which the node passes one on.
+void add_choices(const syntax& node, std::vector<const syntax*>& out) {
+  if (is_call_of(node, {"min", "max", "nullif"})) return add_choices(node.arguments.front(), out);
+  if (!is_call_of(node, {"coalesce", "greatest", "least"}) && !node.is_operation("using")
+      && !node.is_operation("case") && !node.is_operation("case of"))
+    return out.push_back(&node);
+  for (size_t i = 0; i < node.arguments.size(); ++i)
+    if (!chooses_case(node, i)) add_choices(node.arguments[i], out);
+}
+
+// The statement can make empty text NULL.
+bool may_lose_value(const field& read, data_kind kind) {
+  return read.empty_is == empty_text::null
+         && (kind == data_kind::text || kind == data_kind::json || kind == data_kind::other
+             || kind == data_kind::bytes || kind == data_kind::enumeration);
+}
+
+field member_named(const std::string& name, field::origin in = field::origin::member) {
+  return {in, {path_step{name}}, name};
+}
+
+class result_describer {
+public:
+  result_describer(const statement& resolved, const plan& of) : statement_(resolved), plan_(of) {}
+
+  record_description run() {
+    for (size_t i = 0; i < plan_.columns.size(); ++i) {
+      const auto& node = statement_.select[i].value;
+      const auto& column = plan_.columns[i];
+      if (column.is_star)
+        add_star(column, node.source);
+      else
+        add({column.name, type_of(node, column.value), may_be_null(node)});
+    }
+    if (plan_.writes_table()) out_.key = plan_.grouping ? std::optional{key_of_groups()} : key_of_rows();
+    return std::move(out_);
+  }
+
+private:
+  // -- columns ---
+
+  // The names of two stars can meet.
+  void add(described_column column) {
+    const auto known = std::ranges::find(out_.columns, column.name, &described_column::name);
+    if (known == out_.columns.end()) return out_.columns.push_back(std::move(column));
+    *known = {column.name, common_data_type(known->type, column.type)};
+  }
+
+  void add_star(const output_column& star, size_t index) {
+    const auto& source = plan_.sources[index];
+    out_.is_open = out_.is_open || !source.description || source.description->is_open;
+    if (!source.description) return;
+    for (const auto& each : source.description->columns) {
+      const auto slot = source.slot_of(member_named(each.name));
+      add({plan_.name_in_star(star, each.name), each.type,
+           each.is_nullable || each.default_json || source.is_left_join
+               || (slot && may_lose_value(source.fields[*slot], each.type.kind))});
+    }
+  }
+
+  // Null unless the node is a column or a header.
+  [[nodiscard]] const field* field_in(const syntax& node) const {
+    if (!node.reads_record()) return nullptr;
+    const auto& fields = plan_.sources[node.source].fields;
+    const auto found = std::ranges::find(fields, to_text(node), &field::name);
+    return found != fields.end() ? &*found : nullptr;
+  }
+
+  // A member of a record's key is described by the column that has its value.
+  [[nodiscard]] const described_column* described_in(const syntax& node) const {
+    const auto* read = field_in(node);
+    if (read == nullptr) return nullptr;
+    const auto& described = plan_.sources[node.source].description;
+    if (read->from == field::origin::key_member && described && described->key)
+      for (const auto& each : *described->key)
+        if (read->path == member_path{path_step{each.name}} && !each.column.empty())
+          return described->find(each.column);
+    return read->described;
+  }
+
+  [[nodiscard]] std::optional<data_type> type_of_operand(const syntax& node) const {
+    if (const auto* described = described_in(node)) return described->type;
+    const auto* read = field_in(node);
+    if (read != nullptr && !read->is_member()) return data_type{data_kind::text};
+    return std::nullopt;
+  }
+
+  [[nodiscard]] data_type type_of(const syntax& node, const expression& compiled) const {
+    if (compiled.of != type::member) return computed_type(compiled.of);
+    std::vector<const syntax*> choices;
+    add_choices(node, choices);
+    std::optional<data_type> out;
+    for (const auto* each : choices) {
+      if (each->of == syntax::kind::string || each->of == syntax::kind::null) continue;
+      const auto own = type_of_operand(*each);
+      if (!own) return compiled.described && choices.size() == 1 ? *compiled.described : data_type{};
+      out = common_data_type(out.value_or(*own), *own);
+    }
+    for (const auto* each : choices)
+      if (out && each->of == syntax::kind::string) out = with_constant(*out, each->name);
+    return out.value_or(data_type{});
+  }
+
+  // Older records lack a column with a default, and not every rule applies that.
+  [[nodiscard]] bool may_be_null(const syntax& node) const {
+    using enum syntax::kind;
+    if (node.of == boolean || node.of == number || node.of == string || node.of == window_bound
+        || is_call_of(node, {"count"}))
+      return false;
+    if (is_call_of(node, {"coalesce"}) || node.is_operation("using"))
+      return std::ranges::all_of(node.arguments, [this](const syntax& each) { return may_be_null(each); });
+    const auto* described = described_in(node);
+    if (described == nullptr) return true;
+    const auto& read = *field_in(node);
+    return described->is_nullable || described->default_json || read.path.size() > 1
+           || plan_.sources[node.source].is_left_join || may_lose_value(read, described->type.kind);
+  }
+
+  // -- the key ---
+
+  // Without the casts that change no value.
+  [[nodiscard]] const syntax& uncast(const syntax& node) const {
+    if (node.of != syntax::kind::cast || node.arguments.size() > 1) return node;
+    const auto& operand = uncast(node.arguments.front());
+    const auto* described = described_in(operand);
+    if (described == nullptr) return node;
+    const auto kind = described->type.kind;
+    const bool keeps_value =
+        node.name == "numeric" ? is_exact_number(kind)
+        : node.name == "text" || node.name == "varchar"
+            ? kind == data_kind::text && !described->type.is_padded
+            : node.name.starts_with("int") && node.name != "interval" && kind == data_kind::integer;
+    return keeps_value ? operand : node;
+  }
+
+  // Empty if none is.
+  template <class Test>
+  [[nodiscard]] std::string first_result(Test is_wanted) const {
+    for (size_t i = 0; i < plan_.columns.size(); ++i)
+      if (!plan_.columns[i].is_star && is_wanted(statement_.select[i].value)) return plan_.columns[i].name;
+    return {};
+  }
+
+  [[nodiscard]] std::string result_of_key(const syntax& key) const {
+    const auto text = to_text(key);
+    const auto is_key = [&text](const syntax& node) { return to_text(node) == text; };
+    auto out = first_result(is_key);
+    if (!out.empty()) return out;
+    return first_result([&](const syntax& node) {
+      return is_key(uncast(node)) || is_merged_into(node, key) || is_merged_into(key, node);
+    });
+  }
+
+  [[nodiscard]] key_member window_member() const {
+    const auto result_of = [this](std::string_view bound) {
+      return first_result([bound](const syntax& node) {
+        return node.of == syntax::kind::window_bound && node.name == bound;
+      });
+    };
+    const auto& name = plan_.grouping->key_names.back();
+    const auto start = result_of("window_start"), end = result_of("window_end");
+    // A day on which the clocks change has another length.
+    const bool has_one_size = !plan_.window()->has_local_days || plan_.zone.offset_range_micros() == 0;
+    if (!start.empty() || end.empty() || !has_one_size) return {name, start};
+    return {name, end, plan_.window()->size_ms};
+  }
+
+  [[nodiscard]] std::vector<key_member> key_of_groups() const {
+    std::vector<key_member> out;
+    for (const auto& each : statement_.group_by)
+      if (!is_window(each)) out.push_back({plan_.grouping->key_names[out.size()], result_of_key(each)});
+    if (plan_.window() != nullptr) out.push_back(window_member());
+    return out;
+  }
+
+  // The result that passes this field of the source on, also as a part of a star. USING takes its first source's value.
+  [[nodiscard]] std::string result_of_field(size_t source, const field& wanted) const {
+    auto out = first_result([&](const syntax& result) {
+      const auto& node = result.is_operation("using") ? result.arguments.front() : uncast(result);
+      const auto* read = field_in(node);
+      return read != nullptr && node.source == source && read->from == wanted.from
+             && read->path == wanted.path;
+    });
+    if (wanted.from != field::origin::member) return out;
+    for (size_t i = 0; i < plan_.columns.size() && out.empty(); ++i)
+      if (plan_.columns[i].is_star && statement_.select[i].value.source == source)
+        out = plan_.name_in_star(plan_.columns[i], wanted.path.front().name);
+    return out;
+  }
+
+  // The result of a column that an inner join equates with this one of the first table.
+  [[nodiscard]] std::string result_of_equal(const described_column& column) const {
+    for (const auto& source : statement_.sources)
+      for (const auto& each : conjuncts_of(source.condition))
+        for (size_t side = 0; side < 2 && each.is_operation("=") && !source.is_left_join; ++side) {
+          const auto &own = each.arguments[side], &other = each.arguments[1 - side];
+          const auto* described = described_in(other);
+          if (own.source != 0 || described_in(own) != &column || described == nullptr
+              || described->type.kind != column.type.kind || field_in(other)->path.size() > 1)
+            continue;
+          if (auto out = result_of_field(other.source, *field_in(other)); !out.empty()) return out;
+        }
+    return {};
+  }
+
+  // A result keeps the key of the first table's row.
+  [[nodiscard]] std::optional<std::vector<key_member>> key_of_rows() const {
+    const auto& table = plan_.sources.front().description;
+    if (!table || !table->key) return std::nullopt;
+    std::vector<key_member> out;
+    for (const auto& [name, column, later_ms] : *table->key) {
+      const auto* described = column.empty() ? nullptr : table->find(column);
+      auto result = described != nullptr ? result_of_field(0, member_named(column)) : std::string{};
+      if (described != nullptr && result.empty()) result = result_of_equal(*described);
+      out.push_back(result.empty()
+                        ? key_member{name, result_of_field(0, member_named(name, field::origin::key_member))}
+                        : key_member{name, result, later_ms});
+    }
+    return out;
+  }
+
+  const statement& statement_;
+  const plan& plan_;
+  record_description out_;
+};
+
+} // namespace
+
+record_description describe_results(const statement& resolved, const plan& of) {
+  return result_describer{resolved, of}.run();
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,232 @@
+#include "services/sql/planner/type_record.hpp"
+
+#include "schema/base/crc32c.hpp"
+#include "schema/base/joined.hpp"
+#include "services/sql/evaluator/json_paths.hpp"
+#include "services/sql/execution/memory_budget.hpp"
+#include "services/sql/planner/described_fields.hpp"
+#include "services/sql/values/cell_type.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+using type_uses = std::map<std::string, type_record::use>;
+
+// -- the uses of a plan ---
+
+// These words are stored. Types with the same one give equal values the same key.
+type_record::use use_of(const data_type* type, bool is_ordered) {
+  switch (type != nullptr ? family_of(*type) : type_family::none) {
+  case type_family::none:
+    return {};
+  case type_family::number:
+    return {"described numbers"};
+  case type_family::text:
+    return {type->is_padded ? "described padded text" : "described text"};
+  case type_family::enumeration:
+    return is_ordered ? type_record::use{"described labels", type->labels}
+                      : type_record::use{"described text"};
+  case type_family::calendar:
+    return {type->has_zone ? "described instants" : "described local times"};
+  case type_family::bytes:
+    return {type->is_hex ? "described hexadecimal" : "described base64"};
+  default:
+    return {joined("described values of type ", name_of(type->kind))};
+  }
+}
+
+type_record::use use_of(const expression& key) {
+  return is_typed(key.of) ? type_record::use{name_of(key.of)} : use_of(key.described.get(), false);
+}
+
+void append_defaults(std::string& out, const described_column& column) {
+  if (column.default_json) out += joined(column.name, "=", *column.default_json, ";");
+  for (const auto& each : column.type.parts)
+    append_defaults(out, each);
+}
+
+std::string digest_of(const std::string& text) { return std::to_string(crc32c(as_bytes(text))); }
+
+type_record::use use_of(const source_plan& source, const field& member) {
+  auto out = use_of(member.use.uses_type ? source.type_of(member) : nullptr, member.use.uses_order);
+  std::string defaults;
+  if (member.is_star() && source.uses_description)
+    for (const auto& each : source.description->columns)
+      append_defaults(defaults, each);
+  else if (has_default(source, member)
+           || (source.type_of(member) != nullptr && has_defaults(member.described->type.parts)))
+    if (const auto* outermost = source.description->find(member.path.front().name);
+        outermost != nullptr && (outermost->default_json != "null" || has_defaults(outermost->type.parts)))
+      append_defaults(defaults, *outermost);
+  if (!defaults.empty()) out.form += "; defaults " + digest_of(defaults);
+  return out;
+}
+
+void add_groups(const plan& from, type_uses& out) {
+  const auto& grouping = *from.grouping;
+  for (size_t i = 0; i < grouping.keys.size(); ++i)
+    out["the key " + grouping.key_texts[i]] = use_of(grouping.keys[i]);
+  for (const auto& each : grouping.totals) {
+    const auto type = each.of.result_type();
+    // A table takes back each value by the key under which it was added.
+    const auto described = from.sources.front().is_table ? nullptr : each.of.described();
+    out[each.text] = is_typed(type) ? type_record::use{name_of(type)} : use_of(described.get(), true);
+  }
+}
+
+// -- text ---
+
+json_tree encode_uses(const type_uses& uses) {
+  named_values out;
+  for (const auto& [name, use] : uses) {
+    values words{value{use.form}};
+    words.insert(words.end(), use.labels.begin(), use.labels.end());
+    out.emplace_back(name, json_tree{array_of(words)});
+  }
+  return {object_of(out)};
+}
+
+type_uses decode_uses(const std::string& object) {
+  type_uses out;
+  for (const auto& [name, words] : members_of(object)) {
+    auto& use = out[name];
+    bool is_form = true;
+    for (const auto& each : elements_of(to_text(words)))
+      (std::exchange(is_form, false) ? use.form : use.labels.emplace_back()) = to_text(each);
+  }
+  return out;
+}
+
+// -- changes ---
+
+bool keeps_order(const std::vector<std::string>& before, const std::vector<std::string>& now) {
+  auto next = now.begin();
+  return std::ranges::all_of(before, [&](const std::string& label) {
+    next = std::find(next, now.end(), label);
+    return next != now.end();
+  });
+}
+
+// The first that both have, and whose earlier values no longer mean the same. Empty if there is none.
+std::string find_change(const type_uses& before, const type_uses& now) {
+  for (const auto& [name, use] : now)
+    if (const auto earlier = before.find(name);
+        earlier != before.end()
+        && (earlier->second.form != use.form || !keeps_order(earlier->second.labels, use.labels)))
+      return name;
+  return {};
+}
+
+struct type_changes {
+  std::string stored, column; // the latter only where earlier records have left their share in the state
+
+  type_changes(const type_record& before, const plan& next)
+      : type_changes(before, next, type_record::of(next)) {}
+  type_changes(const type_record& before, const plan& next, const type_record& now)
+      : stored(find_change(before.stored, now.stored)),
+        column(next.sources.front().is_table || now.stored.empty()
+                   ? ""
+                   : find_change(before.columns, now.columns)) {}
+
+  [[nodiscard]] bool any() const { return !stored.empty() || !column.empty(); }
+};
+
+client::error refuse_change(const earlier_run& earlier, const plan& next, const std::string& name) {
+  const auto before = earlier.types.stored.at(name).form, now = type_record::of(next).stored.at(name).form;
+  const auto words = [](const std::string& form) {
+    return form.empty() ? "values without a description" : form;
+  };
+  return query_failure{
+      ec::invalid_config,
+      joined("the description of a source no longer fits the stored state: ", name,
+             before == now ? " was stored under labels that have since been renamed, removed or reordered"
+                           : joined(" was stored for ", words(before), ", and now has ", words(now))),
+      "restore the former description; or start over with: " + earlier.reset_commands}
+      .why;
+}
+
+client::result<std::shared_ptr<const plan>> check_changes(const earlier_run& earlier,
+                                                          std::shared_ptr<const plan> next) {
+  const type_changes changes{earlier.types, *next};
+  if (!changes.stored.empty()) return refuse_change(earlier, *next, changes.stored);
+  if (changes.column.empty() || earlier.had_other_statement) return next;
+  auto warned = std::make_shared<plan>(*next);
+  warned->warnings.push_back(
+      joined("the type or the default of ", changes.column,
+             " has changed, which applies only to later records; to apply it to all, start over with: ",
+             earlier.reset_commands));
+  return std::shared_ptr<const plan>{std::move(warned)};
+}
+
+} // namespace
+
+type_record type_record::of(const plan& from) {
+  type_record out;
+  for (const auto& source : from.sources) {
+    if (source.uses_description) out.typed_topics.insert(source.topic);
+    for (const auto& each : source.fields)
+      if (each.is_member()) out.columns[joined(each.name, " in ", source.topic)] = use_of(source, each);
+  }
+  if (from.grouping) add_groups(from, out.stored);
+  for (size_t i = 0; from.stream_join && i < from.sources[1].keys.size(); ++i) {
+    const auto name = joined("key ", i + 1, " of the join on", from.sources[1].key_text);
+    out.stored["the left " + name] = use_of(from.sources[1].probe_keys[i]);
+    out.stored["the right " + name] = use_of(from.sources[1].keys[i]);
+  }
+  return out;
+}
+
+std::string type_record::encode() const {
+  return object_of({{"topics", json_tree{array_of(values(typed_topics.begin(), typed_topics.end()))}},
+                    {"stored", encode_uses(stored)},
+                    {"columns", encode_uses(columns)}});
+}
+
+std::optional<type_record> type_record::decode(const std::string& text) {
+  try {
+    const auto part = [&text](const char* name) { return to_text(part_of(text, {name}, "the types")); };
+    type_record out{{}, decode_uses(part("stored")), decode_uses(part("columns"))};
+    for (const auto& each : elements_of(part("topics")))
+      out.typed_topics.insert(to_text(each));
+    return out;
+  } catch (const data_error&) {
+    return std::nullopt;
+  }
+}
+
+std::string type_record::digest_of_state() const {
+  std::string forms;
+  for (const auto& [name, each] : stored)
+    if (each.form.starts_with("described")) forms += joined(name, ": ", each.form, ";");
+  return forms.empty() ? forms : digest_of(forms);
+}
+
+std::string type_record::digest_of_results() const {
+  auto typed = columns;
+  std::erase_if(typed, [](const auto& each) { return each.second.form.empty(); });
+  return typed.empty() ? std::string{} : digest_of(encode_uses(typed).text);
+}
+
+client::result<std::shared_ptr<const plan>> make_plan_after(const earlier_run& earlier,
+                                                            const statement& parsed, plan_options options) {
+  auto next = make_plan(parsed, options);
+  if (next ? !type_changes{earlier.types, **next}.any() : earlier.had_other_statement) return next;
+  if (!earlier.has_committed()) return next;
+  for (const auto& [topic, description] : options.descriptions)
+    if (!earlier.types.typed_topics.contains(topic)) {
+      options.untyped_topics.insert(topic);
+      options.warnings.push_back(
+          joined("the query began before topic ", topic,
+                 " had a description, so it goes on guessing the types of its columns: enums sort as text, "
+                 "and defaults do not apply; ",
+                 next ? "to use the description, start over with: " + earlier.reset_commands
+                      : "the description refuses the statement, as its SELECT alone will show"));
+    }
+  if (!options.untyped_topics.empty()) next = make_plan(parsed, options);
+  return next ? check_changes(earlier, std::move(*next)) : next;
+}
+
+} // namespace pessoa::sql
