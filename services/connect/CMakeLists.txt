@@ -10,6 +10,7 @@ target_include_directories(pessoa_connect_state PUBLIC $<BUILD_INTERFACE:${CMAKE
 pessoa_library(pessoa_connect_runtime PLANTED
   SOURCES
     runtime/context.cpp
+    runtime/description_publisher.cpp
     runtime/key_sweep.cpp
     runtime/restored_topics.cpp
     runtime/row_index.cpp
@@ -81,6 +82,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/http/http_sink.cpp
     connectors/http/index_claim.cpp
     connectors/http/search_client.cpp
+    connectors/input_descriptions.cpp
     connectors/lines.cpp
     connectors/names.cpp
     connectors/postgres/anchor_file.cpp
@@ -91,12 +93,16 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/postgres/change_decoder.cpp
     connectors/postgres/change_stream.cpp
     connectors/postgres/column_types.cpp
+    connectors/postgres/described_plan.cpp
+    connectors/postgres/enum_types.cpp
     connectors/postgres/lock_watch.cpp
     connectors/postgres/offsets_table.cpp
     connectors/postgres/pg_connection.cpp
     connectors/postgres/postgres_sink.cpp
     connectors/postgres/postgres_source.cpp
+    connectors/postgres/record_columns.cpp
     connectors/postgres/replication_slot.cpp
+    connectors/postgres/row_layout.cpp
     connectors/postgres/row_writer.cpp
     connectors/postgres/table_description.cpp
     connectors/postgres/table_reader.cpp
@@ -112,7 +118,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/s3/s3_sink.cpp
     connectors/s3/s3_source.cpp
     connectors/schema_conversion.cpp
-  LINK pessoa_connect_command pessoa_connect_select pessoa_s3 pessoa_pgoutput pessoa_cli_schemas
+  LINK pessoa_connect_command pessoa_connect_select pessoa_s3 pessoa_pgoutput pessoa_cli_schemas pessoa_sql_columns
   PRIVATE_LINK ${CMAKE_DL_LIBS} PkgConfig::zlib PkgConfig::zstd)
 target_include_directories(pessoa_connectors SYSTEM PRIVATE ${libpq_INCLUDE_DIRS}) # it loads libpq when that is first needed
 

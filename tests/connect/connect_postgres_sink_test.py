@@ -310,7 +310,8 @@ class OnPostgres(SinkWorld):
         self.assertEqual(self.sql('TABLE "copy_Big-Orders"; TABLE copy_t; TABLE s."a.b"'), ["0", "1", "2"])
 
     def test_wrong_settings_are_refused(self):
-        for settings, cause in (({"create": True}, "create needs source"), ({"table": "{tabel}"}, "table must be a name as in SQL"),
+        for settings, cause in (({"create": True, "select": "id"}, "create needs the records as"),
+                                ({"table": "{tabel}"}, "table must be a name as in SQL"),
                                 ({"table": '"open'}, "must be a name"), ({"table": "a..b"}, "must be a name"),
                                 ({"table": "x" * 60 + "{topic}"}, "more than 63 bytes"), ({"source": "a.b"}, "source must be the NAME"),
                                 ({"source": "shop", "value": "value"}, "value cannot be combined")):

@@ -65,8 +65,9 @@ public:
 
   // False for a problem.
   bool check(cli::console& term, const definition& of) {
-    const auto instance = make_connector(
-        with_positions(of, [this](const std::string& name) { return expected_positions(name); }));
+    const auto instance =
+        make_connector(with_positions(with_descriptions(of, cluster_),
+                                      [this](const std::string& name) { return expected_positions(name); }));
     term.line(of.name + " (" + of.type + "): " + instance->guarantee());
     term.flush();
     check_report in_cluster;

@@ -14,6 +14,7 @@
 #include "services/connect/command/expressions.hpp"
 #include "services/connect/command/repeat_setting.hpp"
 #include "services/connect/command/syntax_advice.hpp"
+#include "services/connect/runtime/describable_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 
 #include <algorithm>
@@ -350,6 +351,16 @@ definition with_positions(definition of, const position_reader& read) {
   of.make_sink = [make = of.make_sink, read] {
     auto made = make();
     made->use_positions(read);
+    return made;
+  };
+  return of;
+}
+
+definition with_descriptions(definition of, const client::cluster* cluster) {
+  if (of.is_source() || cluster == nullptr) return of;
+  of.make_sink = [make = of.make_sink, cluster] {
+    auto made = make();
+    if (auto* reader = dynamic_cast<describable_sink*>(made.get())) reader->use_cluster(*cluster);
     return made;
   };
   return of;

@@ -37,6 +37,9 @@ result<client::cluster> connect_as_configured(const config_file& config, cli::co
 // The same connector; if it is a sink, its objects get `read` when they are made.
 definition with_positions(definition of, const position_reader& read);
 
+// Likewise for a sink that reads descriptions. `cluster` may be null, and must outlive the result.
+definition with_descriptions(definition of, const client::cluster* cluster);
+
 // An object for check() or reset().
 std::unique_ptr<connector> make_connector(const definition& of);
 

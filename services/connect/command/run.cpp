@@ -36,21 +36,22 @@ public:
     std::vector<std::jthread> threads;
     threads.reserve(connectors.size());
     for (const auto& each : connectors)
-      threads.emplace_back([this, each, &connectors, &config,
-                            share = config.memory_bytes / connectors.size()] {
-        if (connectors.front()->is_source()) await_topics(*each);
-        warn_of_tables(*each, config);
-        const auto of = std::make_shared<definition>(with_positions(*each, committed_positions(cluster_)));
-        if (of->make_conversion) of->conversion = of->make_conversion(cluster_);
-        if (of->make_selection) {
-          of->selection = of->make_selection(cluster_, of->conversion);
-          of->transform = [selection = of->selection](const auto& record) {
-            return selection->apply(record);
-          };
-        }
-        if (of->make_repeat_filter) of->passes_repeat = of->make_repeat_filter(cluster_);
-        work(of, share, config);
-      });
+      threads.emplace_back(
+          [this, each, &connectors, &config, share = config.memory_bytes / connectors.size()] {
+            if (connectors.front()->is_source()) await_topics(*each);
+            warn_of_tables(*each, config);
+            const auto of = std::make_shared<definition>(
+                with_positions(with_descriptions(*each, &cluster_), committed_positions(cluster_)));
+            if (of->make_conversion) of->conversion = of->make_conversion(cluster_);
+            if (of->make_selection) {
+              of->selection = of->make_selection(cluster_, of->conversion);
+              of->transform = [selection = of->selection](const auto& record) {
+                return selection->apply(record);
+              };
+            }
+            if (of->make_repeat_filter) of->passes_repeat = of->make_repeat_filter(cluster_);
+            work(of, share, config);
+          });
   }
 
   void stop() { stop_.request_stop(); }

@@ -54,6 +54,17 @@ std::optional<other_registry> read_other_registry(settings& given) {
   return out;
 }
 
+result<std::shared_ptr<schemas::schema_source>> open_registry(const std::optional<other_registry>& other,
+                                                              const client::cluster& cluster) {
+  if (!other) return schemas::make_store_source(cluster, remedy_wording::connector);
+  auto where = other->where;
+  if (other->password) {
+    PESSOA_TRY(where.password, other->password->reveal());
+  }
+  PESSOA_TRY(auto remote, cli::make_remote_source(where));
+  return schemas::make_checked_source(std::move(remote), cluster, remedy_wording::connector);
+}
+
 struct conversion_settings {
   record_parts decoded;
   std::optional<std::string> key_subject, value_subject;
@@ -122,16 +133,7 @@ private:
 
   result<void> open() {
     if (source_) return {};
-    if (of_.other) {
-      auto where = of_.other->where;
-      if (const auto& password = of_.other->password) {
-        PESSOA_TRY(where.password, password->reveal());
-      }
-      PESSOA_TRY(auto other, cli::make_remote_source(where));
-      source_ = schemas::make_checked_source(std::move(other), cluster_, remedy_wording::connector);
-    } else {
-      source_ = schemas::make_store_source(cluster_, remedy_wording::connector);
-    }
+    PESSOA_TRY(source_, open_registry(of_.other, cluster_));
     decoder_ = std::make_unique<schemas::record_decoder>(source_, warning_printer());
     return {};
   }
@@ -215,6 +217,12 @@ record_parts read_decoded_parts(settings& given) {
 
 record_parts read_encoded_parts(settings& given) {
   return {read_subject(given, "encode_keys").has_value(), read_subject(given, "encode").has_value()};
+}
+
+registry_opener read_registry_opener(settings& given) {
+  return [other = read_other_registry(given)](const client::cluster& cluster) {
+    return open_registry(other, cluster);
+  };
 }
 
 conversion_maker read_conversion(settings& given, bool is_source) {

@@ -4,6 +4,10 @@
 #include "pessoa/connect/settings.hpp"
 #include "services/connect/runtime/record_conversion.hpp"
 
+namespace pessoa::registry {
+class schema_source;
+} // namespace pessoa::registry
+
 namespace pessoa::connect {
 
 struct record_parts {
@@ -11,6 +15,11 @@ struct record_parts {
 };
 record_parts read_decoded_parts(settings& given);
 record_parts read_encoded_parts(settings& given);
+
+// Opens the registry that the connector names, or else the cluster's. Each call reads the password again.
+using registry_opener =
+    std::function<result<std::shared_ptr<pessoa::registry::schema_source>>(const client::cluster& cluster)>;
+registry_opener read_registry_opener(settings& given);
 
 // Empty if the connector converts nothing.
 conversion_maker read_conversion(settings& given, bool is_source);

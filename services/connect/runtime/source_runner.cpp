@@ -3,6 +3,7 @@
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/id_headers.hpp"
+#include "services/connect/runtime/description_publisher.hpp"
 #include "services/connect/runtime/key_sweep.hpp"
 #include "services/connect/runtime/output_watch.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
@@ -107,7 +108,8 @@ result<bool> has_new_request(client::partition_reader& own_positions) {
 // Everything that a failure drops.
 struct source_runner::session {
   session(context& of, int32_t number)
-      : shared(of), writer(of.cluster, joined(of.state_topic.info.name, '.', number)), output(of, number) {}
+      : shared(of), writer(of.cluster, joined(of.state_topic.info.name, '.', number)), output(of, number),
+        descriptions(of) {}
   session(const session&) = delete;
   session& operator=(const session&) = delete;
   ~session() { shared.release(std::move(from)); }
@@ -115,6 +117,7 @@ struct source_runner::session {
   context& shared;
   client::transaction_writer writer;
   output_watch output;
+  description_publisher descriptions;
   instant output_checked_at{};
   std::shared_ptr<std::unique_ptr<source>> from = std::make_shared<std::unique_ptr<source>>();
   std::set<std::string> topics;                                                          // that exist
@@ -189,6 +192,7 @@ routine<bool> source_runner::serve_session() {
     if (is_requested && !closing()) co_return true;
     if (!at.commit_due && !closing() && cluster.now() >= at.output_checked_at + output_check_interval)
       PESSOA_AWAIT_CHECK(check_output(at));
+    if (!closing() && at.descriptions.is_refresh_due()) PESSOA_AWAIT_CHECK(at.descriptions.refresh());
     if (caught_up) attempts_.succeeded();
     attempts_.status.caught_up = caught_up || (attempts_.status.caught_up && options.ends_when_caught_up);
     if (closing() && !at.commit_due) co_return false;
@@ -306,6 +310,8 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
     read_batch out;
     PESSOA_TRY(out.batch, (*from)->read(bytes, wait));
     if (out.batch.bytes == 0) out.batch.bytes = out.batch.records.size() * sizeof(source_record);
+    if (auto* describing = dynamic_cast<describing_source*>(from->get()))
+      out.descriptions = describing->take_descriptions();
     if (of->selection) {
       PESSOA_TRY(out.filtered, select_batch(*of, (*from)->takes_snapshots(), out.batch, now.value()));
     } else if (of->transform) {
@@ -330,6 +336,8 @@ routine<void> source_runner::take(session& at, read_batch& read) {
   at.key_ids.merge(read.key_ids);
   for (const auto& wanted : batch.topics)
     if (!at.topics.contains(wanted.name)) PESSOA_AWAIT_CHECK(ensure_topic_for(at, batch, wanted.name));
+  for (const auto& each : read.descriptions)
+    PESSOA_AWAIT_CHECK(at.descriptions.publish(each.first, each.second));
   if (batch.sweep && batch.sweep->does == sweep_step::action::mark)
     at.sweep = std::make_unique<key_sweep>(context_.cluster, batch.sweep->topic);
   for (size_t i = 0; at.sweep && i < batch.records.size(); ++i)

@@ -3,6 +3,7 @@
 //   fence -> find the end of the positions -> read them -> open the source -> read, commit, read, commit, ...
 #pragma once
 
+#include "services/connect/runtime/describing_source.hpp"
 #include "services/connect/runtime/task.hpp"
 
 namespace pessoa::connect {
@@ -17,6 +18,7 @@ private:
     source_batch batch;
     uint64_t filtered = 0;
     std::map<std::string, int32_t> key_ids; // by topic: see record_conversion::prepare_output()
+    topic_descriptions descriptions;
   };
 
   routine<void> serve() override;

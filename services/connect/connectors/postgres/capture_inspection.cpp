@@ -79,6 +79,9 @@ capture_settings::capture_settings(settings& given)
       on_truncate(read_truncate_policy(given)) {
   const auto encoded = read_encoded_parts(given);
   forms = {encoded.keys, encoded.values};
+  const auto selected = read_select_effects(given);
+  keeps_keys = !encoded.keys && !given.has("key") && !selected.changes_keys;
+  keeps_values = !encoded.values && !given.has("value") && !selected.changes_values;
 }
 
 result<capture_inspection> inspect_capture(const capture_settings& of,

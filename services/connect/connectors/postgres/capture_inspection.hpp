@@ -16,6 +16,8 @@ struct capture_settings {
   capture_scope scope;
   truncate_policy on_truncate;
   schema_forms forms;
+  // No SQLite expression and no schema changes that part of the records.
+  bool keeps_keys = true, keeps_values = true;
 };
 
 struct capture_inspection {

@@ -50,6 +50,37 @@ void describe(captured_table& table, const table_description& present) {
     table.note_column(column.name);
 }
 
+std::set<std::string> not_null_names(const std::vector<column_facts>& columns) {
+  std::set<std::string> out;
+  for (const auto& column : columns)
+    if (column.is_not_null) out.insert(column.name);
+  return out;
+}
+
+// A column that becomes NOT NULL, or takes the name of another, is still null or absent in the topic's older records.
+// Requires: the table has its former shape.
+void follow_columns(captured_table& table, const table_facts& facts) {
+  const auto not_null = not_null_names(facts.columns);
+  const auto loosened = std::erase_if(table.never_null, [&](const std::string& name) {
+    const auto *before = table.shape.find_column(name), *now = facts.shape.find_column(name);
+    return !not_null.contains(name) || before == nullptr || now == nullptr || before->number != now->number;
+  });
+  table.is_unsaved = table.is_unsaved || loosened > 0;
+  table.is_undescribed = table.is_undescribed || loosened > 0 || table.columns != facts.columns
+                         || table.shape.key != facts.shape.key;
+  if (!table.is_undescribed) return;
+  table.columns = facts.columns;
+  table.enum_labels.clear();
+  for (const auto& column : table.columns)
+    if (column.is_enum) table.enum_labels[column.name] = {column.labels.begin(), column.labels.end()};
+}
+
+void refill(captured_table& table, std::string_view request) {
+  table.add_need(need_for_refill(request));
+  table.never_null =
+      request == earlier_rows_request ? std::set<std::string>{} : not_null_names(table.columns);
+}
+
 } // namespace
 
 void captured_table::add_need(const snapshot_need& more) {
@@ -99,12 +130,15 @@ result<captured_tables> captured_tables::load(std::string connector, const catal
 result<void> captured_tables::load_table(const table_facts& facts, const positions& committed) {
   auto& table =
       tables_.emplace_back(captured_table{{facts.shape}, facts.given, facts.topic, facts.description});
+  table.columns = facts.columns;
+  table.never_null = not_null_names(facts.columns);
   if (!has_history_) return {};
   const auto list = stored_or_empty(committed, list_key);
   const bool is_followed = (list + '\n').find(' ' + facts.topic + '\n') != std::string::npos;
   if (is_followed) followed_topics_.insert(facts.topic);
   const auto stored = committed.find(state_key(facts.topic));
   if (stored == committed.end()) {
+    if (is_followed) table.never_null.clear();
     if (has_line(list, facts.quoted_name() + ' ' + facts.topic))
       adopted_[state_key(facts.topic)] = table.encode();
     else
@@ -129,7 +163,7 @@ void captured_tables::take_requests(const positions& committed) {
     unsaved_[key] = std::nullopt;
     for (auto& table : tables_)
       if (key.starts_with(refill_prefix)) {
-        if (key.substr(refill_prefix.size()) == table.topic) table.add_need(need_for_refill(names));
+        if (key.substr(refill_prefix.size()) == table.topic) refill(table, names);
       } else if (key.starts_with(loss_prefix)) {
         if (key.substr(loss_prefix.size()) == table.topic)
           table.add_need(with_missed_changes({"its topic has lost records", true, true}));
@@ -172,6 +206,7 @@ std::vector<error> captured_tables::update(const catalogue& seen) {
     for (const auto& column : facts.description.columns)
       if (described.former_columns.contains(column.name))
         table->add_need(changed_columns("a column has the name of an earlier one"));
+    follow_columns(*table, facts);
     table->add_need(compare_shapes(table->shape, facts.shape));
     table->shape = facts.shape;
   }

@@ -16,6 +16,11 @@ struct captured_table : table_state {
   uint64_t need_version = 0; // a snapshot that began at another one does not meet the need
   bool is_unsaved = true;
   std::string connector = {}, money_format = {}; // for the headers of its records
+  // -- for the description of its topic ---
+  std::vector<column_facts> columns = {};
+  std::map<std::string, std::set<std::string, std::less<>>> enum_labels = {}; // by column
+  bool is_undescribed = true;
+  std::optional<pgoutput::lsn> unknown_label_at = {}; // the last commit with a label that is none of these
 
   [[nodiscard]] std::string quoted_name() const {
     return quote_identifier(description.schema) + '.' + quote_identifier(description.name);

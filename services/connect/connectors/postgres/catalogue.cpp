@@ -12,13 +12,15 @@ namespace pessoa::connect {
 
 using nlohmann::json;
 
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(column_facts, name, type, modifier, type_name, is_enum, labels,
+                                   is_not_null)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_facts::part, name, is_logged, has_full_identity, has_key_identity,
                                    has_large_values)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_facts::entry, publication, level, has_updates, has_generated_columns,
                                    has_column_list, has_row_filter)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_facts, is_table, is_owned, may_use_schema, may_read, has_hidden_rows,
                                    has_plain_key, has_stored_columns, has_virtual_columns, has_children,
-                                   ancestors, parts, entries, money_format)
+                                   ancestors, parts, entries, columns, money_format)
 
 namespace {
 
@@ -127,6 +129,12 @@ constexpr const char* tables_query = R"(
         'has_virtual_columns', EXISTS (SELECT FROM fields WHERE attgenerated = 'v'),
         'has_children', c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
         'money_format', coalesce((SELECT (-1234567.891)::money::text FROM types WHERE id = 'money'::regtype), ''),
+        'columns', (SELECT coalesce(json_agg(json_build_object('name', attname, 'type', type::bigint, 'modifier', modifier,
+                      'type_name', format_type(type, modifier), 'is_enum', typtype = 'e',
+                      'labels', ARRAY(SELECT enumlabel FROM pg_enum WHERE enumtypid = type ORDER BY enumsortorder),
+                      'is_not_null', attnotnull AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'n'
+                                                                  AND conkey = ARRAY[attnum] AND NOT convalidated)) ORDER BY attnum), '[]')
+                    FROM fields JOIN bases USING (attnum) JOIN pg_type t ON t.oid = type AND typtype <> 'd' WHERE attgenerated = ''),
         'ancestors', ARRAY(SELECT id::bigint FROM above),
         'parts', (SELECT json_agg(json_build_object('name', CASE WHEN relnamespace = to_regnamespace('public') THEN id::regclass::text
                       ELSE format('%s.%I', relnamespace::regnamespace, relname) END,

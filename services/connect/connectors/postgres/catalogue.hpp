@@ -7,6 +7,18 @@
 
 namespace pessoa::connect {
 
+// A column that records have. A domain counts as its base type.
+struct column_facts {
+  std::string name;
+  uint32_t type = 0;
+  int32_t modifier = -1;
+  std::string type_name; // as format_type() prints it
+  bool is_enum = false;
+  std::vector<std::string> labels; // in the enum's order
+  bool is_not_null = false;
+  friend bool operator==(const column_facts&, const column_facts&) = default;
+};
+
 struct table_facts {
   // The table, or a partition.
   struct part {
@@ -35,6 +47,7 @@ struct table_facts {
   std::vector<uint32_t> ancestors;
   std::vector<part> parts;
   std::vector<entry> entries;
+  std::vector<column_facts> columns;
   std::string money_format; // how the server writes -1234567.891 as money; empty if no column holds that type
 
   [[nodiscard]] std::string quoted_name() const {

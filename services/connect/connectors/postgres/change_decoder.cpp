@@ -69,6 +69,13 @@ void compare_partition(const pgoutput::relation& relation, uint32_t transaction,
     table.add_need({.cause = "a partition was detached and attached", .removed_rows = true});
 }
 
+// The log says nothing of ALTER TYPE.
+bool has_unknown_label(const captured_table& table, const std::string& column, const pgoutput::cell& given) {
+  const auto labels = table.enum_labels.find(column);
+  return given.is == cell_kind::text && labels != table.enum_labels.end()
+         && !labels->second.contains(given.text);
+}
+
 } // namespace
 
 source_record change_record(const captured_table& table, const char* operation, const std::string& lsn,
@@ -168,6 +175,8 @@ void change_decoder::describe(const pgoutput::relation& relation) {
   known.encoder = row_encoder{table->forms};
   for (const auto& column : relation.columns) {
     const auto base = base_types_.find(column.type);
+    if (table->enum_labels.contains(std::string{column.name}))
+      known.enum_cells.push_back(known.encoder.columns());
     if (is_generated(table->shape, column.name))
       known.encoder.skip_column(column.name);
     else
@@ -190,7 +199,7 @@ result<void> change_decoder::add_change(pgoutput::change& change) {
   const auto found = relations_.find(change.relation);
   if (found == relations_.end())
     return unavailable("PostgreSQL has sent a change of a table that it has not described");
-  const auto& [table, encoder, has_key] = found->second;
+  const auto& [table, encoder, has_key, enum_cells] = found->second;
   if (table == nullptr) return {};
   if ((change.before && change.before->size() != encoder.columns())
       || (change.after && change.after->size() != encoder.columns()))
@@ -208,6 +217,9 @@ result<void> change_decoder::add_change(pgoutput::change& change) {
                      .lacks_values = true});
     return {};
   }
+  for (const auto index : enum_cells)
+    if (change.after && has_unknown_label(*table, encoder.column_name(index), (*change.after)[index]))
+      table->unknown_label_at = open_.value_or(pgoutput::begin{}).commit;
   auto key = change.after ? encoder.key(*change.after) : std::string{};
   if (auto old_key = change.before ? encoder.key(*change.before) : key; old_key != key)
     add(change_record(*table, "delete", lsn_text_, std::move(old_key), encoder, nullptr));

@@ -1,5 +1,6 @@
 #include "services/connect/connectors/postgres/column_types.hpp"
 
+#include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 
 #include <algorithm>
@@ -77,7 +78,129 @@ bool keeps_elements(const type_parts& to, const type_parts& from) {
   return to.name.starts_with("json") && from.name.starts_with("json");
 }
 
+// As format_type() prints them. Each also has an array type.
+constexpr std::string_view sortable_types[] = {"boolean",
+                                               "smallint",
+                                               "integer",
+                                               "bigint",
+                                               "numeric",
+                                               "real",
+                                               "double precision",
+                                               "text",
+                                               "bpchar",
+                                               "bytea",
+                                               "uuid",
+                                               "date",
+                                               "time without time zone",
+                                               "time with time zone",
+                                               "timestamp without time zone",
+                                               "timestamp with time zone",
+                                               "interval",
+                                               "jsonb",
+                                               "inet",
+                                               "cidr",
+                                               "macaddr",
+                                               "macaddr8",
+                                               "bit varying",
+                                               "oid",
+                                               "pg_lsn",
+                                               "tsvector",
+                                               "tsquery",
+                                               "int4range",
+                                               "int8range",
+                                               "numrange",
+                                               "daterange",
+                                               "tsrange",
+                                               "tstzrange"};
+constexpr std::string_view unsortable_types[] = {"json", "xml",  "point",   "line",  "lseg",
+                                                 "box",  "path", "polygon", "circle"};
+
+// The closed list's entry for a type; empty if it has none.
+std::string listed_type(std::string_view type, bool is_in_key) {
+  const type_parts given{type};
+  const std::string_view name = given.name == "character varying" ? "text"
+                                : given.name == "character"       ? "bpchar"
+                                : given.name == "bit"             ? "bit varying"
+                                                                  : std::string_view{given.name};
+  const auto* brackets = given.is_array ? "[]" : "";
+  for (const auto listed : sortable_types)
+    if (listed == name) return joined(listed, brackets);
+  for (const auto listed : unsortable_types)
+    if (listed == name && !is_in_key) return joined(listed, brackets);
+  return {};
+}
+
+// Empty for a kind whose values are not scalars of JSON.
+std::string scalar_type_for(const sql::data_type& described, bool is_in_key) {
+  using kind = sql::data_kind;
+  switch (described.kind) {
+  case kind::boolean:
+    return "boolean";
+  case kind::integer:
+    return described.bits == 16 ? "smallint" : described.bits == 32 ? "integer" : "bigint";
+  case kind::decimal:
+    return "numeric";
+  case kind::floating:
+    return described.bits == 32 ? "real" : "double precision";
+  case kind::text:
+    return described.is_padded ? "bpchar" : "text";
+  case kind::bytes:
+    return "bytea";
+  case kind::uuid:
+    return "uuid";
+  case kind::date:
+    return "date";
+  case kind::time:
+    return "time without time zone";
+  case kind::timestamp:
+    return described.has_zone ? "timestamp with time zone" : "timestamp without time zone";
+  case kind::interval:
+    return "interval";
+  case kind::enumeration:
+    return "text";
+  case kind::other: {
+    auto listed = listed_type(described.name, is_in_key);
+    return listed.empty() ? "text" : listed;
+  }
+  default:
+    return {};
+  }
+}
+
+// Each holds the values of those before it.
+const std::vector<std::string_view> widening_types[] = {
+    {"smallint", "integer", "bigint", "numeric"},
+    {"smallint", "real", "double precision", "numeric"},
+    {"integer", "double precision"},
+    {"date", "timestamp without time zone", "timestamp with time zone"}};
+
 } // namespace
+
+// jsonb would reorder members and respell numbers, but json has no index.
+std::string type_for(const sql::data_type& described, bool is_in_key) {
+  if (auto scalar = scalar_type_for(described, is_in_key); !scalar.empty()) return scalar;
+  if (described.kind == sql::data_kind::list && !described.parts.empty())
+    if (const auto element = scalar_type_for(described.parts.front().type, is_in_key);
+        !element.empty() && !element.ends_with("[]"))
+      return element + "[]";
+  return is_in_key ? "jsonb" : "json";
+}
+
+std::string common_type(const std::string& present, const std::string& wanted) {
+  if (present == wanted || present == "json" || present == "jsonb" || listed_type(present, false) != present)
+    return present;
+  const type_parts from{present}, to{wanted};
+  if (from.is_array != to.is_array) return "text";
+  if (from.is_array) return common_type(from.name, to.name) + "[]";
+  for (const auto& types : widening_types)
+    if (const auto first = std::ranges::find(types, present), second = std::ranges::find(types, wanted);
+        first != types.end() && second != types.end())
+      return std::string{*std::max(first, second)};
+  const auto is_number = [](const type_parts& type) {
+    return type.is_integer() || type.name == "real" || type.name == "double precision";
+  };
+  return is_number(from) && is_number(to) ? "numeric" : "text";
+}
 
 result<table_description> with_local_types(pg_connection& server, table_description described) {
   std::map<std::string, std::string> names;

@@ -4,14 +4,18 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/row_headers.hpp"
+#include "services/common/formats/json_members.hpp"
 #include "services/common/program/values.hpp"
 #include "services/connect/connectors/built_in.hpp"
+#include "services/connect/connectors/input_descriptions.hpp"
 #include "services/connect/connectors/postgres/capture_rules.hpp"
 #include "services/connect/connectors/postgres/column_types.hpp"
+#include "services/connect/connectors/postgres/described_plan.hpp"
 #include "services/connect/connectors/postgres/offsets_table.hpp"
 #include "services/connect/connectors/postgres/pgoutput.hpp"
 #include "services/connect/connectors/postgres/row_writer.hpp"
 #include "services/connect/runtime/appending_sink.hpp"
+#include "services/connect/runtime/describable_sink.hpp"
 #include "services/connect/runtime/judging_sink.hpp"
 #include "services/connect/runtime/keyed_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
@@ -23,7 +27,7 @@ namespace pessoa::connect {
 
 namespace {
 
-// A source creates a topic shortly before it commits the description.
+// A source or a query creates a topic shortly before it describes it.
 constexpr std::chrono::seconds description_wait{3};
 // Of looking at a table that others change at the same time.
 constexpr int rounds_max = 5;
@@ -46,27 +50,44 @@ bool has_tombstones(const sink_batch& batch) {
   return std::ranges::any_of(batch.records, [](const client::received& record) { return !record.value; });
 }
 
-// All problems of a table in one error.
-error as_one_error(const check_report& report) {
-  std::vector<std::string> messages, remedies;
-  for (const auto& problem : report.problems) {
-    messages.push_back(problem.message);
-    if (!problem.hint.empty()) remedies.push_back(problem.hint);
-  }
-  if (!report.statements.empty()) remedies.push_back("run: " + cli::join(report.statements, "; "));
-  return blocked(cli::join(messages, "; "), cli::join(remedies, "; "));
+stray_parts find_strays(const sink_batch& batch, const row_layout& layout) {
+  stray_parts out;
+  for (const auto& record : batch.records)
+    if (!record.value) {
+      if (const auto key = layout.key_as_columns(record.key.value_or(""))) out.add(*key, layout);
+    } else if (const auto object = cli::validate_json_object(*record.value)) {
+      out.add(*object, layout);
+    }
+  return out;
 }
 
-class postgres_sink final : public appending_sink, public keyed_sink, public judging_sink {
+error lacks_description(const std::string& topic) {
+  return client::with_remedy(ec::not_found,
+                             "topic " + topic + " has no description of its columns, which create needs",
+                             "start the query or the PostgreSQL source that writes it, on a cluster whose "
+                             "nodes are all upgraded to feature level 5, and the "
+                             "sink goes on by itself; for records with a schema, set decode = true; for "
+                             "others, create the table yourself, and leave create out");
+}
+
+class postgres_sink final : public appending_sink,
+                            public keyed_sink,
+                            public judging_sink,
+                            public describable_sink {
 public:
   explicit postgres_sink(settings& given)
       : name_(given.name()), login_(given), topics_(given.texts("topics")),
         source_(given.text("source", "")), rules_{given.flag("create"), given.flag("allow_rounding")},
         stops_(given.text("on_bad_record", "stop") == "stop"),
-        warns_of_rounding_(source_.empty() && !given.has("allow_rounding")),
-        decoded_(read_decoded_parts(given)), selected_(read_select_effects(given)) {
-    if (rules_.creates && source_.empty())
-      given.refuse("create", "needs source, the connector that describes the tables");
+        warns_of_rounding_(source_.empty() && !rules_.creates && !given.has("allow_rounding")),
+        decoded_(read_decoded_parts(given)), selected_(read_select_effects(given)),
+        has_select_(given.has("select")), keeps_keys_(!selected_.changes_keys && !given.has("key")) {
+    if (source_.empty() && !selected_.changes_values && !given.has("value")) descriptions_.emplace(given);
+    if (rules_.creates && source_.empty() && !descriptions_)
+      given.refuse("create",
+                   "needs the records as their topic describes them, so value must be left out, and select "
+                   "can only have * "
+                   "and WHERE; reshape the records in a continuous query, or create the table yourself");
     if (given.has("source") && !is_connector_name(source_))
       given.refuse("source", "must be the NAME of a [source.NAME]");
     if (given.has("source") && given.has("value"))
@@ -84,6 +105,9 @@ public:
 
   [[nodiscard]] std::string guarantee() const override { return "exactly once"; }
   void use_positions(const position_reader& read) override { read_positions_ = read; }
+  void use_cluster(const client::cluster& cluster) override {
+    if (descriptions_) descriptions_->use_cluster(cluster);
+  }
   sink_events take_events() override { return std::exchange(events_, {}); }
 
   check_report check_all(const check_context& context) override {
@@ -131,16 +155,16 @@ public:
     if (!to.table.has_key()) return {};
     PESSOA_CHECK(connect());
     note_topic(topic, to);
-    return row_writer{*server_, to.table, to.source, rounding_check::none, decoded_, to.findings}.check_key(
-        record);
+    return row_writer{*server_, to.table, to, rounding_check::none, decoded_, to.findings}.check_key(record);
   }
 
 private:
   using clock = pg_connection::clock;
 
-  struct target {
-    std::string stored_description;
-    std::optional<table_description> source; // with local types
+  struct target : record_knowledge {
+    std::string stored_description;              // of the source
+    std::optional<client::topic_info> described; // the topic, when its description was looked for
+    stray_parts strays;                          // of a refused batch
     target_table table;
     bool is_ready = false, has_rounded = false;
     // By partition: lower offsets existed when the description was read, and when a refusal had the catalogue read.
@@ -177,7 +201,9 @@ private:
   result<std::optional<kept_rows>> read_kept_rows(const std::string& topic, const std::string& former_id) {
     const std::optional<kept_rows> none;
     const auto& to = targets_[topic];
-    if (!to.table.has_key()) return none;
+    // The new topic may not be described yet.
+    const auto is_for_results = [](const auto& key) { return key.has_one_null || key.columns.empty(); };
+    if (!to.table.has_key() && std::ranges::none_of(to.table.unique_keys, is_for_results)) return none;
     auto offsets = offsets_of(to);
     PESSOA_TRY(const bool has_offsets, offsets.exists());
     PESSOA_TRY(const bool has_written, has_offsets ? offsets.has_written({topic, former_id}) : false);
@@ -206,14 +232,30 @@ private:
   }
 
   result<bool> is_description_current(const std::string& topic, const target& to) {
-    if (source_.empty()) return true;
+    if (source_.empty()) return to.described ? descriptions_->is_current(*to.described) : true;
     const auto stored = read_description(topic);
     if (!stored && stored.error().code != ec::not_found) return stored.error();
     return stored && *stored == to.stored_description;
   }
 
+  // Error with `create`: not_found, if the topic has no description.
+  result<void> find_layout(const std::string& topic, target& to) {
+    PESSOA_TRY(auto found, descriptions_->find(topic, rules_.creates));
+    std::ranges::move(found.warnings, std::back_inserter(events_.warnings));
+    to.described = std::move(found.topic);
+    to.layout.reset();
+    to.table.follows_described_key = false;
+    to.is_strict = rules_.creates;
+    if (!found.records) return rules_.creates ? lacks_description(topic) : result<void>{};
+    if (!keeps_keys_) found.records->key.reset();
+    auto layout = row_layout::make(*found.records);
+    if (!layout) return rules_.creates ? layout.error() : result<void>{};
+    to.layout = std::move(*layout);
+    return {};
+  }
+
   result<void> describe(const std::string& topic, target& to) {
-    if (source_.empty()) return {};
+    if (source_.empty()) return descriptions_ ? find_layout(topic, to) : result<void>{};
     PESSOA_TRY(auto stored, read_description(topic));
     const auto described = table_description::decode(stored);
     if (!described)
@@ -232,23 +274,49 @@ private:
     return {};
   }
 
+  // A sink that only warns may write at any time before a person follows its advice.
+  result<std::string> advice_to_refill(const target& to) {
+    if (rules_.creates) {
+      auto offsets = offsets_of(to);
+      table_plan unused;
+      PESSOA_TRY(const bool has_offsets, offsets.check(to.table, rules_, unused));
+      PESSOA_TRY(const bool has_written, has_offsets ? offsets.has_written(*to.described) : false);
+      if (!has_written) return std::string{};
+    }
+    return joined("stop the sink first, and then copy again what the topic still has",
+                  topics_.size() > 1 ? ", after emptying the sink's other tables too" : "", ": ",
+                  reset_command(name_));
+  }
+
+  result<table_plan> plan_for_layout(const std::string& name, target& to) {
+    described_topic topic{name, *to.layout, client::is_compacted(*to.described) && !selected_.drops_keys,
+                          "",   {},         to.strays};
+    PESSOA_TRY(topic.refill, advice_to_refill(to));
+    if (rules_.creates) {
+      PESSOA_TRY(topic.enums, find_own_enums(*server_, to.table));
+    }
+    follow_described_key(to.table, topic, rules_);
+    return plan_described_table(to.table, topic, rules_);
+  }
+
   // Changes nothing. `partitions` are some of the topic's.
   result<table_plan> survey(const std::string& topic, target& to,
                             const std::vector<sink_partition>& partitions) {
     PESSOA_CHECK(describe(topic, to));
     PESSOA_CHECK(locate(topic, to));
     for (const auto& [other, each] : targets_)
-      if (to.source && other != topic && each.table.name == to.table.name)
+      if ((to.source || (to.is_strict && to.layout->key)) && other != topic
+          && each.table.name == to.table.name)
         return blocked(joined("the keys of topics ", std::min(topic, other), " and ", std::max(topic, other),
                               " would meet in ", to.table.name),
-                       "put {topic} into table, or leave table out");
-    auto plan = plan_table(to.table, to.source, rules_);
+                       to.source ? "put {topic} into table, or leave table out" : "put {topic} into table");
+    PESSOA_TRY(auto plan, to.layout ? plan_for_layout(topic, to) : plan_table(to.table, to.source, rules_));
     auto offsets = offsets_of(to);
     PESSOA_TRY(const bool has_offsets, offsets.check(to.table, rules_, plan));
     for (const auto& partition : partitions)
       if (const auto fits = has_offsets ? offsets.check_restore(partition) : result<void>{}; !fits)
         plan.report.problems.push_back(fits.error());
-    if (to.source && !to.table.exists() && !partitions.empty())
+    if ((to.source || to.is_strict) && !to.table.exists() && !partitions.empty())
       PESSOA_CHECK(check_never_written(to, partitions.front().topic, has_offsets));
     return plan;
   }
@@ -276,12 +344,22 @@ private:
     std::vector<sink_partition> partitions;
     for (const auto& each : context.partitions)
       if (each.topic.name == topic) partitions.push_back(each);
-    PESSOA_TRY(const auto plan, survey(topic, targets_[topic], partitions));
+    auto& to = targets_[topic];
+    auto surveyed = survey(topic, to, partitions);
+    if (!surveyed && surveyed.error().code == ec::not_found && descriptions_ && !to.described) {
+      // The check of the cluster reports the missing topic.
+      PESSOA_CHECK(locate(topic, to));
+      surveyed = to.table.exists() ? plan_table(to.table, std::nullopt, rules_)
+                                   : plan_new_table(to.table, {}, rules_);
+    }
+    PESSOA_TRY(const auto plan, std::move(surveyed));
     const auto append = [](auto& list, const auto& more) {
       list.insert(list.end(), more.begin(), more.end());
     };
     append(all.problems, plan.report.problems);
     append(all.notes, plan.report.notes);
+    append(all.notes, plan.warnings);
+    append(all.notes, take_events().warnings);
     append(all.statements, plan.report.statements);
     for (const auto& change : plan.changes)
       all.notes.push_back("the sink will run " + change.statement + advice_after(change.statement));
@@ -291,6 +369,8 @@ private:
   // The sink cannot tell whether a snapshot will follow.
   [[nodiscard]] std::string advice_after(const std::string& statements) const {
     if (statements.find(" ADD COLUMN ") == std::string::npos) return {};
+    if (source_.empty())
+      return "; a new column is NULL in a copied row until the topic has a new record for it";
     return "; a new column is NULL in the rows that are already copied, so if the source has values there "
            "and "
            "takes no snapshot by itself, fill it with: "
@@ -347,6 +427,7 @@ private:
       to.is_ready = plan->changes.empty();
       if (to.is_ready) {
         warn_of_former_columns(to);
+        events_.warnings.insert(events_.warnings.end(), plan->warnings.begin(), plan->warnings.end());
         return {};
       }
       if (plan->changes == applied)
@@ -376,9 +457,9 @@ private:
                       const std::vector<std::string>& done) {
     events_.counts["table_changes"] += static_cast<int64_t>(done.size());
     if (const auto statements = cli::join(done, "; "); to.table.exists())
-      events_.warnings.push_back(joined("the columns of ", to.table.name,
-                                        " differed from the source's, so the sink has run: ", statements,
-                                        advice_after(statements)));
+      events_.warnings.push_back(joined("the columns of ", to.table.name, " differed from the ",
+                                        to.source ? "source's" : "topic's",
+                                        ", so the sink has run: ", statements, advice_after(statements)));
     else if (partition.group_offset > 0)
       events_.warnings.push_back(
           joined("the new table ", to.table.name, " gets partition ", partition.index, " from offset ",
@@ -398,19 +479,23 @@ private:
 
   // -- writing ---
 
-  // With a description, the plan has compared the types.
+  // With `source`, the plan has compared the types.
   [[nodiscard]] rounding_check rounding_check_for(const target& to) const {
     if (warns_of_rounding_) return to.has_rounded ? rounding_check::none : rounding_check::rows;
     return to.source || rules_.allows_rounding ? rounding_check::none : rounding_check::rows_and_deletions;
   }
 
-  // A source commits a description no later than the first record that needs it.
+  // A writer stores a description no later than the first record that needs it.
   result<void> follow_description(target& to, const sink_batch& batch) {
     auto& until = to.described_until[batch.of.index];
     if (to.is_ready && !batch.records.empty() && batch.next > until) {
       PESSOA_TRY(to.is_ready, is_description_current(batch.of.topic.name, to));
     }
+    const bool had_key = to.table.has_key();
     if (!to.is_ready) PESSOA_CHECK(prepare(batch.of, to));
+    // The next opening tells `select` whether it may delete.
+    if (has_select_ && had_key != to.table.has_key())
+      return unavailable("the key of " + to.table.name + " has changed");
     if (!batch.records.empty()) until = std::max(until, batch.next);
     return {};
   }
@@ -432,7 +517,10 @@ private:
         has_failed && batch.next > to.surveyed_until[batch.of.index]) {
       to.surveyed_until[batch.of.index] = batch.next;
       if (!outcome) PESSOA_CHECK(server_->query("ROLLBACK"));
-      PESSOA_CHECK(prepare(batch.of, to));
+      if (to.is_strict) to.strays = find_strays(batch, *to.layout);
+      const auto prepared = prepare(batch.of, to);
+      to.strays = {};
+      PESSOA_CHECK(prepared);
       outcome = transact(to, batch, {});
     }
     if (outcome && outcome->is == refusal::cause::rounding && warns_of_rounding_) {
@@ -481,7 +569,7 @@ private:
 
   result<refusal> transact(target& to, const sink_batch& batch, const std::set<size_t>& left_out) {
     PESSOA_CHECK(begin(to, batch));
-    row_writer writer{*server_, to.table, to.source, rounding_check_for(to), decoded_, to.findings};
+    row_writer writer{*server_, to.table, to, rounding_check_for(to), decoded_, to.findings};
     return writer.store(batch.records, left_out);
   }
 
@@ -489,7 +577,7 @@ private:
     const auto superseded = superseded_records(batch, *to.source);
     if (superseded.empty() && !has_tombstones(batch)) return before;
     PESSOA_CHECK(begin(to, batch));
-    row_writer writer{*server_, to.table, to.source, rounding_check::none, decoded_, to.findings};
+    row_writer writer{*server_, to.table, to, rounding_check::none, decoded_, to.findings};
     PESSOA_TRY(const auto left_out, writer.find_dispensable(batch.records, superseded));
     if (left_out.empty()) return before;
     PESSOA_TRY(auto outcome, transact(to, batch, left_out));
@@ -548,6 +636,9 @@ private:
   bool stops_, warns_of_rounding_;
   record_parts decoded_;
   select_effects selected_;
+  bool has_select_, keeps_keys_;
+  std::optional<input_descriptions>
+      descriptions_;                   // none: `source` describes the records, or the sink reshapes them
   std::optional<std::string> pattern_; // none: the source's schema and name
   position_reader read_positions_;
 

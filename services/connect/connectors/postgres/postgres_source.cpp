@@ -9,7 +9,9 @@
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/postgres/capture_inspection.hpp"
 #include "services/connect/connectors/postgres/change_stream.hpp"
+#include "services/connect/connectors/postgres/record_columns.hpp"
 #include "services/connect/connectors/postgres/table_snapshot.hpp"
+#include "services/connect/runtime/describing_source.hpp"
 
 #include <algorithm>
 
@@ -26,7 +28,7 @@ constexpr clock::duration monitor_interval_min = 1s, monitor_interval_max = 30s;
 constexpr int monitor_pause_factor = 100;
 constexpr auto snapshot_poll = 10ms;
 
-class postgres_source final : public source {
+class postgres_source final : public source, public describing_source {
 public:
   explicit postgres_source(settings& given) : of_(given), slot_(of_.scope.name) {}
 
@@ -86,6 +88,7 @@ public:
       failure_ = verdict.error();
       return {};
     }
+    is_capturing_ = true;
     next_.warnings = at_->found.notes;
     for (const auto& table : tables())
       next_.topics.push_back({table.topic, std::nullopt, std::nullopt, {{"cleanup.policy", "compact"}}});
@@ -108,12 +111,22 @@ public:
       const auto done = position_.in == phase::streaming ? read_changes(batch, bytes, wait)
                                                          : read_first_snapshot(batch, bytes);
       if (!done) failure_ = done.error();
+      PESSOA_CHECK(look_for_new_labels());
     }
     at_->tables.save(batch.positions, of_.scope.describes_tables);
     if (auto now = position_.encode(); now != saved_position_)
       batch.positions[log_position_key] = saved_position_ = std::move(now);
     std::ranges::move(std::exchange(next_.warnings, {}), std::back_inserter(batch.warnings));
     return batch;
+  }
+
+  topic_descriptions take_descriptions() override {
+    topic_descriptions out;
+    for (auto& table : tables())
+      if (is_capturing_ && std::exchange(table.is_undescribed, false))
+        out[table.topic] =
+            of_.keeps_values ? sql::encode_description(describe_records(table, of_.keeps_keys)) : "";
+    return out;
   }
 
   // Only what is stored is confirmed.
@@ -322,6 +335,15 @@ private:
     return {};
   }
 
+  // A label that was unknown at an earlier commit than the last look has been renamed since.
+  result<void> look_for_new_labels() {
+    bool has_new = false;
+    for (auto& table : tables())
+      if (const auto commit = std::exchange(table.unknown_label_at, std::nullopt))
+        has_new = has_new || *commit >= log_end_;
+    return has_new ? look_at_catalogue() : result<void>{};
+  }
+
   // The log says nothing of most statements that are not INSERT, UPDATE or DELETE.
   result<void> look_at_catalogue() {
     const auto began = clock::now();
@@ -350,6 +372,7 @@ private:
   std::string saved_position_;
   source_batch next_;            // what opening has found, for the first batch
   std::optional<error> failure_; // returned after the records before it
+  bool is_capturing_ = false;    // opening has found no problem
   bool is_claimed_ = false, has_opened_ = false, has_replaced_slot_ = false, has_table_problem_ = false;
   std::unique_ptr<table_reader> first_snapshot_;
   std::unique_ptr<change_stream> stream_;

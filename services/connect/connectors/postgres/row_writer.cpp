@@ -148,21 +148,29 @@ std::string keeps_value(std::string_view type, const std::string& text, const st
   const auto exact_type = type == "date" ? "timestamp" : type == "timestamp" ? "timestamptz" : type;
   const auto is_equal = joined(text, "::", exact_type, " = ", stored);
   if (type == "numeric") return is_equal;
-  // No type has a finer unit than the microsecond.
-  return joined(is_equal, " AND ", text, R"( !~* '[:t][0-9]+\.[0-9]{6}0*[1-9]|\.[0-9]{6}0*[1-9][0-9]*\s*s')");
+  // No type has a finer unit than the microsecond. Dates reach further than timestamps.
+  return joined("CASE WHEN ", text, " = ", stored, "::text THEN true ELSE ", is_equal, " AND ", text,
+                R"( !~* '[:t][0-9]+\.[0-9]{6}0*[1-9]|\.[0-9]{6}0*[1-9][0-9]*\s*s' END)");
 }
 
 } // namespace
 
-row_writer::row_writer(pg_connection& server, const target_table& table,
-                       const std::optional<table_description>& source, rounding_check checks,
-                       record_parts decoded, topic_findings& findings)
-    : server_(server), table_(table), source_(source), is_described_(table.columns.size()),
-      was_given_(table.columns.size()), checks_(checks), decoded_(decoded), findings_(findings) {
-  if (!source) return;
-  for (const auto& column : source->columns)
-    if (const auto found = table.index_of.find(column.name); found != table.index_of.end())
-      is_described_[found->second] = true;
+row_writer::row_writer(pg_connection& server, const target_table& table, const record_knowledge& known,
+                       rounding_check checks, record_parts decoded, topic_findings& findings)
+    : server_(server), table_(table), source_(known.source), layout_(known.layout),
+      is_strict_(known.is_strict), is_described_(table.columns.size()), was_given_(table.columns.size()),
+      checks_(checks), decoded_(is_strict_ ? record_parts{true, true} : decoded), findings_(findings) {
+  for (size_t i = 0; i < table.columns.size(); ++i) {
+    const auto& column = table.columns[i];
+    const auto* described = layout_ ? layout_->find(column.name) : nullptr;
+    is_described_[i] =
+        source_ ? std::ranges::count(source_->columns, column.name, &table_description::column::name) > 0
+                : is_strict_ && (described != nullptr || column.is_own);
+    if (described != nullptr)
+      completes_rows_ =
+          completes_rows_ || (is_strict_ && described->default_json)
+          || (table.follows_described_key && (!described->is_in_values || table.nullable_key.contains(i)));
+  }
 }
 
 // -- records ---
@@ -172,6 +180,9 @@ result<std::string> row_writer::key_object(const client::received& tombstone) co
   if (!table_.has_key()) return bad_row("it is a tombstone, and " + table_.name + " has no primary key");
   if (!tombstone.key) return bad_row("it has neither a key nor a value");
   if (has_schema_id(tombstone.key)) return bad_row("its key has a schema id; set decode = true");
+  if (auto described = table_.follows_described_key ? layout_->key_as_columns(*tombstone.key) : std::nullopt)
+    return std::move(*described);
+  if (table_.key.empty()) return bad_row("its key is not {}, which is that of the topic's only row");
   if (const auto object = cli::validate_json_object(*tombstone.key)) return std::string{*object};
   if (table_.key.size() > 1 || !is_utf8(*tombstone.key))
     return bad_row("its key is no JSON object with the primary key's columns");
@@ -198,12 +209,16 @@ result<std::string> row_writer::with_hex_bytes(std::string object) const {
   return out + '}';
 }
 
-// A schema gives a number its own scale, and the row's tombstone will have the spelling of the record's key.
+// A schema gives a number its own scale, and an aggregate of a stream normalises its keys. The row's tombstone will have the
+// spelling of the record's key.
 std::string row_writer::with_spelling_of_key(std::string object, const client::received& record) const {
   if (std::ranges::none_of(table_.key, [&](size_t field) { return minds_spelling(field); })) return object;
   const auto key = key_object(record);
   if (!key) return object;
   const auto key_members = cli::json_members(*key);
+  const auto is_described_key = [this](const std::string& name) {
+    return std::ranges::count(*layout_->key, name, &sql::key_member::column) > 0;
+  };
   std::string out = "{";
   for (const auto& member : cli::json_members(object)) {
     if (out.size() > 1) out += ',';
@@ -213,7 +228,9 @@ std::string row_writer::with_spelling_of_key(std::string object, const client::r
     const auto number = in_key != key_members.end() && column != nullptr && column->base_type == "numeric"
                             ? number_without_scale(in_key->text)
                             : std::nullopt;
-    (out += ':') += number && number == number_without_scale(member.text) ? in_key->text : member.text;
+    const bool is_same = is_strict_ ? in_key != key_members.end() && is_described_key(member.name)
+                                    : number && number == number_without_scale(member.text);
+    (out += ':') += is_same ? in_key->text : member.text;
   }
   return out + '}';
 }
@@ -265,18 +282,39 @@ result<void> row_writer::check_key(const client::received& record) {
   return parse(record) ? refuse_reshaped_key() : result<void>{};
 }
 
+// The row, or a tombstone's key, as a JSON object that the server can read.
+result<std::string> row_writer::row_object(const client::received& record) const {
+  if (!record.value) {
+    PESSOA_TRY(auto key, key_object(record));
+    return decoded_.keys ? with_hex_bytes(std::move(key)) : key;
+  }
+  if (has_schema_id(record.value)) return bad_row("its value has a schema id; set decode = true");
+  PESSOA_TRY(const auto given, cli::validate_json_object(*record.value));
+  auto object =
+      completes_rows_
+          ? layout_->complete(given, table_.follows_described_key ? record.key : std::nullopt, is_strict_)
+          : std::string{given};
+  if (!decoded_.values) return object;
+  return with_hex_bytes(with_spelling_of_key(std::move(object), record));
+}
+
+// A trigger may fill a primary key. In another index that does not take NULL, such rows would not meet.
+result<void> row_writer::identify(parsed_row& row, const std::vector<std::string_view>& values) const {
+  for (const auto field : table_.key) {
+    if (values[field] == "null" && table_.nullable_key.contains(field))
+      row.null_key.push_back(field);
+    else if (values[field].empty()
+             || (values[field] == "null" && !(table_.has_triggers && table_.is_key_primary)))
+      return bad_row(joined("it lacks the ", table_.is_key_primary ? "primary " : "", "key's column ",
+                            pessoa::quoted(table_.columns[field].name)));
+    row.key.append(values[field]).push_back(',');
+  }
+  return {};
+}
+
 result<row_writer::parsed_row> row_writer::parse(const client::received& record) {
   parsed_row out{.deletes = !record.value};
-  if (has_schema_id(record.value)) return bad_row("its value has a schema id; set decode = true");
-  if (record.value) {
-    PESSOA_TRY(out.object, cli::validate_json_object(*record.value));
-  } else {
-    PESSOA_TRY(out.object, key_object(record));
-  }
-  if (out.deletes ? decoded_.keys : decoded_.values) {
-    PESSOA_TRY(out.object, with_hex_bytes(std::move(out.object)));
-  }
-  if (!out.deletes && decoded_.values) out.object = with_spelling_of_key(std::move(out.object), record);
+  PESSOA_TRY(out.object, row_object(record));
   const auto& columns = table_.columns;
   std::vector<std::string_view> values(columns.size());
   for (const auto& member : cli::json_members(out.object)) {
@@ -285,29 +323,27 @@ result<row_writer::parsed_row> row_writer::parse(const client::received& record)
     else if (!source_ || !source_->former_columns.contains(member.name))
       return bad_row(table_.name + " has no column " + pessoa::quoted(member.name));
   }
-  for (const auto index : table_.key) {
-    if (values[index].empty() || (values[index] == "null" && !table_.has_triggers))
-      return bad_row("it lacks the primary key's column " + pessoa::quoted(columns[index].name));
-    out.key.append(values[index]).push_back(',');
-  }
+  PESSOA_CHECK(identify(out, values));
   for (size_t i = 0; i < values.size(); ++i)
     PESSOA_CHECK(check_money(table_, i, values[i], record));
   out.json_nulls = find_json_nulls(table_, values, record);
+  // A tombstone does not tell JSON's null from NULL.
+  std::erase_if(out.json_nulls, [&out](size_t field) { return std::ranges::count(out.null_key, field) > 0; });
   out.further_key = inspect_key(record, values);
   if (out.deletes) {
     out.fields = table_.key;
     out.fields.insert(out.fields.end(), out.further_key.begin(), out.further_key.end());
   }
-  // A described column that the record lacks was added later, and is NULL in that row.
+  // A described column that the record lacks, as one that was added later, is NULL in that row.
   for (size_t i = 0; i < values.size() && !out.deletes; ++i) {
     if (!values[i].empty()) was_given_[i] = true;
     if ((!values[i].empty() || is_described_[i]) && !columns[i].is_generated) out.fields.push_back(i);
   }
-  if (out.fields.empty()) return bad_row("it has no field to store");
+  if (out.fields.empty() && !out.deletes) return bad_row("it has no field to store");
   return out;
 }
 
-// A statement ends where the operation or the fields change, or a key repeats.
+// A statement ends where the operation, the fields or the places of NULL in the key change, or a key repeats.
 std::vector<row_writer::statement> row_writer::statements_for(const std::vector<client::received>& records,
                                                               std::span<const size_t> chosen,
                                                               rejections& refused) {
@@ -320,8 +356,10 @@ std::vector<row_writer::statement> row_writer::statements_for(const std::vector<
       continue;
     }
     if (out.empty() || row->deletes != out.back().deletes || row->fields != out.back().fields
-        || row->further_key != out.back().further_key || keys.contains(row->key)) {
-      out.push_back({row->deletes, std::move(row->fields), std::move(row->further_key)});
+        || row->further_key != out.back().further_key || row->null_key != out.back().null_key
+        || keys.contains(row->key)) {
+      out.push_back(
+          {row->deletes, std::move(row->fields), std::move(row->further_key), std::move(row->null_key)});
       keys = {};
     }
     if (table_.has_key()) keys.insert(std::move(row->key));
@@ -342,10 +380,13 @@ bool row_writer::may_round(size_t field) const {
 }
 
 // Two spellings of a key are two keys of the topic, and the old one's tombstone can follow the new one's row.
-bool row_writer::minds_spelling(size_t field) const { return source_ && table_.columns[field].has_spellings; }
+bool row_writer::minds_spelling(size_t field) const {
+  return (source_ || (is_strict_ && table_.follows_described_key)) && table_.columns[field].has_spellings;
+}
 
 // The relation `given`: cN for column N of the table, tN for its text if it may be rounded, and the row's place from 1 on.
 std::string row_writer::given_rows(const statement& of) const {
+  if (of.fields.empty()) return "json_array_elements($1) WITH ORDINALITY AS given(element, place)";
   std::vector<std::string> definitions, text_definitions;
   std::string aliases, text_aliases, selected;
   for (const auto field : of.fields) {
@@ -393,10 +434,16 @@ std::string row_writer::is_exact(size_t field) const {
                 keeps_value(type.substr(0, type.size() - 2), "element.t", "element.c"), ")))");
 }
 
-std::string row_writer::same_key() const {
+// IS NOT DISTINCT FROM would not use the index.
+std::string row_writer::same_key(const statement& of) const {
+  if (table_.key.empty()) return "true";
   std::vector<std::string> conditions;
   for (const auto field : table_.key) {
     const auto stored = "target." + quote_identifier(table_.columns[field].name);
+    if (std::ranges::count(of.null_key, field) > 0) {
+      conditions.push_back(stored + " IS NULL");
+      continue;
+    }
     conditions.push_back(joined(stored, " = ", given_value(field)));
     if (minds_spelling(field))
       conditions.push_back(joined("concat(", stored, R"() COLLATE "C" = concat()", given_value(field), ')'));
@@ -425,13 +472,13 @@ std::string row_writer::upsert(const statement& of) const {
   if (!table_.has_key()) return sql;
   for (const auto field : table_.key)
     key.push_back(quote_identifier(table_.columns[field].name));
-  return joined(sql, " ON CONFLICT (", cli::join(key, ", "), ") DO ",
+  return joined(sql, " ON CONFLICT (", key.empty() ? "(true)" : cli::join(key, ", "), ") DO ",
                 updates.empty() ? "NOTHING"
                                 : joined("UPDATE SET ", cli::join(updates, ", "), " WHERE ", same_identity));
 }
 
 std::string row_writer::deletion(const statement& of) const {
-  return joined("DELETE FROM ", table_.name, " AS target USING ", given_rows(of), " WHERE ", same_key());
+  return joined("DELETE FROM ", table_.name, " AS target USING ", given_rows(of), " WHERE ", same_key(of));
 }
 
 // -- rows that a statement is about to change ---
@@ -455,7 +502,7 @@ result<rejections> row_writer::find_other_key(const statement& next) {
   PESSOA_TRY(
       const auto found,
       server_.query(joined("SELECT place, ", in_record, ", ", in_table, ", ", is_certain, " FROM ",
-                           table_.name, " AS target, ", given_rows(next), " WHERE ", same_key(), " AND ",
+                           table_.name, " AS target, ", given_rows(next), " WHERE ", same_key(next), " AND ",
                            in_table, R"( COLLATE "C" <> )", in_record, " ORDER BY 4 DESC, 1 LIMIT 1"),
                     {next.rows}));
   if (found.size() == 0) return rejections{};
@@ -486,7 +533,7 @@ result<void> row_writer::note_kept_column(const statement& next) {
   if (cases.empty()) return {};
   PESSOA_TRY(const auto found,
              server_.query(joined("SELECT coalesce(max(CASE", cases, " END), -1) FROM ", table_.name,
-                                  " AS target, ", given_rows(next), " WHERE ", same_key()),
+                                  " AS target, ", given_rows(next), " WHERE ", same_key(next)),
                            {next.rows}));
   if (const auto field = found.number(0, 0); field >= 0)
     findings_.kept_column = table_.columns.at(static_cast<size_t>(field)).name;
@@ -530,7 +577,7 @@ result<rejections> row_writer::find_unwritten(const statement& done) {
   PESSOA_TRY(
       const auto missing,
       server_.query(joined("SELECT FROM ", given_rows(done), " WHERE NOT EXISTS (SELECT FROM ", table_.name,
-                           " AS target WHERE ", same_key(), " AND ROW(", cli::join(stored, ", "),
+                           " AS target WHERE ", same_key(done), " AND ROW(", cli::join(stored, ", "),
                            ")::text = ROW(", given_values(done), ")::text) LIMIT 1"),
                     {done.rows}));
   return missing.size() == 0 ? rejections{} : rejections{{std::nullopt, reason}};
@@ -539,8 +586,8 @@ result<rejections> row_writer::find_unwritten(const statement& done) {
 // A tombstone for a row that is not there has done its work, unless the user cannot see all rows.
 result<rejections> row_writer::find_undeleted(const statement& done) {
   PESSOA_TRY(const auto found, server_.query(joined("SELECT EXISTS (SELECT FROM ", table_.name,
-                                                    " AS target, ", given_rows(done), " WHERE ", same_key(),
-                                                    "), row_security_active($2::text)"),
+                                                    " AS target, ", given_rows(done), " WHERE ",
+                                                    same_key(done), "), row_security_active($2::text)"),
                                              {done.rows, table_.name}));
   if (found.flag(0, 0))
     return rejections{{std::nullopt, "a trigger, a rule or row security of " + table_.name

@@ -1,6 +1,7 @@
 // Stores records in a target table, and tells which of them it has refused. Names come from the catalogue; values are parameters.
 #pragma once
 
+#include "services/connect/connectors/postgres/row_layout.hpp"
 #include "services/connect/connectors/postgres/table_description.hpp"
 #include "services/connect/connectors/postgres/target_table.hpp"
 #include "services/connect/connectors/schema_conversion.hpp"
@@ -40,10 +41,17 @@ enum class rounding_check : uint8_t {
   rows_and_deletions, // and a tombstone whose key would be rounded deletes nothing
 };
 
+// What is known of a topic's records. At most one of the two has a value.
+struct record_knowledge {
+  std::optional<table_description> source; // with local types
+  std::optional<row_layout> layout;
+  // With a layout: a record replaces its whole row, and its bytes may be in base64.
+  bool is_strict = false;
+};
+
 class row_writer {
 public:
-  // `source` describes the records, if it has a value.
-  row_writer(pg_connection& server, const target_table& table, const std::optional<table_description>& source,
+  row_writer(pg_connection& server, const target_table& table, const record_knowledge& known,
              rounding_check checks, record_parts decoded, topic_findings& findings);
 
   // Within a transaction, which it commits, or rolls back for a refusal. An error is the destination's fault.
@@ -65,17 +73,20 @@ private:
     std::string object;
     std::vector<size_t> json_nulls = {};  // columns whose null is JSON's
     std::vector<size_t> further_key = {}; // fields that the record's key has, and the primary key lacks
+    std::vector<size_t> null_key = {};    // columns of the table's key that are NULL
   };
   struct statement {
     bool deletes = false;
     std::vector<size_t> fields;
-    std::vector<size_t> further_key;
+    std::vector<size_t> further_key, null_key;
     std::vector<size_t> records = {};
     std::string rows = "[";                                     // its parameter: a JSON array
     std::map<size_t, std::vector<std::string>> json_nulls = {}; // by column, the places of such rows
   };
 
   result<parsed_row> parse(const client::received& record);
+  [[nodiscard]] result<std::string> row_object(const client::received& record) const;
+  result<void> identify(parsed_row& row, const std::vector<std::string_view>& values) const;
   [[nodiscard]] result<std::string> key_object(const client::received& tombstone) const;
   [[nodiscard]] result<std::string> with_hex_bytes(std::string object) const;
   [[nodiscard]] std::string with_spelling_of_key(std::string object, const client::received& record) const;
@@ -90,7 +101,7 @@ private:
   [[nodiscard]] std::string given_rows(const statement& of) const;
   [[nodiscard]] std::string given_values(const statement& of) const;
   [[nodiscard]] std::string is_exact(size_t field) const;
-  [[nodiscard]] std::string same_key() const;
+  [[nodiscard]] std::string same_key(const statement& of) const;
   [[nodiscard]] std::string upsert(const statement& of) const;
   [[nodiscard]] std::string deletion(const statement& of) const;
 
@@ -111,6 +122,9 @@ private:
   pg_connection& server_;
   const target_table& table_;
   const std::optional<table_description>& source_;
+  const std::optional<row_layout>& layout_;
+  bool is_strict_;
+  bool completes_rows_ = false;                // from their keys, or with defaults
   std::vector<bool> is_described_, was_given_; // by column
   rounding_check checks_;
   record_parts decoded_;

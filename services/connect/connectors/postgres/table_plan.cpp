@@ -12,22 +12,12 @@ namespace pessoa::connect {
 
 namespace {
 
-std::string column_list(std::vector<std::string> names) {
-  for (auto& name : names)
-    name = quote_identifier(name);
-  return '(' + cli::join(names, ", ") + ')';
-}
-
 std::string create_table(const target_table& table, const table_description& source) {
   std::vector<std::string> parts;
   for (const auto& column : source.columns)
     parts.push_back(joined(quote_identifier(column.name), ' ', column.type));
   if (!source.key.empty()) parts.push_back("PRIMARY KEY " + column_list(source.key));
   return joined("CREATE TABLE ", table.name, " (", cli::join(parts, ", "), ')');
-}
-
-std::string grant_changes(const target_table& table) {
-  return joined("GRANT SELECT, INSERT, UPDATE, DELETE ON ", table.name, " TO ", table.user);
 }
 
 // Leaves room for the suffix within the 63 bytes of a name.
@@ -48,23 +38,6 @@ void plan_schema(const target_table& table, const table_rules& rules, table_plan
     plan.require("the user may not create schema " + table.schema, {create + " AUTHORIZATION " + table.user});
   } else {
     plan.changes.push_back({create});
-  }
-}
-
-void plan_missing_table(const target_table& table, const std::optional<table_description>& source,
-                        const table_rules& rules, table_plan& plan) {
-  const auto problem = "there is no table " + table.name;
-  if (!source) {
-    plan.report.problems.push_back(
-        blocked(problem, "create it, with a column for each field of the records; for the topic of a "
-                         "PostgreSQL source, set source and create instead"));
-  } else if (!rules.creates) {
-    plan.require(problem + ", and create is not set", {create_table(table, *source), grant_changes(table)});
-  } else {
-    if (table.schema_exists && !table.may_create)
-      plan.require("the user may not create tables in schema " + table.schema,
-                   {joined("GRANT CREATE ON SCHEMA ", table.schema, " TO ", table.user)});
-    plan.changes.push_back({create_table(table, *source)});
   }
 }
 
@@ -170,6 +143,7 @@ result<void> apply_change(pg_connection& server, const table_change& change, std
   const auto outcome = server.query(change.statement);
   if (outcome) {
     done.push_back(change.statement);
+    if (!change.comments.empty()) PESSOA_CHECK(server.query(cli::join(change.comments, "; ")));
     return {};
   }
   const auto state = server.error_state();
@@ -189,6 +163,49 @@ result<void> apply_change(pg_connection& server, const table_change& change, std
 
 } // namespace
 
+std::string column_list(std::vector<std::string> names) {
+  for (auto& name : names)
+    name = quote_identifier(name);
+  return '(' + cli::join(names, ", ") + ')';
+}
+
+std::string grant_changes(const target_table& table) {
+  return joined("GRANT SELECT, INSERT, UPDATE, DELETE ON ", table.name, " TO ", table.user);
+}
+
+error as_one_error(const check_report& report) {
+  std::vector<std::string> messages, remedies;
+  for (const auto& problem : report.problems) {
+    messages.push_back(problem.message);
+    if (!problem.hint.empty()) remedies.push_back(problem.hint);
+  }
+  if (!report.statements.empty()) remedies.push_back("run: " + cli::join(report.statements, "; "));
+  return blocked(cli::join(messages, "; "), cli::join(remedies, "; "));
+}
+
+table_plan plan_new_table(const target_table& table, const std::vector<table_change>& creation,
+                          const table_rules& rules) {
+  table_plan plan;
+  plan_schema(table, rules, plan);
+  const auto problem = "there is no table " + table.name;
+  if (rules.creates) {
+    if (table.schema_exists && !table.may_create)
+      plan.require("the user may not create tables in schema " + table.schema,
+                   {joined("GRANT CREATE ON SCHEMA ", table.schema, " TO ", table.user)});
+    plan.changes.insert(plan.changes.end(), creation.begin(), creation.end());
+  } else if (creation.empty()) {
+    plan.report.problems.push_back(blocked(
+        problem, "create it, with a column for each field of the records; for the topic of a "
+                 "PostgreSQL source, set source and create instead, and for that of a query, create"));
+  } else {
+    plan.require(problem + ", and create is not set", {});
+    for (const auto& change : creation)
+      plan.report.statements.push_back(change.statement);
+    plan.report.statements.push_back(grant_changes(table));
+  }
+  return plan;
+}
+
 void table_plan::require(std::string problem, const std::vector<std::string>& statements) {
   report.problems.push_back(blocked(std::move(problem), ""));
   report.statements.insert(report.statements.end(), statements.begin(), statements.end());
@@ -196,11 +213,14 @@ void table_plan::require(std::string problem, const std::vector<std::string>& st
 
 table_plan plan_table(const target_table& table, const std::optional<table_description>& source,
                       const table_rules& rules) {
+  if (!table.exists())
+    return plan_new_table(table,
+                          source ? std::vector<table_change>(1, {create_table(table, *source)})
+                                 : std::vector<table_change>{},
+                          rules);
   table_plan plan;
   plan_schema(table, rules, plan);
-  if (!table.exists()) {
-    plan_missing_table(table, source, rules, plan);
-  } else if (!table.is_table) {
+  if (!table.is_table) {
     plan.report.problems.push_back(
         blocked("there is no table " + table.name + ": that is a view or another kind of relation",
                 "name an ordinary or a partitioned table"));

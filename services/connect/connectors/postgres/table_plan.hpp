@@ -14,12 +14,14 @@ struct table_change {
   std::string statement;
   // If the column's values cannot be converted: these keep it under another name, and add an empty one.
   std::vector<std::string> otherwise = {};
+  std::vector<std::string> comments = {}; // statements that follow it, and are not reported
   friend bool operator==(const table_change&, const table_change&) = default;
 };
 
 struct table_plan {
   check_report report; // its problems block the sink
   std::vector<table_change> changes;
+  notes warnings = {};
 
   // Adds a problem that these statements mend.
   void require(std::string problem, const std::vector<std::string>& statements);
@@ -28,6 +30,17 @@ struct table_plan {
 // `source`, if the table has one, has local types.
 table_plan plan_table(const target_table& table, const std::optional<table_description>& source,
                       const table_rules& rules);
+
+// For a missing table, which `creation` creates. It is empty while the columns are unknown.
+table_plan plan_new_table(const target_table& table, const std::vector<table_change>& creation,
+                          const table_rules& rules);
+
+// All problems of a report in one error, whose remedy ends with the statements.
+error as_one_error(const check_report& report);
+
+// Quoted, in parentheses.
+std::string column_list(std::vector<std::string> names);
+std::string grant_changes(const target_table& table);
 
 // In one transaction. Returns the statements that it has run: none if the table is no longer as it was found.
 result<std::vector<std::string>> apply_changes(pg_connection& server, const target_table& table,

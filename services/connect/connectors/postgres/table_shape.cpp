@@ -27,7 +27,15 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_shape, id, is_partitioned, columns, las
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(snapshot_need, cause, all_rows, stale_keys, removed_rows,
                                                 lacks_values, is_requested, parts, missing_keys,
                                                 writes_equal_rows, lacks_history, lacks_changes)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_state, shape, need)
+
+void to_json(json& out, const table_state& state) {
+  out = {{"shape", state.shape}, {"need", state.need}, {"never_null", state.never_null}};
+}
+void from_json(const json& in, table_state& state) {
+  in.at("shape").get_to(state.shape);
+  in.at("need").get_to(state.need);
+  if (in.contains("never_null")) in.at("never_null").get_to(state.never_null); // release 0.5 stored none
+}
 
 namespace {
 

@@ -80,6 +80,7 @@ snapshot_need compare_shapes(const table_shape& before, const table_shape& now);
 struct table_state {
   table_shape shape;
   snapshot_need need;
+  std::set<std::string> never_null = {}; // columns that have been NOT NULL since the topic's first record
 
   [[nodiscard]] std::string encode() const;
   static std::optional<table_state> decode(const std::string& text);

@@ -11,6 +11,7 @@ namespace {
 constexpr const char* version_of_table = R"(c.oid || concat(' ', c.xmin,
   ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum),
   ARRAY(SELECT oid FROM pg_constraint WHERE conrelid = c.oid ORDER BY oid),
+  ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = c.oid AND indisunique AND indisvalid ORDER BY 1),
   ARRAY(SELECT xmin FROM pg_rewrite WHERE ev_class = c.oid ORDER BY oid)))";
 
 // Always one row. to_regclass() would fail for a schema that the user may not use.
@@ -28,7 +29,8 @@ std::string target_query() {
     NOT k.indimmediate, EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal),
     c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
     EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique AND NOT indisprimary)
-      OR EXISTS (SELECT FROM pg_constraint WHERE c.oid IN (conrelid, confrelid) AND contype IN ('f', 'x'))
+      OR EXISTS (SELECT FROM pg_constraint WHERE c.oid IN (conrelid, confrelid) AND contype IN ('f', 'x')),
+    current_setting('server_version_num')
   FROM (SELECT coalesce(nullif($1::text, ''),
                         (SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
                          WHERE pg_class.oid = to_regclass(quote_ident($2::text))),
@@ -62,7 +64,8 @@ constexpr const char* target_columns_query = R"(
                                 || ARRAY(SELECT rngsubtype FROM pg_range WHERE rngtypid = t.oid))
                   FROM types JOIN pg_type t ON t.oid = types.id)
           SELECT (-1234567.891)::money::text FROM types WHERE types.id = 'money'::regtype),
-         atthasdef OR attidentity <> '' OR own.typdefault IS NOT NULL
+         atthasdef OR attidentity <> '' OR own.typdefault IS NOT NULL, attnotnull OR base.is_not_null,
+         col_description(attrelid, attnum) = $2
   FROM pg_attribute JOIN pg_type own ON own.oid = atttypid, LATERAL (
     WITH RECURSIVE chain(id, modifier, is_not_null) AS (
       SELECT atttypid, atttypmod, false
@@ -70,6 +73,30 @@ constexpr const char* target_columns_query = R"(
     SELECT chain.*, typtype = 'e' OR EXISTS (SELECT FROM pg_enum WHERE enumtypid = t.typelem) AS is_enum
     FROM chain JOIN pg_type t ON t.oid = id WHERE typtype <> 'd') AS base
   WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
+
+// A row for each column of each key; the primary key comes first. Before PostgreSQL 15 there is no indnullsnotdistinct.
+constexpr const char* unique_keys_query = R"(
+  SELECT relname, indisprimary, EXISTS (SELECT FROM pg_constraint WHERE conindid = indexrelid AND conrelid = indrelid AND contype IN ('p', 'u')),
+         to_jsonb(i)->>'indnullsnotdistinct' = 'true', attname
+  FROM pg_index i JOIN pg_class ON pg_class.oid = indexrelid
+  LEFT JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
+  WHERE indrelid = $1 AND indisunique AND indisvalid AND (indimmediate OR indisprimary) AND indpred IS NULL
+    AND (indexprs IS NULL OR (indnatts = 1 AND pg_get_expr(indexprs, indrelid) = 'true'))
+  ORDER BY indisprimary DESC, indexrelid, attnum)";
+
+result<void> find_unique_keys(pg_connection& server, const std::string& table_id, target_table& into) {
+  PESSOA_TRY(const auto rows, server.query(unique_keys_query, {table_id}));
+  auto& keys = into.unique_keys;
+  for (int i = 0; i < rows.size(); ++i) {
+    if (auto name = quote_identifier(rows.view(i, 0)); keys.empty() || keys.back().name != name)
+      keys.push_back({std::move(name), {}, rows.flag(i, 1), rows.flag(i, 2), rows.flag(i, 3)});
+    if (rows.is_null(i, 4)) continue;
+    const auto field = into.index_of.find(rows.text(i, 4));
+    if (field == into.index_of.end()) return unavailable(into.name + " keeps changing");
+    keys.back().columns.push_back(field->second);
+  }
+  return {};
+}
 
 } // namespace
 
@@ -88,18 +115,28 @@ result<target_table> target_table::find(pg_connection& server, const table_name&
         &out.may_insert, &out.may_change, &out.rule_replaces_inserts, &out.policies_refuse_inserts,
         &out.key_is_deferrable, &out.has_triggers, &out.has_child_tables, &out.constrains_across_rows})
     *flag = found.flag(0, next++);
+  out.server_version = static_cast<int>(found.number(0, next++));
   PESSOA_ASSERT(next == found.columns(), next);
   if (!out.exists()) return out;
-  PESSOA_TRY(const auto columns, server.query(target_columns_query, {found.text(0, 0)}));
+  PESSOA_TRY(const auto columns, server.query(target_columns_query, {found.text(0, 0), own_column_comment}));
   for (int i = 0; i < columns.size(); ++i) {
     if (columns.flag(i, 8)) out.key.push_back(out.columns.size());
     out.index_of[columns.text(i, 0)] = out.columns.size();
     out.columns.push_back({columns.text(i, 0), columns.text(i, 1), columns.text(i, 2), columns.text(i, 3),
                            columns.flag(i, 4), columns.flag(i, 5), columns.flag(i, 6), columns.flag(i, 7),
-                           columns.flag(i, 9), columns.text(i, 10), columns.text(i, 11),
-                           columns.flag(i, 12)});
+                           columns.flag(i, 9), columns.text(i, 10), columns.text(i, 11), columns.flag(i, 12),
+                           columns.flag(i, 13), columns.flag(i, 14)});
   }
+  PESSOA_CHECK(find_unique_keys(server, found.text(0, 0), out));
   return out;
+}
+
+void target_table::follow(const unique_key& described) {
+  key = described.columns;
+  follows_described_key = true;
+  is_key_primary = described.is_primary;
+  for (const auto field : key)
+    if (takes_null(described, field)) nullable_key.insert(field);
 }
 
 result<bool> target_table::lock(pg_connection& server) const {

@@ -16,7 +16,15 @@ struct target_table {
     bool has_spellings = false;    // equal values can have different texts, as 1 and 1.0
     std::string views = {};        // the views that use it, or the tables of such rules
     std::string money_format = {}; // as in table_facts
-    bool has_default = false;
+    bool has_default = false, is_not_null = false;
+    bool is_own = false; // a sink has created it for a description: see own_column_comment
+  };
+  // The primary key, or a unique index that an upsert can name. One without columns is an index on the constant true.
+  struct unique_key {
+    std::string name; // quoted
+    std::vector<size_t> columns = {};
+    bool is_primary = false, is_constraint = false;
+    bool has_one_null = false; // NULLS NOT DISTINCT
   };
 
   static result<target_table> find(pg_connection& server, const table_name& wanted);
@@ -24,17 +32,27 @@ struct target_table {
   // Within a transaction: keeps the table from being altered. False if that has happened since it was found.
   result<bool> lock(pg_connection& server) const;
 
+  // From now on, rows are found by this key, which has the columns of the topic's.
+  void follow(const unique_key& described);
+
   [[nodiscard]] bool exists() const { return !version.empty(); }
-  [[nodiscard]] bool has_key() const { return !key.empty(); }
+  [[nodiscard]] bool has_key() const { return !key.empty() || follows_described_key; }
+  [[nodiscard]] bool takes_null(const unique_key& in, size_t field) const {
+    return in.has_one_null && !columns[field].is_not_null;
+  }
   [[nodiscard]] const column* column_named(const std::string& wanted) const;
 
   table_name place;
   std::string schema, name, user; // quoted; the name is qualified
-  std::string version;            // differs after a change of its columns, constraints or rules
-  std::string origin;             // see table_origin_sql
+  std::string version; // differs after a change of its columns, constraints, unique indexes or rules
+  std::string origin;  // see table_origin_sql
   std::vector<column> columns;
   std::map<std::string, size_t> index_of;
-  std::vector<size_t> key;
+  std::vector<size_t> key; // the primary key, until follow()
+  std::vector<unique_key> unique_keys;
+  std::set<size_t> nullable_key; // the columns of `key` in which NULL identifies a row
+  bool follows_described_key = false, is_key_primary = true;
+  int server_version = 0; // 150004
 
   bool schema_exists = false, may_use_schema = false;
   bool may_create = false; // a table in the schema, or else the schema
@@ -43,6 +61,9 @@ struct target_table {
   bool has_triggers = false, has_child_tables = false; // children by inheritance, not partitions
   bool constrains_across_rows = false; // by another unique index, an exclusion or a foreign key
 };
+
+// Marks the columns that only records fill, so that a record without the field clears them.
+inline constexpr const char* own_column_comment = "filled by pessoa connect";
 
 // SQL: the policies of the table `c` that apply to the user.
 inline constexpr const char* own_policies = R"(pg_policy WHERE polrelid = c.oid

@@ -1,0 +1,313 @@
+#include "services/connect/connectors/postgres/described_plan.hpp"
+
+#include "schema/base/joined.hpp"
+#include "services/common/formats/json_members.hpp"
+#include "services/common/program/values.hpp"
+#include "services/connect/connectors/postgres/column_types.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+using unique_key = target_table::unique_key;
+
+constexpr int first_version_with_null_keys = 150'000;
+// PostgreSQL allows 1,600 columns. Stray fields must leave room for described ones.
+constexpr size_t columns_with_strays_max = 500;
+
+std::vector<std::string> names_in(const target_table& table, const std::vector<size_t>& fields) {
+  std::vector<std::string> out;
+  out.reserve(fields.size());
+  for (const auto field : fields)
+    out.push_back(table.columns[field].name);
+  return out;
+}
+
+// Null if the table has no key with exactly the described columns. One that takes NULL is preferred.
+const unique_key* find_described_key(const target_table& table, const row_layout& layout) {
+  const unique_key* found = nullptr;
+  for (const auto& each : table.unique_keys)
+    if (std::ranges::is_permutation(names_in(table, each.columns), layout.key_columns())
+        && (found == nullptr || (each.has_one_null && !found->has_one_null)))
+      found = &each;
+  return found;
+}
+
+class described_planner {
+public:
+  described_planner(const target_table& table, const described_topic& topic, const table_rules& rules)
+      : table_(table), topic_(topic), layout_(topic.layout), rules_(rules),
+        alter_("ALTER TABLE " + table.name),
+        takes_null_(layout_.is_key_nullable() && table.server_version >= first_version_with_null_keys) {}
+
+  table_plan plan() && {
+    if (table_.exists())
+      plan_existing_table();
+    else
+      plan_missing_table();
+    if (layout_.is_key_nullable() && !takes_null_)
+      plan_.warnings.push_back(
+          joined("the key of topic ", topic_.name,
+                 " can have NULL, which is a bad record, since no key of a table takes it "
+                 "before PostgreSQL 15; upgrade the server, or avoid NULL with coalesce() in the query"));
+    const auto& found = misfits_.report;
+    if (rules_.creates) {
+      plan_.report.problems.insert(plan_.report.problems.end(), found.problems.begin(), found.problems.end());
+      plan_.report.statements.insert(plan_.report.statements.end(), found.statements.begin(),
+                                     found.statements.end());
+    } else if (!found.problems.empty()) {
+      const auto why = as_one_error(found);
+      plan_.warnings.push_back(why.message + "; " + why.hint);
+    }
+    return std::move(plan_);
+  }
+
+private:
+  // -- columns ---
+
+  // Only a sink with `create` can keep the labels of an enum up to date.
+  std::string plan_type(const row_layout::column& column, std::vector<table_change>& changes) const {
+    if (!rules_.creates || column.labels.empty()) return column.type;
+    return plan_enum(table_, column, nullptr, topic_.enums, changes);
+  }
+
+  [[nodiscard]] std::string mark_as_own(const std::string& column) const {
+    return joined("COMMENT ON COLUMN ", table_.name, '.', quote_identifier(column), " IS ",
+                  quote_literal(own_column_comment));
+  }
+
+  [[nodiscard]] table_change add_column(const std::string& name, const std::string& type) const {
+    return {joined(alter_, " ADD COLUMN IF NOT EXISTS ", quote_identifier(name), ' ', type),
+            {},
+            {mark_as_own(name)}};
+  }
+
+  [[nodiscard]] std::string retype(const std::string& column, const std::string& type) const {
+    const auto name = quote_identifier(column);
+    return joined(alter_, " ALTER COLUMN ", name, " TYPE ", type, " USING ", name, "::text::", type);
+  }
+
+  [[nodiscard]] bool is_in_key(const std::string& column) const {
+    return layout_.key && std::ranges::count(*layout_.key, column, &sql::key_member::column) > 0;
+  }
+
+  // Any writer of the topic can change the description, so no change may lose a stored value.
+  void widen_column(const target_table::column& found, const row_layout::column& wanted) {
+    const auto* own = enum_of(topic_.enums, found);
+    if (own != nullptr && !wanted.labels.empty()) {
+      const auto type = plan_enum(table_, wanted, own, topic_.enums, plan_.changes);
+      if (type != own->name)
+        plan_.changes.push_back({retype(found.name, type)});
+      else
+        add_stray_labels(*own, wanted);
+    } else if (own != nullptr) {
+      plan_.changes.push_back({retype(found.name, "text")});
+    } else if (const auto type = common_type(found.type, wanted.type);
+               type != found.type && (wanted.has_known_type || found.is_own) && !found.is_generated) {
+      plan_.changes.push_back({retype(found.name, type)});
+    }
+  }
+
+  void add_stray_labels(const own_enum& to, const row_layout::column& column) {
+    const auto strays = topic_.strays.labels.find(column.name);
+    if (strays == topic_.strays.labels.end() || to.labels.size() + strays->second.size() > enum_labels_max)
+      return;
+    for (const auto& label : strays->second)
+      if (std::ranges::count(to.labels, label) == 0) plan_.changes.push_back(add_label(to, label));
+  }
+
+  void plan_column(const row_layout::column& wanted) {
+    if (const auto* found = table_.column_named(wanted.name)) {
+      if (rules_.creates) widen_column(*found, wanted);
+    } else if (rules_.creates) {
+      const auto type = plan_type(wanted, plan_.changes);
+      plan_.changes.push_back(add_column(wanted.name, type));
+    } else if (wanted.is_in_values) {
+      misfits_.require(joined(table_.name, " has no column ", quote_identifier(wanted.name), ", which topic ",
+                              topic_.name, " has"),
+                       {add_column(wanted.name, wanted.type).statement});
+    }
+  }
+
+  void plan_stray_fields() {
+    auto count = table_.columns.size();
+    for (const auto& name : topic_.strays.fields)
+      if (table_.column_named(name) == nullptr && layout_.find(name) == nullptr
+          && ++count <= columns_with_strays_max)
+        plan_.changes.push_back(add_column(name, "json"));
+  }
+
+  [[nodiscard]] std::string allow_null(const target_table::column& column) const {
+    const auto name = quote_identifier(column.name);
+    return joined(
+        alter_, " ALTER COLUMN ", name, " DROP NOT NULL",
+        column.type == column.base_type ? "" : joined(", ALTER COLUMN ", name, " TYPE ", column.base_type));
+  }
+
+  // After plan_key(), which may drop a primary key that has such a column.
+  void plan_required_columns() {
+    for (const auto& column : table_.columns)
+      if (column.is_required && !table_.has_triggers && !layout_.is_open
+          && layout_.find(column.name) == nullptr)
+        misfits_.require(joined("column ", quote_identifier(column.name), " of ", table_.name,
+                                " is NOT NULL without a default, and topic ", topic_.name, " lacks it"),
+                         {allow_null(column)});
+  }
+
+  // -- the key ---
+
+  [[nodiscard]] std::string key_constraint() const {
+    return (takes_null_ ? "UNIQUE NULLS NOT DISTINCT " : "PRIMARY KEY ") + column_list(layout_.key_columns());
+  }
+  [[nodiscard]] std::string single_row_index() const {
+    return joined("CREATE UNIQUE INDEX ON ", table_.name, " ((true))");
+  }
+
+  // A primary key that the database fills, as with a serial column, does no harm beside the topic's key.
+  [[nodiscard]] bool is_surrogate(const unique_key& key) const {
+    return key.is_primary && std::ranges::all_of(key.columns, [this](size_t field) {
+             return table_.columns[field].has_default && layout_.find(table_.columns[field].name) == nullptr;
+           });
+  }
+
+  // Drops the keys of the kinds that a sink creates, and adds the described one.
+  void replace_key() {
+    auto& statements = misfits_.report.statements;
+    bool has_primary_key = false;
+    for (const auto& key : table_.unique_keys)
+      if (is_surrogate(key))
+        has_primary_key = true;
+      else if (key.is_primary || key.has_one_null || key.columns.empty())
+        statements.push_back(key.is_constraint ? joined(alter_, " DROP CONSTRAINT ", key.name)
+                                               : joined("DROP INDEX ", table_.schema, '.', key.name));
+    for (const auto& name : layout_.key_columns()) {
+      const auto& wanted = *layout_.find(name);
+      const auto* found = table_.column_named(name);
+      if (found == nullptr && (rules_.creates || !wanted.is_in_values))
+        statements.push_back(add_column(name, wanted.type).statement);
+      if (found != nullptr && found->type == "json") statements.push_back(retype(name, "jsonb"));
+      if (found != nullptr && found->is_not_null && wanted.is_nullable && takes_null_)
+        statements.push_back(allow_null(*found));
+    }
+    statements.push_back(layout_.key->empty() ? single_row_index()
+                         : has_primary_key && !takes_null_
+                             ? joined(alter_, " ADD UNIQUE ", column_list(layout_.key_columns()))
+                             : joined(alter_, " ADD ", key_constraint()));
+    if (!table_.may_change && !table_.has_key()) statements.push_back(grant_changes(table_));
+  }
+
+  [[nodiscard]] std::string present_key() const {
+    if (table_.has_key()) return "has the primary key " + column_list(names_in(table_, table_.key));
+    return table_.unique_keys.empty() ? "has no key" : "has no such key";
+  }
+
+  // The rows may be several versions of one, or lack a column of the new key. So they are written again.
+  void plan_other_key() {
+    const auto wanted =
+        layout_.key->empty() ? "has only one row" : "has the key " + column_list(layout_.key_columns());
+    misfits_.report.problems.push_back(
+        blocked(joined("topic ", topic_.name, ' ', wanted, ", but ", table_.name, ' ', present_key(),
+                       ", so it can keep a row that the topic has replaced or deleted"),
+                topic_.refill.empty() ? "" : "the statements empty the table, so " + topic_.refill));
+    auto& statements = misfits_.report.statements;
+    statements.insert(statements.begin(), "TRUNCATE " + table_.name);
+    replace_key();
+  }
+
+  void plan_key() {
+    const auto* key = find_described_key(table_, layout_);
+
+    if (key == nullptr) return plan_other_key();
+    if (!table_.follows_described_key)
+      return misfits_.require(joined("the user may not update or delete the rows of ", table_.name),
+                              {grant_changes(table_)});
+    for (const auto field : key->columns)
+      if (const auto& name = table_.columns[field].name;
+          takes_null_ && layout_.find(name)->is_nullable && !table_.takes_null(*key, field)) {
+        misfits_.require(joined("the key of topic ", topic_.name, " can have NULL in ",
+                                quote_identifier(name), ", which the key of ", table_.name, " does not take"),
+                         {});
+        return replace_key();
+      }
+  }
+
+  void refuse_unknown_key() {
+    misfits_.report.problems.push_back(
+        blocked(joined("topic ", topic_.name, " is compacted, but its description names no key, so ",
+                       table_.name, " would get each version of a row"),
+                "give the table a primary key with the columns that identify a row"));
+  }
+
+  // -- the table ---
+
+  void plan_missing_table() {
+    std::vector<table_change> creation;
+    std::vector<std::string> parts, comments;
+    for (const auto& column : layout_.columns) {
+      parts.push_back(joined(quote_identifier(column.name), ' ', plan_type(column, creation)));
+      comments.push_back(mark_as_own(column.name));
+    }
+    if (layout_.key && !layout_.key->empty()) parts.push_back(key_constraint());
+    creation.push_back(
+        {joined("CREATE TABLE ", table_.name, " (", cli::join(parts, ", "), ')'), {}, std::move(comments)});
+    if (layout_.key && layout_.key->empty()) creation.push_back({single_row_index()});
+    plan_ = plan_new_table(table_, creation, rules_);
+    if (layout_.key || !topic_.is_table) return;
+    refuse_unknown_key();
+    if (!rules_.creates) return;
+    for (const auto& change : creation)
+      misfits_.report.statements.push_back(change.statement);
+  }
+
+  void plan_existing_table() {
+    plan_ = plan_table(table_, std::nullopt, rules_);
+    if (!table_.is_table) return;
+    for (const auto& column : layout_.columns)
+      plan_column(column);
+    plan_stray_fields();
+    if (layout_.key) plan_key();
+    if (!layout_.key && topic_.is_table && !table_.has_key()) refuse_unknown_key();
+    plan_required_columns();
+    if (!plan_.changes.empty() && !table_.may_alter)
+      plan_.require(joined("the user may not alter ", table_.name,
+                           ", whose columns differ from those of topic ", topic_.name),
+                    {joined(alter_, " OWNER TO ", table_.user)});
+  }
+
+  const target_table& table_;
+  const described_topic& topic_;
+  const row_layout& layout_;
+  const table_rules& rules_;
+  std::string alter_;
+  bool takes_null_; // the key that the table should have
+  table_plan plan_;
+  table_plan misfits_; // problems with `create`, and else one warning
+};
+
+} // namespace
+
+void stray_parts::add(std::string_view object, const row_layout& layout) {
+  for (const auto& member : cli::json_members(object)) {
+    const auto* column = layout.find(member.name);
+    if (column == nullptr && is_usable_name(member.name)) fields.insert(member.name);
+    if (column == nullptr || column->labels.empty() || member.text == "null") continue;
+    if (auto label = cli::json_text(member.text);
+        is_usable_name(label) && std::ranges::count(column->labels, label) == 0)
+      labels[member.name].insert(std::move(label));
+  }
+}
+
+// Without `create`, a sink that has been appending must not block for rights that it has never needed.
+void follow_described_key(target_table& table, const described_topic& topic, const table_rules& rules) {
+  const auto* key = topic.layout.key ? find_described_key(table, topic.layout) : nullptr;
+  if (key != nullptr && (rules.creates || table.may_change || table.has_key())) table.follow(*key);
+}
+
+table_plan plan_described_table(const target_table& table, const described_topic& topic,
+                                const table_rules& rules) {
+  return described_planner{table, topic, rules}.plan();
+}
+
+} // namespace pessoa::connect

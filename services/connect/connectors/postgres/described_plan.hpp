@@ -1,0 +1,34 @@
+// What a table needs to follow a described topic. A sink with `create` adds and widens columns by itself, and blocks for the
+// rest. Another sink only warns, and writes as it would without a description. No I/O.
+#pragma once
+
+#include "services/connect/connectors/postgres/enum_types.hpp"
+
+namespace pessoa::connect {
+
+// What records have had beyond their description, as those of an earlier statement of a query do.
+struct stray_parts {
+  std::set<std::string> fields;
+  std::map<std::string, std::set<std::string>> labels; // by column
+
+  // Looks at a JSON object of columns.
+  void add(std::string_view object, const row_layout& layout);
+};
+
+struct described_topic {
+  std::string name;
+  const row_layout& layout;
+  bool is_table = false; // it is compacted, and the sink keeps its keys
+  std::string refill;    // how to make the sink write its records again; empty if it has written none
+  own_enums enums = {};
+  stray_parts strays = {};
+};
+
+// Makes the table follow its primary key or unique index with exactly the described key's columns, if it has one.
+void follow_described_key(target_table& table, const described_topic& topic, const table_rules& rules);
+
+// Requires: follow_described_key().
+table_plan plan_described_table(const target_table& table, const described_topic& topic,
+                                const table_rules& rules);
+
+} // namespace pessoa::connect

@@ -1,0 +1,122 @@
+#include "services/connect/connectors/postgres/row_layout.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/base/json_string.hpp"
+#include "schema/topic_config.hpp"
+#include "services/common/formats/json_members.hpp"
+#include "services/common/formats/printable_text.hpp"
+#include "services/connect/connectors/postgres/column_types.hpp"
+#include "services/sql/text/time_text.hpp"
+
+#include <algorithm>
+
+namespace pessoa::connect {
+
+namespace {
+
+constexpr size_t identifier_bytes_max = 63;
+
+// `object` is open: it lacks its closing brace.
+void append_layout_member(std::string& object, std::string_view name, std::string_view json) {
+  if (object.size() > 1) object += ',';
+  append_json_string(object, name);
+  (object += ':') += json;
+}
+
+// None if the value is no time, or the result is beyond the year 9999.
+std::optional<std::string> later_time(std::string_view json, int64_t later_ms) {
+  if (later_ms == 0 || json == "null") return std::string{json};
+  const auto time = sql::parse_calendar_time(cli::json_text(json));
+  if (!time || time->micros + later_ms * sql::micros_per_ms > sql::time_micros_max) return std::nullopt;
+  return '"' + sql::format_rfc3339(time->micros + later_ms * sql::micros_per_ms) + '"';
+}
+
+} // namespace
+
+bool is_usable_name(std::string_view name) {
+  return !name.empty() && name.size() <= identifier_bytes_max && name.find_first_of("\t\n") == name.npos
+         && cli::printable_text(name) == name;
+}
+
+result<row_layout> row_layout::make(const sql::record_description& described) {
+  row_layout out{.key = described.key, .is_open = described.is_open};
+  for (const auto& each : described.columns) {
+    const bool is_in_key = out.key && std::ranges::count(*out.key, each.name, &sql::key_member::column) > 0;
+    auto& added = out.columns.emplace_back(column{each.name,
+                                                  type_for(each.type, is_in_key),
+                                                  {},
+                                                  each.is_nullable,
+                                                  each.type.kind != sql::data_kind::json,
+                                                  each.default_json});
+    if (std::ranges::all_of(each.type.labels, is_usable_name)) added.labels = each.type.labels;
+  }
+  for (size_t i = 0; out.key && i < out.key->size(); ++i) {
+    auto& member = (*out.key)[i];
+    if (!member.column.empty()) continue;
+    member = {member.name, member.name};
+    while (out.find(member.column) != nullptr)
+      member.column.insert(0, "key_");
+    out.columns.push_back({.name = member.column, .type = "text", .is_in_values = false});
+  }
+  for (const auto& each : out.columns)
+    if (!is_usable_name(each.name))
+      return blocked("no column of PostgreSQL can have the name "
+                         + pessoa::quoted(cli::printable_text(each.name)),
+                     joined("give it a name of 1 to ", identifier_bytes_max,
+                            " bytes without control characters, as with AS in the query"));
+  return out;
+}
+
+const row_layout::column* row_layout::find(std::string_view name) const {
+  const auto found = std::ranges::find(columns, name, &column::name);
+  return found == columns.end() ? nullptr : &*found;
+}
+
+std::vector<std::string> row_layout::key_columns() const {
+  std::vector<std::string> out;
+  for (const auto& member : *key)
+    if (std::ranges::count(out, member.column) == 0) out.push_back(member.column);
+  return out;
+}
+
+bool row_layout::is_key_nullable() const {
+  return key && std::ranges::any_of(*key, [this](const auto& member) {
+           return find(member.column)->is_nullable;
+         });
+}
+
+std::optional<std::string> row_layout::key_as_columns(std::string_view record_key) const {
+  const auto object =
+      key && record_key.starts_with('{') ? cli::validate_json_object(record_key) : std::string_view{};
+  if (!object || object->empty()) return std::nullopt;
+  const auto members = cli::json_members(*object);
+  if (members.size() != key->size()) return std::nullopt;
+  std::string out = "{";
+  for (const auto& described : *key) {
+    const auto found = std::ranges::find(members, described.name, &cli::json_member::name);
+    const auto value =
+        found == members.end() ? std::nullopt : later_time(found->text, described.column_later_ms);
+    if (!value) return std::nullopt;
+    append_layout_member(out, described.column, *value);
+  }
+  return out + '}';
+}
+
+std::string row_layout::complete(std::string_view object, const std::optional<std::string_view>& record_key,
+                                 bool fills_defaults) const {
+  std::set<std::string> names;
+  std::string out = "{";
+  for (const auto& member : cli::json_members(object)) {
+    names.insert(member.name);
+    append_layout_member(out, member.name, member.text);
+  }
+  if (const auto from_key = record_key ? key_as_columns(*record_key) : std::nullopt)
+    for (const auto& member : cli::json_members(*from_key))
+      if (names.insert(member.name).second) append_layout_member(out, member.name, member.text);
+  for (const auto& each : columns)
+    if (fills_defaults && each.default_json && !names.contains(each.name))
+      append_layout_member(out, each.name, *each.default_json);
+  return out + '}';
+}
+
+} // namespace pessoa::connect

@@ -1,0 +1,43 @@
+// How the records of a described topic become rows: their columns, and the column that has each member of their keys. No I/O.
+#pragma once
+
+#include "pessoa/connect.hpp"
+#include "services/sql/columns/description.hpp"
+
+namespace pessoa::connect {
+
+struct row_layout {
+  struct column {
+    std::string name;
+    std::string type;                     // from a closed list, so it may stand in a statement
+    std::vector<std::string> labels = {}; // of an enum that PostgreSQL can have, in ascending order
+    bool is_nullable = true;
+    bool has_known_type = false;
+    std::optional<std::string> default_json = {};
+    bool is_in_values = true; // otherwise only keys have it
+  };
+
+  // A member of the key that no column has gets a column of its own. Error: blocked, for a name that no column can have.
+  static result<row_layout> make(const sql::record_description& described);
+
+  [[nodiscard]] const column* find(std::string_view name) const;
+  // Without repeats. Requires: there is a key.
+  [[nodiscard]] std::vector<std::string> key_columns() const;
+  [[nodiscard]] bool is_key_nullable() const;
+
+  // A record's key as a JSON object of its columns. None if it is not the described key.
+  [[nodiscard]] std::optional<std::string> key_as_columns(std::string_view record_key) const;
+  // Adds the key's columns that a JSON object lacks. With `fills_defaults`, also the lacking columns that have a default.
+  [[nodiscard]] std::string complete(std::string_view object,
+                                     const std::optional<std::string_view>& record_key,
+                                     bool fills_defaults) const;
+
+  std::vector<column> columns;
+  std::optional<std::vector<sql::key_member>> key; // each member has a column
+  bool is_open = false;
+};
+
+// Whether PostgreSQL keeps the whole of this name or label, and a message can show it.
+bool is_usable_name(std::string_view name);
+
+} // namespace pessoa::connect
