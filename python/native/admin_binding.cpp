@@ -47,6 +47,13 @@ void bind_topics(nb::class_<connection>& type) {
            [](const connection& c, const std::string& name) {
              return c.submit([name, of = c.cluster] { return of.topic(name); });
            })
+      .def("columns", admin_method<std::string>(&admin::columns))
+      .def("publish_columns",
+           [](const connection& c, std::string topic, std::string publisher, std::string json,
+              std::string owner, bool replace) {
+             return call_admin(c, &admin::publish_columns, topic,
+                               client::published_columns{publisher, json, owner}, replace);
+           })
       .def("list_topics", admin_method(&admin::list_topics))
       .def("delete_records",
            [](const connection& c, const partition_name& at, std::optional<int64_t> before) {

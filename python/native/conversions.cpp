@@ -157,7 +157,11 @@ nb::object to_python(const client::topic_origin& origin) {
 
 nb::object to_python(const client::topic_info& topic) {
   return construct("Topic", topic.name, topic.id, topic.wanted_replicas, topic.partitions, topic.config,
-                   topic.restore_source, topic.restoring, topic.origins, topic.mirror);
+                   topic.restore_source, topic.restoring, topic.origins, topic.mirror, topic.columns_digest);
+}
+
+nb::object to_python(const client::published_columns& columns) {
+  return construct("PublishedColumns", columns.publisher, columns.json, columns.owner);
 }
 
 nb::object to_python(const client::partition_description& partition) {

@@ -69,6 +69,7 @@ nb::object to_python(const client::topic_origin& origin);
 nb::object to_python(const client::topic_info& topic);
 nb::object to_python(const client::partition_description& partition);
 nb::object to_python(const client::topic_description& topic);
+nb::object to_python(const client::published_columns& columns);
 nb::object to_python(const client::group_info& group);
 nb::object to_python(const client::group_member& member);
 nb::object to_python(const client::group_description& group);

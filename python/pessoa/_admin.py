@@ -47,6 +47,14 @@ class Admin:
         """Removes the records below an offset, or all. Returns the new start of the log."""
         return await self._result(self._native.delete_records(partition, before))
 
+    async def columns(self, topic: str) -> t.PublishedColumns | None:
+        """The published description of the topic's columns. A schema in the registry is not looked at."""
+        return await self._result(self._native.columns(topic))
+
+    async def publish_columns(self, topic: str, publisher: str, json: str, *, replace: bool = False, owner: str = "") -> None:
+        """Empty JSON removes it. Another publisher's stays unless you pass `replace`; only then does `owner` count."""
+        await self._result(self._native.publish_columns(topic, publisher, json, owner, replace))
+
     async def list_groups(self) -> list[t.Group]:
         return await self._result(self._native.list_groups())
 

@@ -34,6 +34,8 @@ class Admin:
     describe_topic = blocking(aio.Admin.describe_topic)
     list_topics = blocking(aio.Admin.list_topics)
     delete_records = blocking(aio.Admin.delete_records)
+    columns = blocking(aio.Admin.columns)
+    publish_columns = blocking(aio.Admin.publish_columns)
     list_groups = blocking(aio.Admin.list_groups)
     describe_group = blocking(aio.Admin.describe_group)
     delete_group = blocking(aio.Admin.delete_group)

@@ -166,6 +166,16 @@ class Topic:
     restoring: bool = False  # it refuses clients until that restore has finished
     origins: list[TopicOrigin] = field(default_factory=list)
     mirror: bool = False  # `pessoa mirror` has created it; until its promotion it is `restoring`, and refuses only producers
+    columns_digest: int = 0  # changes with the answer of Admin.columns(); 0: there is no description
+
+
+@dataclass(frozen=True)
+class PublishedColumns:
+    """A writer's description of a topic's records. It is not enforced."""
+
+    publisher: str
+    json: str  # docs/reference/columns.md
+    owner: str = ""  # the user that has published it; empty: any writer may speak for the publisher
 
 
 @dataclass(frozen=True)

@@ -40,6 +40,10 @@ public:
 
   virtual client::result<found_schema> find(const schema_name& name) = 0;
   virtual client::result<identified_schema> latest(const std::string& subject) = 0;
+  // The subject's versions that can be parsed, also the softly deleted ones. A source for decoding only has none.
+  virtual client::result<std::vector<schema_ptr>> versions(const std::string& /*subject*/) {
+    return std::vector<schema_ptr>{};
+  }
   // Before records with this id are written, so that readers can tell whose it is. Error also: wrong_cluster.
   virtual client::result<void> announce_writer(const std::string& /*topic*/, int32_t /*id*/,
                                                const parsed_schema& /*schema*/,

@@ -149,6 +149,17 @@ public:
         "register one with 'pessoa schema add SUBJECT FILE'; 'pessoa schema list' shows the subjects");
   }
 
+  client::result<std::vector<schema_ptr>> versions(const std::string& subject) override {
+    const auto found = store_->read([&](const store_view& view) -> outcome<std::vector<schema_ptr>> {
+      std::vector<schema_ptr> out;
+      for (const auto& [number, version] : view.state.subject(subject).versions)
+        if (auto parsed = view.cache.parsed(view.state, version.id)) out.push_back(std::move(*parsed));
+      return out;
+    });
+    if (!found) return found.error().to_error();
+    return *found;
+  }
+
   client::result<void> announce_writer(const std::string& topic, int32_t id, const parsed_schema& /*schema*/,
                                        const warning_handler& /*warn*/) override {
     const auto meaning = find_meaning(*store_, {.id = id, .topic = topic});
@@ -208,6 +219,9 @@ public:
 
   client::result<identified_schema> latest(const std::string& subject) override {
     return other_->latest(subject);
+  }
+  client::result<std::vector<schema_ptr>> versions(const std::string& subject) override {
+    return other_->versions(subject);
   }
 
   client::result<void> announce_writer(const std::string& topic, int32_t id, const parsed_schema& schema,

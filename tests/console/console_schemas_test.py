@@ -208,6 +208,22 @@ class Open(SchemaWorld):
                   for each in self.api.get("topics/wide/records")["records"]]
         self.assertEqual(copies, [(3, "Porto", "it's\n", True)] * 2)
 
+    def test_the_columns_of_a_topic_are_shown_as_text(self):
+        self.ok("topic", "create", "plain")
+        self.assertEqual(self.api.get("topics/plain/columns"), {"description": None, "warnings": []})
+        self.refused(self.api.request("GET", "topics/missing/columns"), 404, "missing")
+        published = {"columns": [{"name": MARKUP, "type": "enum", "labels": [MARKUP]}], "key": [{"name": "k", "column": MARKUP}]}
+        self.ok("topic", "columns", "orders", "--set", "-", "--publisher", MARKUP, stdin=json.dumps(published).encode())
+        self.assertEqual(self.api.get("topics/orders/columns")["description"],
+                         self.ok("topic", "columns", "orders", "--output", "json").json())
+        browser = Browser(self, self.api.url)
+        browser.visit("topics/orders/columns")
+        for text in "of subject orders-value", "takes precedence", f"Described by {MARKUP}", f"enum({MARKUP})", f"Key: k (column {MARKUP})":
+            browser.see(text)
+        self.assertEqual(browser.find_all("#injected"), [])
+        browser.visit("topics/plain/columns")
+        browser.see("no description")
+
     def test_a_user_searches_resends_produces_queries_and_reads_a_schema(self):
         browser = Browser(self, self.api.url)
         browser.visit("topics/orders")

@@ -60,6 +60,7 @@ class Showcase(ConsoleWorld):
         shoot("failover")
         self.ok("dev", "add")
         for route in ("moves", "overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/consumers",
+                      "topics/refunds/columns",
                       "topics/orders/settings", "query", "groups", "groups/billing", "queues", "queues/mail", "transactions", "streams",
                       "connectors", "mirrors", "actors", "bucket", "access", "topics/missing", "topics/refunds", "schemas",
                       "schemas/refunds-value"):

@@ -30,6 +30,21 @@ def test_a_topic_is_created_changed_and_deleted(cluster, name):
         admin.describe_topic(name)
 
 
+def test_columns_are_published_replaced_and_removed(cluster, name):
+    admin, first, second = cluster.admin(), '{"columns":[]}', '{"columns":[],"open":true}'
+    assert (admin.create_topic(name, 1).columns_digest, admin.columns(name)) == (0, None)
+    admin.publish_columns(name, "one", first)
+    digest = admin.describe_topic(name).topic.columns_digest
+    with pytest.raises(pessoa.Error) as refused:
+        admin.publish_columns(name, "two", second)
+    assert (refused.value.reason, admin.columns(name)) == ("described_by_another", pessoa.types.PublishedColumns("one", first))
+    admin.publish_columns(name, "two", second, replace=True, owner="ana")
+    assert admin.columns(name) == pessoa.types.PublishedColumns("two", second, "ana")
+    assert len({0, digest, admin.describe_topic(name).topic.columns_digest}) == 3
+    admin.publish_columns(name, "two", "")
+    assert admin.columns(name) is None
+
+
 def test_topic_settings_take_units(cluster, name):
     admin = cluster.admin()
     assert admin.create_topic(name, 1, config={"retention.ms": "7d", "segment.ms": "2d"}).config["segment.ms"] == "172800000"

@@ -28,7 +28,7 @@ RESULTS = {"topic_info": "Topic", "topic_origin": "TopicOrigin", "partition_info
            "cluster_health": "Health", "statistics": "ProducerStats", "user_info": "User", "acl_rule": "Rule", "access_verdict": "Verdict",
            "quota_info": "Quota", "job_counts": "JobCounts", "queue_counts": "QueueCounts", "queue_description": "QueueDescription",
            "queue_partition_description": "QueuePartition", "expired_letter": "ExpiredLetter", "retry_report": "RetryReport",
-           "dead_job": "DeadJob", "dead_job_page": "DeadJobPage",
+           "published_columns": "PublishedColumns", "dead_job": "DeadJob", "dead_job_page": "DeadJobPage",
            "bucket_status": "BucketStatus", "bucket_node": "BucketNode", "bucket_partition": "BucketPartition", "bucket_lack": "BucketLack"}
 RENAMED_FIELDS = {"move_info::at": "partition", "cluster_info::cluster_id": "id", "quota_info::entity": "user",
                   "queue_partition_description::at": "partition", "expired_letter::at": "partition", "bucket_partition::at": "partition",

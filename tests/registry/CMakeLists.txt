@@ -1,6 +1,7 @@
 pessoa_test(registry
   SOURCES
     avro_test.cpp
+    columns_test.cpp
     json_schema_test.cpp
     protobuf_test.cpp
     store_test.cpp
@@ -20,7 +21,7 @@ set(folders system chaos connect console security registry)
 list(TRANSFORM folders PREPEND ${CMAKE_SOURCE_DIR}/tests/)
 list(JOIN folders : python_path)
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PYTHONPATH=${python_path}:${CMAKE_SOURCE_DIR}/kafka")
-foreach(part saved_schemas command connect import guard produce_consume remote sql pipeline provenance client_forms encoding_checks)
+foreach(part saved_schemas command connect import guard produce_consume remote sql pipeline provenance client_forms encoding_checks columns)
   add_test(NAME registry.${part} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py)
   set_tests_properties(registry.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600 COST ${starts_early} PROCESSORS ${busy_slots})
 endforeach()
@@ -37,7 +38,7 @@ set_tests_properties(registry.rest_dev PROPERTIES RESOURCE_LOCK default-ports)
 pessoa_long_tests(registry.failures_long)
 
 pessoa_starts(pessoa-streams registry.pipeline registry.produce_consume registry.remote registry.sql registry.provenance
-  registry.client_forms registry.encoding_checks)
+  registry.client_forms registry.encoding_checks registry.columns)
 pessoa_starts(pessoa-connect registry.connect registry.provenance)
 pessoa_starts(pessoa-console registry.failures registry.remote registry.rest registry.rest_dev registry.rest_secured registry.provenance
   registry.client_forms)

@@ -38,6 +38,7 @@ class SecondCluster(RecordsWorld):
         self.env["PESSOA_REGISTRY"] = url
         self.assertEqual(self.ok("consume", "orders", "-e", "--decode").out, b'{"price":{"cents":5}}\n')
         self.assertEqual(self.ok("sql", "--decode", "--output", "csv", "SELECT price.cents FROM orders").out, b"cents\n5\n")
+        self.assertIn(b"record(cents integer(64))", self.ok("topic", "columns", "orders").out)
         self.fails(4, "has no subject .other.", "produce", "orders", "--encode=other")
 
 
@@ -79,6 +80,18 @@ class Mock(RecordsWorld):
 
     def refuses(self, status, pattern, *flags, env=None):
         return self.fails(status, pattern, "consume", "orders", "-e", "--decode", *flags, env=env)
+
+    def test_its_newest_schema_gives_defaults_unless_it_refuses_to_name_it(self):
+        self.serve()
+        query = ("sql", "--decode", "--output", "csv", "SELECT vat FROM orders WHERE id = 1")
+        newest = avro_record("Order", id="long", shop="string", vat=("int", 23))
+        self.answer = lambda path: (200, {"id": 8, "schema": json.dumps(newest)}) if path.endswith("/latest") else SCHEMA
+        self.assertEqual(self.ok(*query).out, b"vat\n23\n")
+        self.assertIn(b"schema 8 of subject orders-value", self.ok("topic", "columns", "orders").out)
+        for refusal, warns in (MISSING, False), ((403, b""), True), ((405, b""), True):
+            self.answer = lambda path: refusal if path.endswith("/latest") else SCHEMA
+            ended = self.ok(*query[:-1], "SELECT shop FROM orders WHERE id = 1")
+            self.assertEqual((ended.out, b"without the types and defaults" in ended.err), (b"shop\nPorto\n", warns))
 
     def test_only_confluents_codes_make_a_record_bad(self):
         self.serve()

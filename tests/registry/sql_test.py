@@ -119,6 +119,31 @@ class Sql(RecordsWorld):
         self.fails(2, "--encode needs INSERT INTO", "sql", "--encode", grouped)
         self.fails(2, "--encode-keys needs GROUP BY", "sql", "--encode-keys", "INSERT INTO totals SELECT id FROM orders")
 
+    def test_an_insert_follows_the_newest_schema_and_its_key_is_found(self):
+        def add_order(**fields):
+            self.add_schema("orders-value", avro_record("Order", **{name: ("long", 0) for name in fields}))
+            self.ok("produce", "orders", "--encode", stdin=json_lines([fields]))
+
+        def described(topic):
+            return self.ok("topic", "columns", topic, "--output", "json").json()
+
+        self.create("orders")
+        add_order(shop=1, amount=10)
+        self.add_schema("totals-value", avro_record("Total", store="long", total="long"))
+        copy = Running(self, "sql", "--decode", "INSERT INTO copy SELECT * FROM orders")
+        totals = Running(self, "sql", "--decode", "--encode",
+                         "INSERT INTO totals SELECT shop AS store, sum(amount) AS total FROM orders GROUP BY shop")
+        for count in 1, 2:
+            for worker, topic in (copy, "copy"), (totals, "totals"):
+                worker.until(lambda: self.run_command("consume", topic, "-e", "-f", ".").out.count(b".") == count)
+            add_order(shop=1, **({"amount": 20, "tax": 2} if count == 1 else {"net": 5}))
+        self.assertEqual(totals.wait(), 1, totals.err)
+        self.assertIn("no longer has the column amount", totals.err)
+        self.assertEqual(self.rows("SELECT * FROM totals", "--decode"), [{"store": 1, "total": 30}])
+        self.assertEqual([described("totals")[name] for name in ("source", "key")], ["registry", [{"name": "store", "column": "store"}]])
+        copy.until(lambda: len(self.stored("copy")) == 3)
+        self.assertEqual([column["name"] for column in described("copy")["columns"]], ["shop", "net"])
+
     def test_state_that_is_made_of_keys_needs_the_same_decoding(self):
         self.prepare_orders()
         self.write("orders", (b"a", b'{"id":1}'))

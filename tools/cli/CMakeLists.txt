@@ -78,6 +78,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     records/periodic_request.cpp
     records/produce.cpp
     records/produce_topic.cpp
+    records/load_description.cpp
     records/transaction_watch.cpp
     recover.cpp
     schema/schema.cpp
@@ -107,7 +108,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     schema/schema_trust.cpp
     status.cpp
   LINK pessoa_cli_apply pessoa_cli_backup pessoa_cli_mirror pessoa_cli_reports pessoa_cli_schemas pessoa_cli_dev pessoa_cli_kubernetes
-       pessoa_cli_status pessoa_connect_status pessoa_node)
+       pessoa_cli_status pessoa_client_worker pessoa_connect_status pessoa_node)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)

@@ -4,8 +4,6 @@
 #include "services/common/formats/printable_text.hpp"
 #include "services/common/program/table.hpp"
 
-#include <algorithm>
-
 namespace pessoa::cli {
 
 namespace {
@@ -13,8 +11,12 @@ namespace {
 json one_description_as_json(const topic_columns& found) {
   json out{{"source", found.is_from_registry ? "registry" : "published"}, {"publisher", found.publisher}};
   out.update(json_io::parse<json>(sql::encode_description(found.description, true)));
-  for (size_t i = 0; i < found.description.columns.size(); ++i)
-    out["columns"][i]["type_text"] = sql::to_string(found.description.columns[i].type);
+  for (size_t i = 0; const auto& column : found.description.columns) {
+    auto& shown = out["columns"][i++];
+    shown["type_text"] = sql::to_string(column.type);
+    // JavaScript would round a large number.
+    if (column.default_json) shown["default_text"] = *column.default_json;
+  }
   return out;
 }
 
@@ -56,13 +58,20 @@ std::string one_description_as_text(const topic_columns& found) {
 } // namespace
 
 client::result<column_report> read_column_report(const client::cluster& cluster, const std::string& topic,
-                                                 registry::schema_source& schemas,
+                                                 registry::schema_source* schemas,
                                                  const registry::warning_handler& warn) {
   column_report out;
   PESSOA_TRY(out.published, find_topic_columns(cluster, topic, nullptr, warn));
-  PESSOA_TRY(auto first, find_topic_columns(cluster, topic, &schemas, warn));
-  if (first && first->is_from_registry) out.registered = std::move(first);
+  if (schemas == nullptr) return out;
+  if (auto registered = find_schema_columns(*schemas, topic, out.published))
+    out.registered = std::move(*registered);
+  else
+    out.schema_error = registered.error();
   return out;
+}
+
+std::string describe_schema_error(const column_report& report) {
+  return "the topic's schema, if it has one, is not shown: " + client::to_string(report.schema_error.value());
 }
 
 json columns_as_json(const column_report& report) {

@@ -8,6 +8,7 @@
 #include "schema/topic_config.hpp"
 #include "services/common/program/json.hpp"
 
+#include <algorithm>
 #include <deque>
 #include <mutex>
 #include <set>
@@ -19,6 +20,7 @@ namespace {
 // An escape has up to six bytes.
 constexpr size_t answer_bytes_max = 8 * registry::schema_bytes_max;
 constexpr size_t remote_schemas_max = 3000;
+constexpr size_t remote_versions_max = 100; // the newest; each costs a request
 constexpr std::chrono::seconds answer_time_max{30};
 
 struct remote_schema {
@@ -115,6 +117,25 @@ public:
     return registry::identified_schema{*found.id, std::move(parsed), found.writers_rule};
   }
 
+  client::result<std::vector<registry::schema_ptr>> versions(const std::string& subject) override {
+    const auto what = "subject " + pessoa::quoted(subject);
+    PESSOA_TRY(const auto body,
+               get_body("/subjects/" + percent_encode(subject) + "/versions?deleted=true", what));
+    const auto numbers = json_io::try_parse<json>(body);
+    if (!numbers.is_array() || !std::ranges::all_of(numbers, &json::is_number_integer))
+      return not_a_registry("something else than the versions of " + what);
+    std::vector<registry::schema_ptr> out;
+    for (auto i = numbers.size() - std::min(numbers.size(), remote_versions_max); i < numbers.size(); ++i) {
+      const auto found = get(version_path(subject, print(numbers[i]) + "?deleted=true"), what);
+      const auto parsed = found ? parse(*found, what) : found.error();
+      if (parsed)
+        out.push_back(*parsed);
+      else if (parsed.error().code != ec::not_found && !registry::is_bad_record(parsed.error()))
+        return parsed.error();
+    }
+    return out;
+  }
+
 private:
   struct gathered {
     std::set<std::string> begun, finished; // names
@@ -165,8 +186,8 @@ private:
                                                : status + " for " + what);
   }
 
-  client::result<remote_schema> get(const std::string& path, const std::string& what,
-                                    bool may_lack_route = false) {
+  client::result<std::string> get_body(const std::string& path, const std::string& what,
+                                       bool may_lack_route = false) {
     const std::lock_guard lock{transport_mutex_};
     const auto answer =
         transport_.send({.method = "GET",
@@ -180,7 +201,13 @@ private:
                                  transport_.remedy_for(answer.error()), answer.error().reason);
     if (may_lack_route && answer->status == 404) return {ec::not_found, name_ + " has no " + what};
     if (!answer->succeeded()) return failure(*answer, what);
-    auto parsed = parse_answer(answer->body);
+    return answer->body;
+  }
+
+  client::result<remote_schema> get(const std::string& path, const std::string& what,
+                                    bool may_lack_route = false) {
+    PESSOA_TRY(const auto body, get_body(path, what, may_lack_route));
+    auto parsed = parse_answer(body);
     if (!parsed) return not_a_registry("something else than a schema for " + what);
     return std::move(*parsed);
   }

@@ -44,7 +44,12 @@ find_schema_columns(registry::schema_source& schemas, const std::string& topic,
   const auto subject = topic + "-value";
   const auto newest = schemas.latest(subject);
   if (!newest && newest.error().code != ec::not_found) return newest.error();
-  auto described = newest ? registry::describe_columns(*newest->schema) : std::nullopt;
+  if (!newest) return std::optional<topic_columns>{};
+  std::vector<registry::schema_ptr> versions;
+  if (newest->schema->format() == registry::schema_format::protobuf) {
+    PESSOA_TRY(versions, schemas.versions(subject));
+  }
+  auto described = registry::describe_columns(*newest->schema, versions);
   if (!described) return std::optional<topic_columns>{};
   if (published && published->description.key) {
     described->key = published->description.key;

@@ -58,7 +58,7 @@ public:
       alternatives.push_back({fields(*branch)});
       if (has_entered) budget_.leave();
     }
-    return alternatives.empty() ? std::nullopt : std::optional{merge_alternatives(alternatives)};
+    return alternatives.empty() ? std::nullopt : std::optional{sql::merge_alternatives(alternatives)};
   }
 
 private:

@@ -2,18 +2,21 @@
 #pragma once
 
 #include "services/registry/formats/parsed_schema.hpp"
-#include "services/sql/columns/description.hpp"
+#include "services/sql/columns/alternatives.hpp"
 
 namespace pessoa::registry {
 
 // None if the records are no objects. A type within itself is described as JSON, and so is what exceeds a column_budget.
-std::optional<sql::record_description> describe_columns(const parsed_schema& schema);
+// A Protobuf field has no default if it has another name in one of the subject's `versions`: their records have its value.
+std::optional<sql::record_description> describe_columns(const parsed_schema& schema,
+                                                        const std::vector<schema_ptr>& versions = {});
 
 // -- for the formats ---
 
 // Each requires its format.
 std::optional<sql::record_description> describe_avro_columns(const parsed_schema& schema);
-std::optional<sql::record_description> describe_protobuf_columns(const parsed_schema& schema);
+std::optional<sql::record_description> describe_protobuf_columns(const parsed_schema& schema,
+                                                                 const std::vector<schema_ptr>& versions);
 std::optional<sql::record_description> describe_json_schema_columns(const parsed_schema& schema);
 
 // A description spells a named type out at each use, so a small schema could have an exponential one.
@@ -31,9 +34,6 @@ private:
   size_t bytes_left_ = size_t{2} << 20U;
   std::vector<const void*> open_;
 };
-
-// True of records that fit any one of them. Requires: there is one.
-sql::record_description merge_alternatives(const std::vector<sql::record_description>& alternatives);
 
 // A list or a map.
 sql::data_type collection_type(sql::data_kind kind, sql::described_column elements);

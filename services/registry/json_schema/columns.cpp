@@ -157,7 +157,7 @@ private:
       described.push_back(fits_budget(all) ? object(all) : sql::record_description{.is_open = true});
       budget_.leave();
     }
-    return described.empty() ? sql::record_description{.is_open = true} : merge_alternatives(described);
+    return described.empty() ? sql::record_description{.is_open = true} : sql::merge_alternatives(described);
   }
 
   column_budget budget_;

@@ -43,7 +43,8 @@ std::optional<std::string> print_unset(const pb::FieldDescriptor& field) {
 
 class protobuf_describer {
 public:
-  explicit protobuf_describer(const plain_types& plain) : plain_(plain) {}
+  protobuf_describer(const plain_types& plain, const pool_list& versions)
+      : plain_(plain), versions_(versions) {}
 
   sql::record_description run(const pb::Descriptor& message) {
     const bool has_entered = budget_.enter(&message, 0, 0);
@@ -54,15 +55,28 @@ public:
 
 private:
   std::vector<sql::described_column> fields(const pb::Descriptor& message) {
+    const auto& renamed = renamed_numbers(message);
     std::vector<sql::described_column> out;
     for (int i = 0; i < message.field_count(); ++i) {
       const auto& field = *message.field(i);
-      auto unset = print_unset(field);
+      auto unset = renamed.contains(field.number()) ? std::nullopt : print_unset(field);
       if (field.enum_type() != nullptr && unset && !budget_.take(0, unset->size())) unset.reset();
       const bool may_be_null = is_nullable(field) && (!field.is_required() || is_any_value(field));
       out.push_back({field.name(), field_type(field), may_be_null, std::move(unset)});
     }
     return out;
+  }
+
+  const std::set<int>& renamed_numbers(const pb::Descriptor& message) {
+    const auto [known, is_new] = renamed_.try_emplace(&message);
+    for (size_t at = 0; is_new && at < versions_.size(); ++at) {
+      const auto* other = versions_[at]->FindMessageTypeByName(message.full_name());
+      for (int i = 0; other != nullptr && i < other->field_count(); ++i)
+        if (const auto* now = message.FindFieldByNumber(other->field(i)->number());
+            now != nullptr && now->name() != other->field(i)->name())
+          known->second.insert(now->number());
+    }
+    return known->second;
   }
 
   [[nodiscard]] bool is_any_value(const pb::FieldDescriptor& field) const {
@@ -146,16 +160,19 @@ private:
   }
 
   const plain_types& plain_;
+  const pool_list& versions_;
+  std::map<const pb::Descriptor*, std::set<int>> renamed_;
   column_budget budget_;
 };
 
 } // namespace
 
-std::optional<sql::record_description> columns_of(const pb::FileDescriptor& file, const plain_types& plain) {
+std::optional<sql::record_description> columns_of(const pb::FileDescriptor& file, const plain_types& plain,
+                                                  const pool_list& versions) {
   std::set<const pb::Descriptor*> used;
   for (int i = 0; i < file.message_type_count(); ++i)
     add_field_types(*file.message_type(i), *file.message_type(i), used);
-  protobuf_describer describer{plain};
+  protobuf_describer describer{plain, versions};
   std::vector<sql::record_description> alternatives;
   for (int i = 0; i < file.message_type_count(); ++i) {
     const auto& message = *file.message_type(i);
@@ -163,7 +180,7 @@ std::optional<sql::record_description> columns_of(const pb::FileDescriptor& file
     if (plain.of(message) != plain_type::none) return std::nullopt;
     alternatives.push_back(describer.run(message));
   }
-  return alternatives.empty() ? std::nullopt : std::optional{merge_alternatives(alternatives)};
+  return alternatives.empty() ? std::nullopt : std::optional{sql::merge_alternatives(alternatives)};
 }
 
 } // namespace pessoa::registry::protobuf

@@ -6,8 +6,11 @@
 
 namespace pessoa::registry::protobuf {
 
+using pool_list = std::vector<const pb::DescriptorPool*>;
+
 // See describe_columns(). Each record names its own message, so this is true of the file's first message, and of the
 // other top-level ones that are no field's type.
-std::optional<sql::record_description> columns_of(const pb::FileDescriptor& file, const plain_types& plain);
+std::optional<sql::record_description> columns_of(const pb::FileDescriptor& file, const plain_types& plain,
+                                                  const pool_list& versions);
 
 } // namespace pessoa::registry::protobuf

@@ -106,7 +106,13 @@ public:
     return serialized ? to_base64(descriptor_) : to_text(file_);
   }
 
-  [[nodiscard]] std::optional<sql::record_description> columns() const { return columns_of(file_, plain_); }
+  [[nodiscard]] std::optional<sql::record_description>
+  columns(const std::vector<schema_ptr>& versions) const {
+    pool_list pools;
+    for (const auto& each : versions)
+      if (each->format() == format()) pools.push_back(static_cast<const protobuf_schema&>(*each).pool_.get());
+    return columns_of(file_, plain_, pools);
+  }
 
 private:
   result<void> append_encoded(std::string_view json, std::string_view message, std::string& data,
@@ -159,8 +165,9 @@ result<schema_ptr> parse_protobuf(std::string_view text, const std::vector<depen
   }
 }
 
-std::optional<sql::record_description> describe_protobuf_columns(const parsed_schema& schema) {
-  return dynamic_cast<const protobuf::protobuf_schema&>(schema).columns();
+std::optional<sql::record_description> describe_protobuf_columns(const parsed_schema& schema,
+                                                                 const std::vector<schema_ptr>& versions) {
+  return dynamic_cast<const protobuf::protobuf_schema&>(schema).columns(versions);
 }
 
 } // namespace pessoa::registry

@@ -13,6 +13,7 @@
 #include "tools/cli/records/atomic_write.hpp"
 #include "tools/cli/records/delivery_log.hpp"
 #include "tools/cli/records/keyless_spread.hpp"
+#include "tools/cli/records/load_description.hpp"
 #include "tools/cli/records/produce_topic.hpp"
 #include "tools/cli/topic/topic.hpp"
 
@@ -60,10 +61,11 @@ void warn_of_lines(console& term, const produce_options& o, const std::string& n
 // One run: reads, sends, and knows how far it came.
 class produce_run {
 public:
-  produce_run(console& term, const produce_options& o, client::producer producer,
-              const client::topic_info& topic, topic_encoders encoders)
+  produce_run(console& term, const produce_options& o, const client::cluster& cluster,
+              client::producer producer, const client::topic_info& topic, topic_encoders encoders)
       : term_(term), o_(o), producer_(std::move(producer)), partitions_(topic.partitions.size()),
-        spread_(topic), log_(term, o.topic, o.report), encoders_(std::move(encoders)) {}
+        spread_(topic), log_(term, o.topic, o.report), encoders_(std::move(encoders)),
+        description_(term, cluster, topic, o.input.declared) {}
 
   // Sends everything. The error: of the input; failures of records are in log().
   result<void> send_all(const interrupts& signals) {
@@ -108,9 +110,7 @@ private:
       if (!next) return error{next.error().code, name + ": " + next.error().message, next.error().reason};
       if (!*next) return {};
       if (o_.doubts_lines) sniff(name, sniffer, **next);
-      if (input.count() == 1 && o_.format->is(input_format::syntax::csv) && term_.error_is_terminal())
-        term_.say(fmt::format("{} has the columns {}", name,
-                              pessoa::quoted(join(input.column_names(), ", "), 400)));
+      if (input.count() == 1 && o_.format->is(input_format::syntax::csv)) begin_table(name, input);
       if (is_blank_line(**next)) continue;
       if (skipped_ < o_.skip) {
         ++skipped_;
@@ -126,6 +126,13 @@ private:
       }
     }
     return {};
+  }
+
+  void begin_table(const std::string& name, const record_input& input) {
+    if (term_.error_is_terminal())
+      term_.say(
+          fmt::format("{} has the columns {}", name, pessoa::quoted(join(input.column_names(), ", "), 400)));
+    if (!encoders_.values) description_.add_file(input.column_names());
   }
 
   void sniff(const std::string& name, document_sniffer& sniffer, const input_record& line) {
@@ -270,6 +277,7 @@ private:
   keyless_spread spread_;
   delivery_log log_;
   topic_encoders encoders_;
+  load_description description_;
   csv_row_encoder rows_;
   bool warned_of_null_ = false;
   std::vector<client::header_ref> headers_; // of the record at hand
@@ -451,7 +459,7 @@ int produce(console& term, produce_options& o) {
     return ended(open.error(), status_of(open.error().code));
 
   interrupts signals;
-  produce_run run{term, o, *producer, *topic, std::move(schemas->encoders)};
+  produce_run run{term, o, *cluster, *producer, *topic, std::move(schemas->encoders)};
   std::optional<termination_watch> watch;
   watch.emplace(signals, [&producer] { producer->close(std::chrono::milliseconds{0}); });
   auto read = run.send_all(signals);

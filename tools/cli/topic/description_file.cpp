@@ -11,7 +11,7 @@ namespace {
 
 // The members that `topic columns --output json` adds, and values that mean the same as no member.
 bool may_be_dropped(const std::string& name, const json& value) {
-  if (name == "source" || name == "publisher" || name == "type_text") return true;
+  if (name == "source" || name == "publisher" || name == "type_text" || name == "default_text") return true;
   if (name == "default") return false;
   return value.is_null() || (name == "nullable" && value == true)
          || ((name == "open" || name == "padded" || name == "hex") && value == false)

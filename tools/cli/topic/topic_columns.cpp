@@ -26,12 +26,17 @@ struct columns_options {
 client::result<column_report> read_report(console& term, const columns_options& o,
                                           const client::cluster& cluster) {
   PESSOA_TRY(const auto schemas, open_schemas(o.registry, cluster, term));
-  return read_column_report(cluster, o.name, *schemas, [&term](const std::string& text) { term.warn(text); });
+  return read_column_report(cluster, o.name, schemas.get(),
+                            [&term](const std::string& text) { term.warn(text); });
 }
 
 int show_columns(console& term, const columns_options& o, const client::cluster& cluster) {
   const auto report = read_report(term, o, cluster);
   if (!report) return fail(term, report.error());
+  if (const auto& why = report->schema_error) {
+    if (registry::is_outage(*why)) return fail(term, *why);
+    term.warn(describe_schema_error(*report));
+  }
   if (o.as_json)
     term.line(print(columns_as_json(*report)));
   else if (report->empty())

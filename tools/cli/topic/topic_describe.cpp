@@ -1,10 +1,12 @@
 // pessoa topic describe NAME
+#include "schema/internal_topics.hpp"
 #include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/program/json.hpp"
 #include "services/common/program/table.hpp"
 #include "services/common/program/values.hpp"
 #include "services/common/reports/state_json.hpp"
+#include "services/common/schemas/column_report.hpp"
 #include "tools/cli/topic/topic.hpp"
 #include "tools/cli/view_check.hpp"
 
@@ -67,6 +69,26 @@ void print_table(console& term, const client::topic_description& found) {
   term.write(config.text());
 }
 
+// The rest of the output needs neither the right to read, nor a schema store that works.
+column_report read_columns_if_allowed(console& term, const client::cluster& cluster,
+                                      const std::string& topic) {
+  const auto is_denial = [](const client::error& why) { return status_of(why.code) == exit_denied; };
+  const auto store = cluster.topic(schemas_topic);
+  const bool has_store = store && !store->partitions.empty();
+  const bool has_leader = has_store && store->partitions.front().leader >= 0;
+  const auto schemas = has_leader ? registry::make_store_source(cluster) : nullptr;
+  auto report = read_column_report(cluster, topic, schemas.get(),
+                                   [&term](const std::string& text) { term.warn(text); });
+  if (!report) {
+    if (!is_denial(report.error())) term.warn("the columns are not shown: " + report.error().message);
+    return {};
+  }
+  if (has_store && !has_leader)
+    report->schema_error = client::error{ec::leader_not_available, "the schema store has no leader"};
+  if (report->schema_error && !is_denial(*report->schema_error)) term.warn(describe_schema_error(*report));
+  return std::move(*report);
+}
+
 int show_topic(console& term, const describe_options& o, const client::cluster& cluster) {
   auto found = client::admin{cluster}.describe_topic(o.name);
   if (!found) return fail(term, found.error());
@@ -75,10 +97,15 @@ int show_topic(console& term, const describe_options& o, const client::cluster& 
   if (replicas_of(found->topic) == 2)
     term.say("two replicas: while one of the two is down, acknowledged means one disk");
   tell_of_late_syncs(term, found->topic);
-  if (o.as_json)
-    term.line(print(topic_as_json(*found)));
-  else
+  const auto columns = read_columns_if_allowed(term, cluster, o.name);
+  if (o.as_json) {
+    auto out = topic_as_json(*found);
+    if (!columns.empty()) out["description"] = columns_as_json(columns);
+    term.line(print(out));
+  } else {
     print_table(term, *found);
+    if (!columns.empty()) term.write("\n" + columns_as_text(columns));
+  }
   return exit_ok;
 }
 
@@ -91,8 +118,8 @@ int describe(console& term, const describe_options& o) {
 } // namespace
 
 void add_topic_describe(command topic, invocation& inv) {
-  auto app =
-      topic.add_subcommand("describe", "One topic: settings, partitions, where its records begin and end");
+  auto app = topic.add_subcommand(
+      "describe", "One topic: settings, columns, partitions, where its records begin and end");
   auto o = std::make_shared<describe_options>();
   add_topic_name(app, o->name);
   add_output(app, o->as_json);

@@ -1,4 +1,4 @@
-// topics, topics/T, and the deletion of records.
+// topics, topics/T, its columns, and the deletion of records.
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/limits.hpp"
@@ -9,6 +9,7 @@
 #include "services/common/reports/record_counts.hpp"
 #include "services/common/reports/seek_plan.hpp"
 #include "services/common/reports/state_json.hpp"
+#include "services/common/schemas/column_report.hpp"
 #include "tools/console/api/routes.hpp"
 
 namespace pessoa::cli::web {
@@ -134,6 +135,16 @@ reply describe_topic(const call& c) {
   return json_response(out);
 }
 
+reply describe_columns(const call& c) {
+  std::vector<std::string> warnings;
+  const auto warn = [&warnings](const std::string& text) { warnings.push_back(text); };
+  PESSOA_TRY(const auto report,
+             read_column_report(c.caller->cluster, c.name(), c.schema_source().get(), warn));
+  if (report.schema_error && registry::is_outage(*report.schema_error)) return *report.schema_error;
+  if (report.schema_error) warn(describe_schema_error(report));
+  return json_response({{"description", columns_as_json(report)}, {"warnings", warnings}});
+}
+
 reply alter_topic(const call& c) {
   PESSOA_TRY(const auto body, json_body::parse(c.http, {"partitions", "replicas", "config"}));
   PESSOA_TRY(const auto change, parse_topic_change(body, c.name()));
@@ -182,6 +193,7 @@ void add_topic_routes(route_table& routes) {
   routes.push_back({"GET", "topics", list_topics, {"search", "skip", "limit", "internal", "sizes", "stale"}});
   routes.push_back({"POST", "topics", create_topic});
   routes.push_back({"GET", "topics/{topic}", describe_topic, {"count"}});
+  routes.push_back({"GET", "topics/{topic}/columns", describe_columns});
   routes.push_back({"PATCH", "topics/{topic}", alter_topic});
   routes.push_back({"DELETE", "topics/{topic}", delete_topic});
   routes.push_back({"DELETE", "topics/{topic}/records", delete_records, {"before", "partition"}});

@@ -1,5 +1,6 @@
-// One topic: its records, partitions, consumers and settings.
+// One topic: its records, columns, partitions, consumers and settings.
 import {get, path, send} from './api.js';
+import {columnsTab} from './columns.js';
 import {h} from './dom.js';
 import {BY_OFFSETS, bytes, count, pessoa, placeOf, plural, recordCount, sum} from './format.js';
 import {consumersTab} from './groups.js';
@@ -124,11 +125,11 @@ function topicLoader(name, signal) {
 }
 
 export function topicPage(page) {
-  const name = page.names[0], tab = ['partitions', 'consumers', 'settings'].includes(page.names[1]) ? page.names[1] : 'records';
+  const name = page.names[0], tab = ['columns', 'partitions', 'consumers', 'settings'].includes(page.names[1]) ? page.names[1] : 'records';
   const details = {partitions: partitionsTab, settings: settingsTab}[tab];
-  const tabs = () => h('nav.tabs', {'aria-label': 'Parts of the topic'}, ['Records', 'Partitions', 'Consumers', 'Settings'].map(title =>
+  const tabs = () => h('nav.tabs', {'aria-label': 'Parts of the topic'}, ['Records', 'Columns', 'Partitions', 'Consumers', 'Settings'].map(title =>
     h('a', {href: path`#/topics/${name}/${title.toLowerCase()}`, 'aria-current': title.toLowerCase() === tab && 'page'}, title)));
-  const holder = h('div', tab === 'consumers' && consumersTab(name, page.signal));
+  const holder = h('div', tab === 'consumers' && consumersTab(name, page.signal), tab === 'columns' && columnsTab(name, page.signal));
   const loadTopic = topicLoader(name, page.signal);
   let records;
   const summary = live(page.signal, async () => {

@@ -1,0 +1,34 @@
+// Publishes the columns of a CSV load, so that the description stays true of the topic's earlier records.
+#pragma once
+
+#include "pessoa/cluster.hpp"
+#include "services/common/formats/column_types.hpp"
+#include "services/common/program/console.hpp"
+#include "services/sql/columns/description.hpp"
+
+namespace pessoa::cli {
+
+class load_description {
+public:
+  load_description(console& term, client::cluster cluster, const client::topic_info& topic,
+                   std::vector<declared_column> declared)
+      : term_(term), cluster_(std::move(cluster)), topic_(topic), declared_(std::move(declared)) {}
+
+  // Call it before the first record of each file is sent. It blocks, and a failure is only a warning.
+  void add_file(const std::vector<std::string>& names);
+
+private:
+  client::result<void> publish(const sql::record_description& file);
+  // What the topic's description must also be true of. Sets `is_given_up_` if nothing can be said.
+  client::result<std::optional<sql::record_description>> find_earlier(const sql::record_description& file);
+  void warn_of_undeclared(const sql::record_description& file);
+
+  console& term_;
+  client::cluster cluster_;
+  client::topic_info topic_;
+  std::vector<declared_column> declared_;
+  std::optional<sql::record_description> published_; // as last read or written
+  bool is_given_up_ = false;
+};
+
+} // namespace pessoa::cli
