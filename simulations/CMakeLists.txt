@@ -93,6 +93,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/administrator.cpp
     workload/archive_restorer.cpp
     workload/backup_client.cpp
+    workload/column_publishers.cpp
     workload/compacted_topic.cpp
     workload/connect_application.cpp
     workload/disturbed_restore.cpp

@@ -25,6 +25,7 @@
 #include "simulations/run/worker_loss_run.hpp"
 #include "simulations/storage/storage_run.hpp"
 #include "simulations/workload/administrator.hpp"
+#include "simulations/workload/column_publishers.hpp"
 #include "simulations/workload/compacted_topic.hpp"
 #include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/group_churn.hpp"
@@ -140,6 +141,7 @@ const named_list& checkers() {
         {"nothing_overdue", "a request is answered at its deadline at the latest"},
         {"nothing_invented", "every record that is read was sent, to that topic and partition"},
         {administrator::check, administrator::about},
+        {column_publishers::check, column_publishers::about},
         {"one_owner", "a second process on a data directory is refused, and changes nothing"},
         {"starts_stay", "a log's start offset never falls below one that was reported"},
         {"offsets_hold", "an offset holds one record for ever"},

@@ -223,6 +223,11 @@ void clients::work() {
     add_time_searcher("time searcher" + std::to_string(i));
   write_compacted();
   if (what_.administrators > 0) add_administrator();
+  if (what_.column_publishers > 0 && !topics_.empty()) {
+    auto& in = add("column publishers");
+    publishers_ = std::make_unique<column_publishers>(in, topics_.front());
+    in.connect([this] { publishers_->start(); });
+  }
   foreign_ = std::make_unique<foreign_clients>(world_, history_, topics_, "10.0.2.");
   foreign_->add_writers(what_.kafka_writers);
   foreign_->add_short_writers(what_.kafka_short_writers);

@@ -6,6 +6,7 @@
 #include "simulations/run/scenario.hpp"
 #include "simulations/workload/administrator.hpp"
 #include "simulations/workload/backup_client.hpp"
+#include "simulations/workload/column_publishers.hpp"
 #include "simulations/workload/compacted_topic.hpp"
 #include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/foreign_clients.hpp"
@@ -95,6 +96,7 @@ private:
   std::vector<std::unique_ptr<reader>> readers_;
   std::vector<std::unique_ptr<time_searcher>> searchers_;
   std::unique_ptr<administrator> administrator_;
+  std::unique_ptr<column_publishers> publishers_;
   std::unique_ptr<foreign_clients> foreign_;
   std::unique_ptr<group_churn> group_;
   std::vector<std::unique_ptr<compacted_topic>> compacted_;

@@ -298,6 +298,7 @@ const std::vector<client_count>& client_counts() {
       {"operators", &scenario::operators, 1},
       {"resizers", &scenario::resizers, 1},
       {"removers", &scenario::removers, 1},
+      {"column_publishers", &scenario::column_publishers, 1},
       {"administrators", &scenario::administrators, 1},
       {"churning_topics", &scenario::churning_topics, 100},
       {"readers", &scenario::readers, 100},
