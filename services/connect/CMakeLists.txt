@@ -59,7 +59,7 @@ pessoa_library(pessoa_connect_select
     select/select_setting.cpp
     select/select_statement.cpp
     select/topic_selection.cpp
-  LINK pessoa_connect_command pessoa_sql)
+  LINK pessoa_connect_command pessoa_cli_schemas pessoa_sql)
 
 pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connectors/postgres/row_encoder.cpp LINK pessoa_cli_words)
 

@@ -41,6 +41,43 @@ class Select(CaptureWorld):
         self.catch_up(sink)
         self.assertEqual(self.copied(), ["3|18", "4|20"])
 
+    def describe(self, **labels):
+        columns = [{"name": "id", "type": "integer"}, *({"name": name, "type": "enum", "labels": each} for name, each in labels.items())]
+        self.ok("topic", "columns", "shop.t", "--set", "-", stdin=json.dumps({"columns": columns}).encode())
+
+    def test_a_sink_follows_the_description_of_its_topic(self):
+        self.create_table_topic()
+        self.describe(p=["low", "medium", "high"])
+        self.put({"id": 1, "p": "low"}, {"id": 2, "p": "high"})
+        self.check_finds(self.sink(select="id, 0 AS v WHERE p > 'mid'"), "mid. is no label of p")
+        sink = self.sink(select="id, 0 AS v WHERE p >= 'medium'")
+        self.assertIn('the value {"id":2,"v":0}', self.ok("connect", "check", self.config(sink)).out.decode())
+        worker = self.worker(self.config(sink))
+        self.until(lambda: self.copied() == ["2|0"], "the row with high is copied")
+        self.describe(p=["low", "medium", "high", "burning"])
+        self.put({"id": 3, "p": "burning"})
+        self.until(lambda: self.copied() == ["2|0", "3|0"], "the row with the added label is copied")
+
+        self.describe(rank=["low", "medium", "high", "burning"])
+        self.put({"id": 2, "rank": "high"}, {"id": 4, "rank": "high"})
+        self.await_state("copy", "blocked")
+        self.assertRegex(worker.log(), "select reads p, which topic shop.t no longer has.*coalesce")
+        self.assertEqual(self.copied(), ["2|0", "3|0"])
+        worker.process.terminate()
+        worker.process.wait()
+        self.catch_up(self.sink(select="id, 0 AS v WHERE coalesce(rank, p) >= 'medium'"))
+        self.assertEqual(self.copied(), ["2|0", "3|0", "4|0"])
+
+    def test_a_source_filters_by_the_types_of_its_table(self):
+        self.sql("CREATE TYPE priority AS ENUM ('low', 'medium', 'high'); ALTER TABLE t ADD p priority;"
+                 "INSERT INTO t VALUES (1, 0, 'low'), (2, 0, 'high')")
+        self.is_blocked(self.source(select="* WHERE p > 'mid'"), "mid. is no label of p")
+        self.worker(self.config(self.source(select="* WHERE p >= 'medium'")))
+        self.until(lambda: self.ids() == [2], "the row with high is captured")
+        self.sql("ALTER TYPE priority ADD VALUE 'burning'")
+        self.sql("INSERT INTO t VALUES (3, 0, 'burning')")
+        self.until(lambda: self.ids() == [2, 3], "the row with the added label is captured")
+
     def test_a_misspelt_name_blocks_before_anything_is_written(self):
         self.create_table_topic()
         self.put({"id": 1, "amount": 5})

@@ -103,6 +103,31 @@ class SourceColumns(DescribingWorld):
         self.ok("topic", "delete", "shop.t", "--yes")
         self.assertEqual(filled(), ["id", "v", "kept", "late"])
 
+    def test_a_column_that_was_null_between_two_runs_is_nullable(self):
+        self.sql("ALTER TABLE t ALTER v SET NOT NULL")
+        self.catch_up(self.source())
+        self.assertEqual(self.columns(), [ID, {**V, "nullable": False}])
+        self.sql("ALTER TABLE t ALTER v DROP NOT NULL; INSERT INTO t VALUES (1, NULL);")
+        self.sql("UPDATE t SET v = 1; ALTER TABLE t ALTER v SET NOT NULL")
+        for _ in range(2):
+            self.await_free_slot()
+            self.catch_up(self.source())
+            self.assertEqual(self.columns(), [ID, V])
+
+    def test_the_select_of_a_source_compares_by_type_and_describes_each_table(self):
+        def source(condition):
+            self.await_free_slot()
+            return self.source(tables=["t", "u"], select=["* FROM shop.t", f"id, m AS mood FROM shop.u WHERE {condition}"])
+
+        self.sql(MOOD + """CREATE TABLE u (id int PRIMARY KEY, m mood, secret int);
+                           INSERT INTO u VALUES (1, 'sad'), (2, 'so so'), (3, 'glad')""")
+        self.catch_up(source("m >= 'so so'"))
+        self.assertEqual(self.ids("shop.u"), [2, 3])
+        self.assertEqual((self.columns(), self.described()["key"]), ([ID, V], KEY))
+        self.assertEqual(self.columns("shop.u"),
+                         [ID, {"name": "mood", "type": "enum", "type_name": "mood", "labels": ["sad", "so so", "glad"]}])
+        self.is_blocked(source("m >= 'so-so'"), "(?s)so-so.* is no label .*write one of its labels")
+
     def test_settings_that_change_the_records(self):
         def described(**settings):
             self.catch_up(self.source(**settings))
@@ -110,6 +135,8 @@ class SourceColumns(DescribingWorld):
             return found and (found["columns"], found.get("key"))
 
         self.assertEqual(described(select="* WHERE v > 0"), ([ID, V], KEY))
+        self.assertEqual(described(select="id AS n, v > 0 AS has_some"),
+                         ([{**ID, "name": "n"}, {"name": "has_some", "type": "boolean"}], [{"name": "id", "column": "n"}]))
         self.assertEqual(described(select="v AS _value"), None)
         self.assertEqual(described(key="key ->> 'id'"), ([ID, V], None))
         self.assertEqual(described(value="value ->> 'v'"), None)

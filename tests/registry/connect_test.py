@@ -49,6 +49,19 @@ class Sinks(FileWorld):
         self.assertEqual(self.written(), [("a", f'{{"id":{LARGE},"item":"tea"}}'), ("plain", '{"item":"tea"}'), ("a", None)])
         self.assertEqual(self.stored("connect.out.dead"), [(bytes_of(key), bytes_of(value)) for key, value in bad])
 
+    def test_select_has_the_enums_and_defaults_of_the_newest_schema(self):
+        def add(*symbols, **more):
+            return self.add_schema("orders-value", avro_record("Order", id="long", p={"type": "enum", "name": "P", "symbols": symbols}, **more))
+
+        first = add("low", "medium", "high")
+        second = add("low", "medium", "high", currency=("string", "EUR"))
+        self.put_records("orders", (None, binary(first, 1, 0)), (None, binary(first, 2, 2)), (None, binary(second, 3, 2, "USD")))
+        self.worker(self.config(self.sink(select="id WHERE p >= 'medium' AND currency = 'EUR'")))
+        self.until(lambda: self.written() == [(None, '{"id":2}')], "the order with high is written")
+        third = add("low", "medium", "high", "burning", currency=("string", "EUR"))
+        self.put_records("orders", (None, binary(third, 4, 3, "EUR")))
+        self.until(lambda: self.written()[1:] == [(None, '{"id":4}')], "the order with the added symbol is written")
+
     def test_binary_data_with_its_schema_id_in_a_header_is_bad(self):
         headers = [{"key": "__value_schema_id", "value": "\1" + "g" * 16}]
         self.put_records("orders", {"value": '{"item":"tea"}', "headers": headers}, {"value": "\2\6tea", "headers": headers})

@@ -24,13 +24,14 @@ client::result<std::optional<topic_columns>> find_published_columns(const client
 
 } // namespace
 
-client::result<std::optional<topic_columns>> find_topic_columns(const client::cluster& cluster,
-                                                                const std::string& topic,
-                                                                registry::schema_source* schemas,
-                                                                const registry::warning_handler& warn) {
+client::result<std::optional<topic_columns>>
+find_topic_columns(const client::cluster& cluster, const std::string& topic, registry::schema_source* schemas,
+                   const registry::warning_handler& warn, const outage_handler& retries) {
   PESSOA_TRY(auto published, find_published_columns(cluster, topic, warn));
   if (schemas == nullptr) return published;
   auto registered = find_schema_columns(*schemas, topic, published);
+  while (!registered && registry::is_outage(registered.error()) && retries && retries(registered.error()))
+    registered = find_schema_columns(*schemas, topic, published);
   if (registered ? registered->has_value() : registry::is_outage(registered.error())) return registered;
   if (!registered)
     warn(joined("topic ", topic, " is read without the types and defaults of subject ", topic,

@@ -99,6 +99,12 @@ public:
                                                  : unreadable(found.error());
   }
 
+  result<std::shared_ptr<schemas::schema_source>> schemas_of_values() override {
+    if (!of_.decoded.values) return std::shared_ptr<schemas::schema_source>{};
+    PESSOA_CHECK(open());
+    return source_;
+  }
+
   result<int32_t> prepare_output(const std::string& topic) override {
     PESSOA_TRY(const auto* by, encoders_of(topic));
     return by->keys ? by->keys->id() : 0;

@@ -6,8 +6,11 @@
 
 namespace pessoa::connect {
 
-// By topic, in the JSON form of docs/reference/columns.md. Empty text: the topic is to have no description of this source.
-using topic_descriptions = std::map<std::string, std::string>;
+struct source_description {
+  std::string json; // as in docs/reference/columns.md; empty: the topic is to have none of this source
+  bool is_published = true; // false: it is not true of the encoded values, and serves only `select`
+};
+using topic_descriptions = std::map<std::string, source_description>; // by topic
 
 // A second base class of such a source.
 class describing_source {

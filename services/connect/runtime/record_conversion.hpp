@@ -3,6 +3,10 @@
 
 #include "pessoa/connect/connector.hpp"
 
+namespace pessoa::registry {
+class schema_source;
+} // namespace pessoa::registry
+
 namespace pessoa::connect {
 
 struct key_and_value {
@@ -17,6 +21,8 @@ public:
   // -- of a sink ---
   virtual result<key_and_value> decode(const client::received& record) = 0;
   virtual result<notes> check_input(const std::string& topic) = 0;
+  // Null unless it decodes values.
+  virtual result<std::shared_ptr<pessoa::registry::schema_source>> schemas_of_values() = 0;
 
   // -- of a source ---
   // The first success chooses the topic's schemas for good. Returns the id of its keys, or 0 if they stay as they are.

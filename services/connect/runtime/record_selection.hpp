@@ -1,7 +1,10 @@
 // The setting `select` of one connector, as the runtime sees it. Only the program has the SQL behind it.
 #pragma once
 
+#include "services/connect/runtime/describing_source.hpp"
 #include "services/connect/runtime/record_conversion.hpp"
+
+#include <deque>
 
 namespace pessoa::connect {
 
@@ -12,8 +15,12 @@ public:
 
   // Before a sink reads the topic. `deletes`: its destination applies tombstones.
   virtual result<void> open_input(const client::topic_info& topic, bool deletes) = 0;
-  // Before a source's batch is applied. `has_tables`: all its topics hold tables.
-  virtual result<void> open_outputs(const source_batch& batch, bool has_tables) = 0;
+  // Before records that a sink has read are decoded and applied, since the topic's description may have changed.
+  virtual result<void> follow_input(const std::string& topic, const std::deque<client::records>& read) = 0;
+  // Before a source's batch is applied. `has_tables`: all its topics hold tables. `changed` describes the records
+  // before `select`, and afterwards their results.
+  virtual result<void> open_outputs(const source_batch& batch, bool has_tables,
+                                    topic_descriptions& changed) = 0;
 
   // As a record_transform. Requires: the record's topic is open.
   virtual result<std::optional<key_and_value>> apply(const client::received& record) = 0;

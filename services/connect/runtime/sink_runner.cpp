@@ -367,6 +367,7 @@ routine<std::optional<size_t>> sink_runner::compare_batch(session& at, int64_t f
     if (auto* appending = dynamic_cast<appending_sink*>(to.get())) {
       PESSOA_TRY(appends, appending->appends(*partition));
     }
+    if (of->selection) PESSOA_CHECK(of->selection->follow_input(topic, all->slices));
     PESSOA_CHECK(all->transform(*of, appends, SIZE_MAX));
     if (all->ready < all->entries.size()) return count{};
     std::vector<size_t> offered;

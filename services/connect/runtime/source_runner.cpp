@@ -57,8 +57,9 @@ uint64_t transform_batch(const record_transform& transform, source_batch& batch,
   return filtered;
 }
 
-result<uint64_t> select_batch(const definition& of, bool has_tables, source_batch& batch, int64_t now_ms) {
-  PESSOA_CHECK(of.selection->open_outputs(batch, has_tables));
+result<uint64_t> select_batch(const definition& of, bool has_tables, topic_descriptions& changed,
+                              source_batch& batch, int64_t now_ms) {
+  PESSOA_CHECK(of.selection->open_outputs(batch, has_tables, changed));
   std::set<std::string> topics;
   for (const auto& each : batch.records)
     topics.insert(each.topic);
@@ -313,7 +314,8 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
     if (auto* describing = dynamic_cast<describing_source*>(from->get()))
       out.descriptions = describing->take_descriptions();
     if (of->selection) {
-      PESSOA_TRY(out.filtered, select_batch(*of, (*from)->takes_snapshots(), out.batch, now.value()));
+      PESSOA_TRY(out.filtered,
+                 select_batch(*of, (*from)->takes_snapshots(), out.descriptions, out.batch, now.value()));
     } else if (of->transform) {
       out.filtered = transform_batch(of->transform, out.batch, now.value());
     }
@@ -337,7 +339,7 @@ routine<void> source_runner::take(session& at, read_batch& read) {
   for (const auto& wanted : batch.topics)
     if (!at.topics.contains(wanted.name)) PESSOA_AWAIT_CHECK(ensure_topic_for(at, batch, wanted.name));
   for (const auto& each : read.descriptions)
-    PESSOA_AWAIT_CHECK(at.descriptions.publish(each.first, each.second));
+    PESSOA_AWAIT_CHECK(at.descriptions.publish(each.first, each.second.is_published ? each.second.json : ""));
   if (batch.sweep && batch.sweep->does == sweep_step::action::mark)
     at.sweep = std::make_unique<key_sweep>(context_.cluster, batch.sweep->topic);
   for (size_t i = 0; at.sweep && i < batch.records.size(); ++i)

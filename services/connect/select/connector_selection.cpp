@@ -4,7 +4,9 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/utf8.hpp"
 #include "services/common/formats/printable_text.hpp"
+#include "services/common/schemas/topic_columns.hpp"
 #include "services/connect/select/topic_selection.hpp"
+#include "services/sql/planner/read_columns.hpp"
 
 #include <algorithm>
 #include <cstdio>
@@ -25,6 +27,18 @@ std::string shown_part(const std::optional<std::string>& bytes) {
   return start.size() < bytes->size() ? text + "..." : text;
 }
 
+using schema_names = std::set<pessoa::registry::schema_name>;
+
+schema_names find_other_schemas(const std::deque<client::records>& read, const schema_names& met) {
+  schema_names out;
+  pessoa::registry::schema_name name;
+  for (const auto& slice : read)
+    for (const auto& record : slice)
+      if (read_schema_name(pessoa::registry::record_part::of(record, false), name) && !met.contains(name))
+        out.insert(name);
+  return out;
+}
+
 class connector_selection final : public record_selection {
 public:
   connector_selection(selection_rules rules, client::cluster cluster,
@@ -41,9 +55,9 @@ public:
 
   result<void> open_input(const client::topic_info& info, bool deletes) override {
     PESSOA_TRY(auto* topic, open(info.name, info.id, client::is_compacted(info)));
+    PESSOA_CHECK(follow_input(info.name, {}));
     const auto& statement = topic->records.statement();
     topic->deletes_unmatched = deletes && topic->is_table;
-    warn(statement.values->warnings);
     if (!statement.filters || statement.read_as == reading::changes || topic->deletes_unmatched) return {};
     const auto quoted_name = '"' + info.name + '"';
     if (topic->is_table)
@@ -57,7 +71,30 @@ public:
     return {};
   }
 
-  result<void> open_outputs(const source_batch& batch, bool has_tables) override {
+  // A writer publishes a description, or registers a schema, before the records that need it.
+  result<void> follow_input(const std::string& name, const std::deque<client::records>& read) override {
+    auto& topic = topics_.at(name);
+    PESSOA_TRY(const auto info, cluster_.topic(name));
+    std::shared_ptr<pessoa::registry::schema_source> schemas;
+    if (conversion_) {
+      PESSOA_TRY(schemas, conversion_->schemas_of_values());
+    }
+    auto unmet = schemas ? find_other_schemas(read, topic.met_schemas) : schema_names{};
+    if (topic.columns_digest == info.columns_digest && unmet.empty()) return {};
+    auto found = cli::find_topic_columns(cluster_, name, schemas.get(),
+                                         [this](const std::string& text) { warn({text}); });
+    if (!found)
+      return unavailable(
+          joined("the description of topic ", name, " cannot be read: ", found.error().message));
+    PESSOA_CHECK(
+        take_description(name, *found ? std::optional{std::move((*found)->description)} : std::nullopt));
+    topic.columns_digest = info.columns_digest;
+    topic.met_schemas.merge(unmet);
+    return {};
+  }
+
+  result<void> open_outputs(const source_batch& batch, bool has_tables,
+                            topic_descriptions& changed) override {
     for (const auto& wanted : batch.topics) {
       if (topics_.contains(wanted.name)) continue;
       client::topic_info created{wanted.name};
@@ -66,6 +103,13 @@ public:
     }
     for (const auto& each : batch.records)
       if (!topics_.contains(each.topic)) PESSOA_CHECK(open_output({each.topic}, has_tables));
+    for (auto& [name, described] : changed) {
+      if (!topics_.contains(name)) PESSOA_CHECK(open_output({name}, has_tables));
+      PESSOA_TRY(auto rows, sql::decode_description(described.json));
+      PESSOA_CHECK(take_description(name, std::move(rows)));
+      const auto results = describe_selected(topics_.at(name).records.statement());
+      described.json = results ? sql::encode_description(*results) : "";
+    }
     return {};
   }
 
@@ -83,6 +127,7 @@ public:
 
   result<void> preview_input(const client::topic_info& info, notes& shown) override {
     PESSOA_TRY(auto* topic, open(info.name, info.id, client::is_compacted(info)));
+    PESSOA_CHECK(follow_input(info.name, {}));
     preview tried;
     std::optional<client::scan> scan;
     PESSOA_CHECK(read_while(
@@ -108,6 +153,10 @@ private:
     std::string id; // empty for a source, whose records are not in the topic yet
     bool is_table = false, deletes_unmatched = false;
     std::optional<client::scan> ahead; // kept while a name is missing, so that a retry reads only new records
+    std::set<std::string> read_columns; // see sql::read_columns::to_record
+    // -- of a sink, when it last looked for the description ---
+    std::optional<uint64_t> columns_digest;
+    schema_names met_schemas;
   };
 
   struct preview {
@@ -154,6 +203,43 @@ private:
                        + name + " would stay under its former key",
                    "compute it from _key alone, as in _key.id AS _key; for another key, write a continuous "
                    "query with GROUP BY; a sink that only appends can read FROM changes(topic)");
+  }
+
+  // A failure leaves the former description, so that each retry fails likewise.
+  result<void> take_description(const std::string& name, std::optional<sql::record_description> now) {
+    auto& topic = topics_.at(name);
+    const auto& before = topic.records.statement().values->sources.front().description;
+    if (before ? now == *before : !now) {
+      warn(topic.records.statement().values->warnings);
+      return {};
+    }
+    auto statement =
+        compile_select(rules_.texts.at(rules_.texts.contains("") ? "" : name), rules_.zone, name,
+                       now ? std::make_shared<const sql::record_description>(std::move(*now)) : nullptr);
+    if (!statement)
+      return blocked(joined("select does not fit the description of topic ", name, ", at its ",
+                            statement.error().message),
+                     statement.error().hint + "; then restart the worker");
+    std::set<std::string> read;
+    for (const auto& plan : {statement->values, statement->key}) {
+      if (!plan) continue;
+      auto columns = sql::compare_read_columns(*plan, topic.read_columns);
+      if (!columns.lost.empty()) {
+        const auto& lost = *columns.lost.begin()->second.begin();
+        return blocked(joined("select reads ", lost, ", which topic ", name, " no longer has"),
+                       joined("if it was renamed, write coalesce(NEW_NAME, ", lost,
+                              "); if it was dropped, take it out; then restart the worker"));
+      }
+      if (!columns.uncertain_topics.empty())
+        warn({joined("topic ", name,
+                     " no longer describes all columns that select reads, so it guesses their types")});
+      read.merge(columns.to_record);
+    }
+    warn(statement->values->warnings);
+    topic.read_columns = std::move(read);
+    topic.ahead.reset();
+    topic.records.replace(std::move(*statement));
+    return {};
   }
 
   // `created`: as the source would create the topic, if it is missing.

@@ -72,7 +72,8 @@ bool is_no_position(origin from) { return from != origin::partition && from != o
 } // namespace
 
 client::result<select_statement> compile_select(const std::string& text, const sql::time_zone& zone,
-                                                const std::string& topic) {
+                                                const std::string& topic,
+                                                std::shared_ptr<const sql::record_description> description) {
   PESSOA_TRY(auto parsed, sql::parse_selection(text));
   for (const auto& why : {find_clause_for_queries(parsed), find_misplaced_part(parsed)})
     if (why) return sql::explain(*why, parsed);
@@ -87,7 +88,8 @@ client::result<select_statement> compile_select(const std::string& text, const s
   parsed.sources.front().read_as = sql::source_syntax::reading::latest;
   parsed.target.emplace();
   out.filters = parsed.where.has_value();
-  const sql::plan_options options{.zone = zone};
+  sql::plan_options options{.zone = zone};
+  if (description) options.descriptions[parsed.sources.front().topic] = std::move(description);
 
   if (const auto key = std::ranges::find(parsed.select, "_key", &sql::select_item::alias);
       key != parsed.select.end()) {
@@ -111,6 +113,19 @@ client::result<select_statement> compile_select(const std::string& text, const s
     return sql::explain(*why, parsed);
   out.reads_position =
       !reads_only(*out.values, is_no_position) || (out.key && !reads_only(*out.key, is_no_position));
+  return out;
+}
+
+std::optional<sql::record_description> describe_selected(const select_statement& of) {
+  if (of.form == select_statement::value_form::text) return std::nullopt;
+  const bool is_unchanged = of.form == select_statement::value_form::unchanged;
+  auto out = is_unchanged ? *of.values->sources.front().description : of.values->results;
+  if (of.key) out.key.reset();
+  // The records that an earlier statement has written may lack a column.
+  for (auto& column : out.columns)
+    if (!is_unchanged
+        && (!out.key || std::ranges::count(*out.key, column.name, &sql::key_member::column) == 0))
+      column.is_nullable = true;
   return out;
 }
 

@@ -29,7 +29,11 @@ inline constexpr const char* remedy_for_clash =
     "list the fields instead of *, or give the result another name";
 
 // Messages name `topic` if the text has no FROM. Error: invalid_argument, with the position and a form that works.
-client::result<select_statement> compile_select(const std::string& text, const sql::time_zone& zone,
-                                                const std::string& topic);
+client::result<select_statement>
+compile_select(const std::string& text, const sql::time_zone& zone, const std::string& topic,
+               std::shared_ptr<const sql::record_description> description = {});
+
+// Of the records that the statement gives. None if they are no objects. Requires: it was compiled with a description.
+std::optional<sql::record_description> describe_selected(const select_statement& of);
 
 } // namespace pessoa::connect

@@ -33,7 +33,11 @@ bool begins_with_schema_id(const client::received& record) {
 
 } // namespace
 
-topic_selection::topic_selection(select_statement statement) : statement_(std::move(statement)) {
+topic_selection::topic_selection(select_statement statement) { replace(std::move(statement)); }
+
+void topic_selection::replace(select_statement statement) {
+  readers_.clear();
+  statement_ = std::move(statement);
   readers_.emplace_back(*statement_.values);
   if (statement_.key) readers_.emplace_back(*statement_.key);
 }

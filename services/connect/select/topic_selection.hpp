@@ -12,6 +12,8 @@ namespace pessoa::connect {
 class topic_selection {
 public:
   explicit topic_selection(select_statement statement);
+  // The same statement under another description. It forgets the names that it has met.
+  void replace(select_statement statement);
 
   // With `deletes_unmatched`, a record that fails WHERE becomes a tombstone. Error: invalid_record.
   result<std::optional<key_and_value>> apply(const client::received& record, bool deletes_unmatched);

@@ -79,9 +79,8 @@ capture_settings::capture_settings(settings& given)
       on_truncate(read_truncate_policy(given)) {
   const auto encoded = read_encoded_parts(given);
   forms = {encoded.keys, encoded.values};
-  const auto selected = read_select_effects(given);
-  keeps_keys = !encoded.keys && !given.has("key") && !selected.changes_keys;
-  keeps_values = !encoded.values && !given.has("value") && !selected.changes_values;
+  keeps_keys = !encoded.keys && !given.has("key");
+  keeps_values = !given.has("value");
 }
 
 result<capture_inspection> inspect_capture(const capture_settings& of,

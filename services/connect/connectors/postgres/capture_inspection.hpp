@@ -16,7 +16,7 @@ struct capture_settings {
   capture_scope scope;
   truncate_policy on_truncate;
   schema_forms forms;
-  // No SQLite expression and no schema changes that part of the records.
+  // No SQLite expression changes that part of the records, and no schema the keys.
   bool keeps_keys = true, keeps_values = true;
 };
 

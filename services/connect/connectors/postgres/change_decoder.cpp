@@ -76,6 +76,11 @@ bool has_unknown_label(const captured_table& table, const std::string& column, c
          && !labels->second.contains(given.text);
 }
 
+// The catalogue does not show that a column has been without NOT NULL for a time.
+void note_null(captured_table& table, const std::string& column) {
+  if (table.never_null.erase(column) > 0) table.is_unsaved = table.is_undescribed = true;
+}
+
 } // namespace
 
 source_record change_record(const captured_table& table, const char* operation, const std::string& lsn,
@@ -177,6 +182,8 @@ void change_decoder::describe(const pgoutput::relation& relation) {
     const auto base = base_types_.find(column.type);
     if (table->enum_labels.contains(std::string{column.name}))
       known.enum_cells.push_back(known.encoder.columns());
+    if (table->never_null.contains(std::string{column.name}))
+      known.filled_cells.push_back(known.encoder.columns());
     if (is_generated(table->shape, column.name))
       known.encoder.skip_column(column.name);
     else
@@ -199,7 +206,7 @@ result<void> change_decoder::add_change(pgoutput::change& change) {
   const auto found = relations_.find(change.relation);
   if (found == relations_.end())
     return unavailable("PostgreSQL has sent a change of a table that it has not described");
-  const auto& [table, encoder, has_key, enum_cells] = found->second;
+  const auto& [table, encoder, has_key, enum_cells, filled_cells] = found->second;
   if (table == nullptr) return {};
   if ((change.before && change.before->size() != encoder.columns())
       || (change.after && change.after->size() != encoder.columns()))
@@ -220,6 +227,9 @@ result<void> change_decoder::add_change(pgoutput::change& change) {
   for (const auto index : enum_cells)
     if (change.after && has_unknown_label(*table, encoder.column_name(index), (*change.after)[index]))
       table->unknown_label_at = open_.value_or(pgoutput::begin{}).commit;
+  for (const auto index : filled_cells)
+    if (change.after && (*change.after)[index].is != cell_kind::text)
+      note_null(*table, encoder.column_name(index));
   auto key = change.after ? encoder.key(*change.after) : std::string{};
   if (auto old_key = change.before ? encoder.key(*change.before) : key; old_key != key)
     add(change_record(*table, "delete", lsn_text_, std::move(old_key), encoder, nullptr));

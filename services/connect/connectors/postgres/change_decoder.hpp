@@ -43,7 +43,7 @@ private:
     captured_table* table = nullptr; // null: it is published, but not ours
     row_encoder encoder;
     bool has_key = true;
-    std::vector<size_t> enum_cells;
+    std::vector<size_t> enum_cells, filled_cells; // the latter are described as never NULL
   };
 
   result<void> take_keepalive(const pgoutput::keepalive& alive);

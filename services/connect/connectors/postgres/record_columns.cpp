@@ -99,6 +99,7 @@ sql::record_description describe_records(const captured_table& table, bool with_
   sql::record_description out;
   for (const auto& column : table.columns) {
     auto type = record_type_of(column);
+    type.is_hex = type.is_hex && !table.forms.values;
     const bool is_filled =
         table.never_null.contains(column.name) || std::ranges::count(table.shape.key, column.name) > 0;
     // NOT NULL allows JSON's null.
