@@ -3,6 +3,7 @@ import json
 import re
 import shlex
 import unittest
+from pathlib import Path
 
 from capture_world import CaptureWorld
 from tier import long_test
@@ -39,7 +40,7 @@ class ResultWorld(CaptureWorld):
 
     def follow_advice(self, message):
         """Returns the statements."""
-        statements = re.search(r"run: (.*)", message)[1]
+        statements = re.search(r"run: ([A-Z].*)", message)[1]
         self.sql(statements)
         if reset := re.search(r"pessoa (connect reset \S+ \w+ --yes)", message):
             self.ok(*shlex.split(reset[1]))
@@ -125,13 +126,19 @@ class Keys(ResultWorld):
         for topic in ("r", "other"):
             self.describe([LAND, TOTAL], [], topic)
             self.put(*(({}, {"land": topic, "total": total}) for total in (1, 2)), topic=topic)
-        self.catch_up(self.sink(topics=["r", "other"]))
+        said = self.catch_up(self.sink(topics=["r", "other"]))
         self.assertEqual(self.table(), ["other|2", "r|2"])
+        self.assertIn("put {topic} into table", said)
+        self.assertNotIn("TRUNCATE", said)
+        self.check_finds(self.sink(topics=["r", "other"], table="both", create=True), "would meet in .*both")
+        self.ok("connect", "reset", self.config(self.sink()), "copy", "--yes")
+        self.assertNotIn("warning", self.catch_up(self.sink(topics=["r", "other"], table="own_{topic}", create=True)))
+        self.assertEqual(self.sql("TABLE own_r; TABLE own_other"), ["r|2", "other|2"])
 
     @long_test
     def test_a_user_who_may_only_insert_goes_on_and_is_told_the_right_to_update(self):
-        self.sql("CREATE USER appender PASSWORD 'secret'; CREATE TABLE r (id int UNIQUE); GRANT INSERT ON r TO appender; "
-                 "GRANT CREATE ON SCHEMA public TO appender")
+        self.sql("CREATE USER appender PASSWORD 'secret'; CREATE TABLE r (id int UNIQUE NULLS NOT DISTINCT); "
+                 "GRANT INSERT ON r TO appender; GRANT CREATE ON SCHEMA public TO appender")
         self.env["SECRET"] = "secret"
         sink = self.sink(url=self.server.url(self.database, "appender"), password={"env": "SECRET"})
         self.describe([ID], BY_ID)
@@ -148,6 +155,55 @@ class Keys(ResultWorld):
                  ({"total": 7.5}, {"total": "7.50"}), ({"total": 7.5}, None))
         self.catch_up(self.sink(create=True))
         self.assertEqual(self.table("total"), ["2.50"])
+
+
+class WithoutCreate(ResultWorld):
+    """A description does not change what a sink of an earlier release writes."""
+
+    def test_a_plain_unique_index_does_not_end_appending(self):
+        self.sql("CREATE TABLE r (id int UNIQUE, total numeric)")
+        self.describe([ID, TOTAL], BY_ID)
+        self.put(*(({"id": each}, {"id": each, "total": total}) for each, total in ((1, 1), (2, 1), (1, 2))), ({"id": 2}, None))
+        said = self.catch_up(self.sink(on_bad_record="skip"))
+        self.assertEqual(self.table(), ["1|1", "2|1"])
+        self.follow_advice(said)
+        self.assertNotIn("warning", self.catch_up(self.sink()))
+        self.assertEqual(self.table(), ["1|2"])
+
+    @long_test
+    def test_the_primary_key_goes_before_an_index_with_the_described_key(self):
+        self.sql("CREATE TABLE r (id int UNIQUE, land text PRIMARY KEY)")
+        self.describe([ID, LAND], BY_ID, policy="delete")
+        self.put(*((None, {"id": each, "land": "PT"}) for each in (1, 2)))
+        self.assertIn('has the primary key ("land")', self.catch_up(self.sink()))
+        self.assertEqual(self.table(), ["2|PT"])
+
+    @long_test
+    def test_a_history_is_appended_and_told_how_to_end_the_warning(self):
+        self.sql("CREATE TABLE r (id int, total numeric)")
+        self.describe([ID, TOTAL], BY_ID)
+        self.put(*(({"id": 1}, {"id": 1, "total": total}) for total in (1, 2)))
+        select = re.search(r'keep every version, only set select = "(.*?)"', self.catch_up(self.sink()))[1]
+        self.put(({"id": 1}, {"id": 1, "total": 3}), ({"id": 1}, None))
+        self.assertNotIn("warning", self.catch_up(self.sink(select=select)))
+        self.assertEqual(self.table(), ["1|1", "1|2", "1|3"])
+
+    @long_test
+    def test_the_right_to_read_the_topic_is_enough(self):
+        self.start(self.path("secured"), "--secret-file", self.path("secret"))
+        self.env["PESSOA_SECRET_FILE"] = self.path("secret")
+        self.sql("CREATE TABLE r (order_id int PRIMARY KEY)")
+        self.describe([{**ID, "name": "order_id"}], [{"name": "id", "column": "order_id"}])
+        self.put(*(({"id": each}, {"order_id": each}) for each in (1, 2)), ({"id": 1}, None))
+        Path(self.path("login")).write_bytes(self.ok("user", "create", "copier").out)
+        self.ok("acl", "add", "copier", "read", "--topic", "r")
+        for resource in ("topic", "group", "transactional-id"):
+            self.ok("acl", "add", "copier", "all", f"--{resource}", "connect.copy*")
+        self.env.update(PESSOA_SECRET_FILE="", PESSOA_CLIENT_SETTINGS=self.path("login"))
+        self.fails(5, "lacks the right", "produce", "r", stdin=b"{}")
+        self.ok("connect", "check", self.config(self.sink()))
+        self.assertNotIn("warning", self.catch_up(self.sink()))
+        self.assertEqual(self.table(), ["2"])
 
 
 class Creation(ResultWorld):
@@ -213,6 +269,60 @@ class Creation(ResultWorld):
         self.catch_up(self.sink(create=True))
         self.assertEqual(self.table(), ["1|5|", "2||6"])
 
+    def test_a_type_that_becomes_known_replaces_json(self):
+        unknown = [{"name": each, "type": "json"} for each in ("land", "total")]
+        self.describe(unknown, BY_LAND)
+        self.catch_up(self.sink(create=True))
+        self.describe([LAND, unknown[1]], BY_LAND)
+        self.put(({"land": "PT"}, {"land": "PT", "total": "1.50"}))
+        self.catch_up(self.sink(create=True))
+        self.assertEqual(self.table(), ['PT|"1.50"'])
+        self.describe([LAND, TOTAL], BY_LAND)
+        self.follow_advice(self.catch_up(self.sink(create=True)))
+        self.assertNotIn("warning", self.catch_up(self.sink(create=True)))
+        self.assertEqual((self.sql(TYPES), self.table()), (["land text", "total numeric"], ["PT|1.50"]))
+
+    @long_test
+    def test_a_key_that_becomes_text_is_written_again(self):
+        key, noon = [{"name": "at", "column": "at"}], {"at": "2026-01-05T12:00:00Z"}
+        self.describe([{"name": "at", "type": "timestamp"}, TOTAL], key)
+        self.put((noon, {**noon, "total": 1}))
+        self.catch_up(self.sink(create=True))
+        self.describe([{"name": "at", "type": "text"}, TOTAL], key)
+        self.put((noon, {**noon, "total": 2}))
+        self.follow_advice(self.check_finds(self.sink(create=True), "does not fit topic r any more").err.decode())
+        self.catch_up(self.sink(create=True))
+        self.assertEqual(self.table(), ["2026-01-05T12:00:00Z|2"])
+
+    @long_test
+    def test_a_view_that_prevents_a_wider_type_is_named(self):
+        self.sql("CREATE TABLE r (id int PRIMARY KEY); CREATE VIEW report AS TABLE r")
+        self.describe([ID], BY_ID)
+        self.put(({"id": 2**40}, {"id": 2**40}))
+        self.check_finds(self.sink(create=True), r"(?s)while a view or a rule uses it: report.*drop that view")
+        self.sql("DROP VIEW report")
+        self.catch_up(self.sink(create=True))
+        self.assertEqual(self.table(), [str(2**40)])
+
+    @long_test
+    def test_a_field_with_the_name_of_a_system_column_is_a_bad_record(self):
+        self.describe([ID], BY_ID)
+        self.put(({"id": 1}, {"id": 1, "xmax": 5}), ({"id": 2}, {"id": 2}))
+        self.catch_up(self.sink(create=True, on_bad_record="skip"))
+        self.assertEqual(self.table(), ["2"])
+
+    @long_test
+    def test_a_running_sink_waits_while_the_description_is_removed(self):
+        self.describe([ID], BY_ID)
+        self.put(({"id": 1}, {"id": 1}))
+        self.worker(self.config(self.sink(create=True)))
+        self.await_table(["1"])
+        self.ok("topic", "columns", "r", "--remove")
+        self.put(({"id": 2}, {"id": 2}), ({"id": 1}, None))
+        self.until(lambda: "has no description" in str(self.tasks("copy")), "the status has the reason")
+        self.describe([ID], BY_ID)
+        self.await_table(["2"])
+
     @long_test
     def test_another_description_loses_no_stored_value(self):
         self.describe([ID, TOTAL, {"name": "day", "type": "date"}], BY_ID)
@@ -228,8 +338,9 @@ class Creation(ResultWorld):
         self.assertRegex(self.run_command("connect", "check", self.config(self.sink(create=True))).out.decode(), "topic r does not exist")
         self.ok("topic", "create", "r", "-c", "cleanup.policy=compact")
         self.check_finds(self.sink(create=True), "topic r has no description")
-        self.describe([{**ID, "name": "x" * 64}], [])
-        self.check_finds(self.sink(create=True), "no column of PostgreSQL can have the name")
+        for name in ("x" * 64, "xmax"):
+            self.describe([{**ID, "name": name}], [])
+            self.check_finds(self.sink(create=True), "no column of PostgreSQL can have the name")
         self.describe([ID, TOTAL], None)
         self.put(*(({"id": 1}, {"id": 1, "total": total}) for total in (1, 2)))
         self.follow_advice(self.check_finds(self.sink(create=True), "its description names no key").err.decode())
@@ -270,7 +381,7 @@ class Creation(ResultWorld):
 
         def write(number, **more):
             line = json.dumps({"id": number}) + "\t" + json.dumps({"order_id": number, **more})
-            self.ok("produce", "r", "--encode", "--key-separator", "\t", stdin=line.encode())
+            self.ok("produce", "r", "--encode", "-f", "%k\t%v\n", stdin=f"{line}\n".encode())
 
         self.describe([{**ID, "name": "order_id"}], [{"name": "id", "column": "order_id"}])
         register()
@@ -293,6 +404,7 @@ class Queries(ResultWorld):
 
     def start_orders(self):
         self.sql("CREATE TABLE orders (id int PRIMARY KEY, land text, amount numeric, at timestamptz); "
+                 "ALTER TABLE orders REPLICA IDENTITY FULL; "
                  "INSERT INTO orders VALUES (1, 'PT', 10, '2026-01-05 10:00Z'), (2, NULL, 20.5, '2026-01-05 11:00Z'), "
                  "(3, 'se', 30, '2026-01-05 12:00Z')")
         self.catch_up(self.source(tables=["orders"]))
@@ -301,6 +413,17 @@ class Queries(ResultWorld):
         wanted = sorted(self.sql(select))
         self.until(lambda: self.sql(f"SELECT to_regclass('{table}')") == [table]
                    and sorted(self.sql(f"SELECT {columns} FROM {table}")) == wanted, f"{table} has {wanted}")
+
+    def follow_status(self, words):
+        """Runs the statements of the remedy that has these words."""
+        told = []
+
+        def is_told():
+            told.extend(text for task in self.tasks("copy") for text in map(str, task.values()) if words in text)
+            return told
+
+        self.until(is_told, "the sink blocks")
+        self.sql(re.search(r"TRUNCATE [^']*", told[0])[0])
 
     def test_ordinary_results_fit_the_tables_that_the_sink_creates(self):
         same = {"renamed": "SELECT id AS order_id, amount FROM {}", "total": "SELECT sum(amount) AS total FROM {}",
@@ -331,11 +454,47 @@ class Queries(ResultWorld):
                 self.ok("topic", "delete", "r", "--yes")
             query = self.start_query("r", select.format("shop.orders"))
             if key != "land":
-                remedy = "DROP CONSTRAINT" if key == "id" else "TRUNCATE"
-                self.until(lambda wanted=remedy: wanted in str(self.tasks("copy")), "the sink blocks")
-                told = next(task["remedy"] for task in self.tasks("copy") if remedy in str(task))
-                self.sql(re.search(r"TRUNCATE [^']*", told)[0])
+                self.follow_status("DROP CONSTRAINT" if key == "id" else "TRUNCATE")
             self.await_equal("r", key.split()[-1] + ", total", select.format("orders"))
+
+    @long_test
+    def test_a_changed_where_reaches_the_rows_that_the_table_has(self):
+        self.start_orders()
+        self.worker(self.config(self.sink(create=True)))
+        for land in ("PT", "se"):
+            select = f"SELECT id AS order_id, land FROM {{}} WHERE land = '{land}'"
+            query = self.start_query("r", select.format("shop.orders"))
+            self.await_equal("r", "*", select.format("orders"))
+            query.stop()
+
+    @long_test
+    def test_an_added_aggregate_leaves_no_group_that_has_vanished_meanwhile(self):
+        self.start_orders()
+        self.worker(self.config(self.sink(create=True)))
+        select = "SELECT land, count(*) AS n FROM {} GROUP BY land"
+        query = self.start_query("r", select.format("shop.orders"))
+        self.await_equal("r", "*", select.format("orders"))
+        query.stop()
+        self.ok("streams", "reset", "sql-r", "--yes")
+        self.assertIn(b"copy", self.ok("topic", "delete", "r", "--yes").err)
+        self.sql("DELETE FROM orders WHERE land = 'PT'")
+        self.await_free_slot()
+        self.catch_up(self.source(tables=["orders"]))
+        select = select.replace(" FROM", ", sum(amount) AS total FROM")
+        self.start_query("r", select.format("shop.orders"))
+        self.follow_status("TRUNCATE")
+        self.await_equal("r", "*", select.format("orders"))
+
+    @long_test
+    def test_a_query_that_starts_before_its_source_gets_typed_columns(self):
+        self.ok("topic", "create", "shop.orders", "-c", "cleanup.policy=compact")
+        select = "SELECT land, max(amount) AS largest FROM {} GROUP BY land"
+        self.start_query("r", select.format("shop.orders"))
+        self.worker(self.config(self.sink(create=True)))
+        self.await_table([])
+        self.start_orders()
+        self.await_equal("r", "*", select.format("orders"))
+        self.assertEqual(self.sql(TYPES), ["land text", "largest numeric"])
 
 
 if __name__ == "__main__":

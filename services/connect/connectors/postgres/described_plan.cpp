@@ -25,11 +25,29 @@ std::vector<std::string> names_in(const target_table& table, const std::vector<s
   return out;
 }
 
+// A primary key that the database fills, as with a serial column, does no harm beside the topic's key.
+bool is_surrogate(const target_table& table, const unique_key& key, const row_layout& layout) {
+  return key.is_primary && std::ranges::all_of(key.columns, [&](size_t field) {
+           return table.columns[field].has_default && layout.find(table.columns[field].name) == nullptr;
+         });
+}
+
+// Without `create`, the manual promises upserts by the primary key, and appending without one. So another key counts only
+// where replace_key() advises it.
+bool may_follow(const target_table& table, const unique_key& key, const row_layout& layout,
+                const table_rules& rules) {
+  if (rules.creates || key.is_primary) return true;
+  const auto& first = table.unique_keys.front();
+  return first.is_primary ? is_surrogate(table, first, layout) : key.has_one_null || key.columns.empty();
+}
+
 // Null if the table has no key with exactly the described columns. One that takes NULL is preferred.
-const unique_key* find_described_key(const target_table& table, const row_layout& layout) {
+const unique_key* find_described_key(const target_table& table, const row_layout& layout,
+                                     const table_rules& rules) {
   const unique_key* found = nullptr;
   for (const auto& each : table.unique_keys)
     if (std::ranges::is_permutation(names_in(table, each.columns), layout.key_columns())
+        && may_follow(table, each, layout, rules)
         && (found == nullptr || (each.has_one_null && !found->has_one_null)))
       found = &each;
   return found;
@@ -65,6 +83,15 @@ public:
   }
 
 private:
+  void empty_table_first() {
+    auto& statements = misfits_.report.statements;
+    if (const auto truncate = "TRUNCATE " + table_.name; std::ranges::count(statements, truncate) == 0)
+      statements.insert(statements.begin(), truncate);
+  }
+  [[nodiscard]] std::string refill_after_statements() const {
+    return "the statements empty the table, so " + topic_.refill;
+  }
+
   // -- columns ---
 
   // Only a sink with `create` can keep the labels of an enum up to date.
@@ -93,20 +120,60 @@ private:
     return layout_.key && std::ranges::count(*layout_.key, column, &sql::key_member::column) > 0;
   }
 
+  void change_type(const target_table::column& found, const std::string& type) {
+    if (!found.views.empty())
+      plan_.report.problems.push_back(view_prevents_type(table_, found, type));
+    else
+      plan_.changes.push_back({retype(found.name, type)});
+  }
+
+  // PostgreSQL spells a time, for one, otherwise than a record does, so no record would find its converted row.
+  void refuse_respelt_key(const target_table::column& found, const std::string& type) {
+    misfits_.report.problems.push_back(
+        blocked(joined("the key's column ", quote_identifier(found.name), " of ", table_.name, " has type ",
+                       found.type, ", which does not fit topic ", topic_.name, " any more"),
+                refill_after_statements()));
+    empty_table_first();
+    misfits_.report.statements.push_back(retype(found.name, type));
+  }
+
+  // A query that starts before the source of its input knows no types at first. A conversion of stored values can fail or
+  // round, so it is left to a person.
+  void give_known_type(const target_table::column& found, const row_layout::column& wanted) {
+    if (!found.is_own || wanted.type.starts_with("json") || !wanted.has_known_type) return;
+    const auto name = quote_identifier(found.name);
+    const auto conversion = [&](const std::string& type) {
+      return joined(alter_, " ALTER COLUMN ", name, " TYPE ", type, " USING (", name, " #>> '{}')::", type);
+    };
+    if (topic_.has_empty_table && found.views.empty()) {
+      const auto type = plan_type(wanted, plan_.changes);
+      plan_.changes.push_back({conversion(type)});
+    } else if (!wanted.type.ends_with("[]") && wanted.type != "bytea") {
+      plan_.warnings.push_back(joined("column ", name, " of ", table_.name,
+                                      " holds JSON, because it was created before topic ", topic_.name,
+                                      " had a type for it; to convert it, run: ", conversion(wanted.type)));
+    }
+  }
+
   // Any writer of the topic can change the description, so no change may lose a stored value.
   void widen_column(const target_table::column& found, const row_layout::column& wanted) {
     const auto* own = enum_of(topic_.enums, found);
     if (own != nullptr && !wanted.labels.empty()) {
       const auto type = plan_enum(table_, wanted, own, topic_.enums, plan_.changes);
       if (type != own->name)
-        plan_.changes.push_back({retype(found.name, type)});
+        change_type(found, type);
       else
         add_stray_labels(*own, wanted);
     } else if (own != nullptr) {
-      plan_.changes.push_back({retype(found.name, "text")});
+      change_type(found, "text");
+    } else if (found.type == "json" || found.type == "jsonb") {
+      give_known_type(found, wanted);
     } else if (const auto type = common_type(found.type, wanted.type);
                type != found.type && (wanted.has_known_type || found.is_own) && !found.is_generated) {
-      plan_.changes.push_back({retype(found.name, type)});
+      if (type.starts_with("text") && is_in_key(found.name) && !topic_.refill.empty())
+        refuse_respelt_key(found, type);
+      else
+        change_type(found, type);
     }
   }
 
@@ -165,19 +232,12 @@ private:
     return joined("CREATE UNIQUE INDEX ON ", table_.name, " ((true))");
   }
 
-  // A primary key that the database fills, as with a serial column, does no harm beside the topic's key.
-  [[nodiscard]] bool is_surrogate(const unique_key& key) const {
-    return key.is_primary && std::ranges::all_of(key.columns, [this](size_t field) {
-             return table_.columns[field].has_default && layout_.find(table_.columns[field].name) == nullptr;
-           });
-  }
-
   // Drops the keys of the kinds that a sink creates, and adds the described one.
   void replace_key() {
     auto& statements = misfits_.report.statements;
     bool has_primary_key = false;
     for (const auto& key : table_.unique_keys)
-      if (is_surrogate(key))
+      if (is_surrogate(table_, key, layout_))
         has_primary_key = true;
       else if (key.is_primary || key.has_one_null || key.columns.empty())
         statements.push_back(key.is_constraint ? joined(alter_, " DROP CONSTRAINT ", key.name)
@@ -200,25 +260,34 @@ private:
 
   [[nodiscard]] std::string present_key() const {
     if (table_.has_key()) return "has the primary key " + column_list(names_in(table_, table_.key));
-    return table_.unique_keys.empty() ? "has no key" : "has no such key";
+    if (table_.unique_keys.empty()) return "has no key";
+    return rules_.creates ? "has no such key" : "has no primary key";
+  }
+
+  [[nodiscard]] std::string advice_for_other_key() const {
+    if (topic_.shares_table) return "give each topic a table of its own: put {topic} into table";
+    return topic_.refill.empty() ? "" : refill_after_statements();
   }
 
   // The rows may be several versions of one, or lack a column of the new key. So they are written again.
   void plan_other_key() {
     const auto wanted =
         layout_.key->empty() ? "has only one row" : "has the key " + column_list(layout_.key_columns());
-    misfits_.report.problems.push_back(
-        blocked(joined("topic ", topic_.name, ' ', wanted, ", but ", table_.name, ' ', present_key(),
-                       ", so it can keep a row that the topic has replaced or deleted"),
-                topic_.refill.empty() ? "" : "the statements empty the table, so " + topic_.refill));
-    auto& statements = misfits_.report.statements;
-    statements.insert(statements.begin(), "TRUNCATE " + table_.name);
+    misfits_.report.problems.push_back(blocked(
+        joined(
+            "topic ", topic_.name, ' ', wanted, ", but ", table_.name, ' ', present_key(),
+            ", so it can keep a row that the topic has replaced or deleted",
+            table_.unique_keys.empty()
+                ? R"-( (if it is to keep every version, only set select = "*, NULL AS _key FROM changes(topic)"))-"
+                : ""),
+        advice_for_other_key()));
+    if (topic_.shares_table) return; // under this topic's key, the rows of different topics would meet
+    empty_table_first();
     replace_key();
   }
 
   void plan_key() {
-    const auto* key = find_described_key(table_, layout_);
-
+    const auto* key = find_described_key(table_, layout_, rules_);
     if (key == nullptr) return plan_other_key();
     if (!table_.follows_described_key)
       return misfits_.require(joined("the user may not update or delete the rows of ", table_.name),
@@ -291,7 +360,7 @@ private:
 void stray_parts::add(std::string_view object, const row_layout& layout) {
   for (const auto& member : cli::json_members(object)) {
     const auto* column = layout.find(member.name);
-    if (column == nullptr && is_usable_name(member.name)) fields.insert(member.name);
+    if (column == nullptr && is_usable_column_name(member.name)) fields.insert(member.name);
     if (column == nullptr || column->labels.empty() || member.text == "null") continue;
     if (auto label = cli::json_text(member.text);
         is_usable_name(label) && std::ranges::count(column->labels, label) == 0)
@@ -301,7 +370,7 @@ void stray_parts::add(std::string_view object, const row_layout& layout) {
 
 // Without `create`, a sink that has been appending must not block for rights that it has never needed.
 void follow_described_key(target_table& table, const described_topic& topic, const table_rules& rules) {
-  const auto* key = topic.layout.key ? find_described_key(table, topic.layout) : nullptr;
+  const auto* key = topic.layout.key ? find_described_key(table, topic.layout, rules) : nullptr;
   if (key != nullptr && (rules.creates || table.may_change || table.has_key())) table.follow(*key);
 }
 

@@ -18,8 +18,10 @@ struct stray_parts {
 struct described_topic {
   std::string name;
   const row_layout& layout;
-  bool is_table = false; // it is compacted, and the sink keeps its keys
-  std::string refill;    // how to make the sink write its records again; empty if it has written none
+  bool is_table = false;        // it is compacted, and the sink keeps its keys
+  bool shares_table = false;    // with another topic of the sink
+  bool has_empty_table = false; // known only with `create`, and for a table with a column of JSON
+  std::string refill = {};      // how to make the sink write its records again; empty if it has written none
   own_enums enums = {};
   stray_parts strays = {};
 };

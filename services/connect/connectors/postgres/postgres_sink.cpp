@@ -86,8 +86,8 @@ public:
     if (rules_.creates && source_.empty() && !descriptions_)
       given.refuse("create",
                    "needs the records as their topic describes them, so value must be left out, and select "
-                   "can only have * "
-                   "and WHERE; reshape the records in a continuous query, or create the table yourself");
+                   "can only have * and WHERE; reshape the records in a continuous query, or create the "
+                   "table yourself");
     if (given.has("source") && !is_connector_name(source_))
       given.refuse("source", "must be the NAME of a [source.NAME]");
     if (given.has("source") && given.has("value"))
@@ -198,6 +198,13 @@ private:
                   precedes_reset && topics_.size() > 1 ? " and its other tables likewise" : "");
   }
 
+  [[nodiscard]] bool shares_table(const std::string& topic) const {
+    return pattern_ && std::ranges::any_of(topics_, [&](const std::string& other) {
+             const auto theirs = table_for_topic(*pattern_, other), own = table_for_topic(*pattern_, topic);
+             return other != topic && theirs->schema == own->schema && theirs->name == own->name;
+           });
+  }
+
   result<std::optional<kept_rows>> read_kept_rows(const std::string& topic, const std::string& former_id) {
     const std::optional<kept_rows> none;
     const auto& to = targets_[topic];
@@ -210,12 +217,8 @@ private:
     if (!has_written) return none;
     PESSOA_TRY(const auto rows, server_->query("SELECT FROM " + to.table.name + " LIMIT 1"));
     if (rows.size() == 0) return none;
-    const auto shares_table = [&](const std::string& other) {
-      const auto theirs = table_for_topic(*pattern_, other), own = table_for_topic(*pattern_, topic);
-      return other != topic && theirs->schema == own->schema && theirs->name == own->name;
-    };
-    return std::optional{kept_rows{to.table.name, truncation_of(to, false), truncation_of(to, true),
-                                   pattern_ && std::ranges::any_of(topics_, shares_table)}};
+    return std::optional{
+        kept_rows{to.table.name, truncation_of(to, false), truncation_of(to, true), shares_table(topic)}};
   }
 
   // -- the table of a topic ---
@@ -289,11 +292,22 @@ private:
   }
 
   result<table_plan> plan_for_layout(const std::string& name, target& to) {
-    described_topic topic{name, *to.layout, client::is_compacted(*to.described) && !selected_.drops_keys,
-                          "",   {},         to.strays};
+    described_topic topic{.name = name,
+                          .layout = *to.layout,
+                          .is_table = client::is_compacted(*to.described) && !selected_.drops_keys,
+                          .shares_table = shares_table(name),
+                          .strays = to.strays};
     PESSOA_TRY(topic.refill, advice_to_refill(to));
     if (rules_.creates) {
       PESSOA_TRY(topic.enums, find_own_enums(*server_, to.table));
+      const auto is_own_json = [](const auto& column) {
+        return column.is_own && column.type.starts_with("json");
+      };
+      if (to.table.may_use_schema && to.table.may_change
+          && std::ranges::any_of(to.table.columns, is_own_json)) {
+        PESSOA_TRY(const auto rows, server_->query("SELECT FROM " + to.table.name + " LIMIT 1"));
+        topic.has_empty_table = rows.size() == 0;
+      }
     }
     follow_described_key(to.table, topic, rules_);
     return plan_described_table(to.table, topic, rules_);
@@ -517,7 +531,7 @@ private:
         has_failed && batch.next > to.surveyed_until[batch.of.index]) {
       to.surveyed_until[batch.of.index] = batch.next;
       if (!outcome) PESSOA_CHECK(server_->query("ROLLBACK"));
-      if (to.is_strict) to.strays = find_strays(batch, *to.layout);
+      if (to.is_strict && to.layout) to.strays = find_strays(batch, *to.layout);
       const auto prepared = prepare(batch.of, to);
       to.strays = {};
       PESSOA_CHECK(prepared);

@@ -38,6 +38,11 @@ bool is_usable_name(std::string_view name) {
          && cli::printable_text(name) == name;
 }
 
+bool is_usable_column_name(std::string_view name) {
+  constexpr std::string_view system_columns[] = {"cmax", "cmin", "ctid", "tableoid", "xmax", "xmin"};
+  return is_usable_name(name) && std::ranges::count(system_columns, name) == 0;
+}
+
 result<row_layout> row_layout::make(const sql::record_description& described) {
   row_layout out{.key = described.key, .is_open = described.is_open};
   for (const auto& each : described.columns) {
@@ -59,11 +64,11 @@ result<row_layout> row_layout::make(const sql::record_description& described) {
     out.columns.push_back({.name = member.column, .type = "text", .is_in_values = false});
   }
   for (const auto& each : out.columns)
-    if (!is_usable_name(each.name))
+    if (!is_usable_column_name(each.name))
       return blocked("no column of PostgreSQL can have the name "
                          + pessoa::quoted(cli::printable_text(each.name)),
-                     joined("give it a name of 1 to ", identifier_bytes_max,
-                            " bytes without control characters, as with AS in the query"));
+                     joined("rename it, as with AS in the query; a name has 1 to ", identifier_bytes_max,
+                            " bytes, no control characters, and is not that of a system column"));
   return out;
 }
 

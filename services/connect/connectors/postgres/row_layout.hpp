@@ -39,5 +39,7 @@ struct row_layout {
 
 // Whether PostgreSQL keeps the whole of this name or label, and a message can show it.
 bool is_usable_name(std::string_view name);
+// Also, no system column has it.
+bool is_usable_column_name(std::string_view name);
 
 } // namespace pessoa::connect

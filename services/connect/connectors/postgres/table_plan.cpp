@@ -69,11 +69,7 @@ void plan_column(const target_table& table, const table_description::column& wan
   if (found->is_generated || found->type == wanted.type || found->type == wanted.fallback) return;
   if (rules.creates ? is_wide_enough(*found, wanted) : rules.allows_rounding || keeps_values(*found, wanted))
     return;
-  if (!found->views.empty())
-    plan.report.problems.push_back(
-        blocked(joined("column ", name, " of ", table.name, " cannot get type ", wanted.type,
-                       " while a view or a rule uses it: ", found->views),
-                "drop that view or rule, and create it again when the type has changed"));
+  if (!found->views.empty()) plan.report.problems.push_back(view_prevents_type(table, *found, wanted.type));
   const auto retype =
       joined(alter, " ALTER COLUMN ", name, " TYPE ", wanted.type, " USING ", name, "::", wanted.type);
   if (rules.creates) {
@@ -171,6 +167,13 @@ std::string column_list(std::vector<std::string> names) {
 
 std::string grant_changes(const target_table& table) {
   return joined("GRANT SELECT, INSERT, UPDATE, DELETE ON ", table.name, " TO ", table.user);
+}
+
+error view_prevents_type(const target_table& table, const target_table::column& column,
+                         const std::string& type) {
+  return blocked(joined("column ", quote_identifier(column.name), " of ", table.name, " cannot get type ",
+                        type, " while a view or a rule uses it: ", column.views),
+                 "drop that view or rule, and create it again when the type has changed");
 }
 
 error as_one_error(const check_report& report) {

@@ -41,6 +41,8 @@ error as_one_error(const check_report& report);
 // Quoted, in parentheses.
 std::string column_list(std::vector<std::string> names);
 std::string grant_changes(const target_table& table);
+error view_prevents_type(const target_table& table, const target_table::column& column,
+                         const std::string& type);
 
 // In one transaction. Returns the statements that it has run: none if the table is no longer as it was found.
 result<std::vector<std::string>> apply_changes(pg_connection& server, const target_table& table,
