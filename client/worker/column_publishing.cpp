@@ -1,6 +1,5 @@
 #include "client/worker/column_publishing.hpp"
 
-#include "client/cluster_state.hpp"
 #include "client/rpc/column_calls.hpp"
 #include "schema/error_reasons.hpp"
 
@@ -38,12 +37,6 @@ kj::Promise<result<std::string>> offer_on_loop(engine& core, const std::string& 
 pending<std::string> offer_columns(cluster_access& cluster, const std::string& topic,
                                    const published_columns& columns) {
   return cluster.call<std::string>(
-      [topic, columns](engine& core) { return offer_on_loop(core, topic, columns); });
-}
-
-result<std::string> offer_columns(const cluster& to, const std::string& topic,
-                                  const published_columns& columns) {
-  return to.internals()->wait<std::string>(
       [topic, columns](engine& core) { return offer_on_loop(core, topic, columns); });
 }
 

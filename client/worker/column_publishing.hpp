@@ -10,8 +10,5 @@ namespace pessoa::client {
 // description was stored, and below feature level 5. Errors: the others of admin::publish_columns().
 pending<std::string> offer_columns(cluster_access& cluster, const std::string& topic,
                                    const published_columns& columns);
-// The same for a thread that may block.
-result<std::string> offer_columns(const cluster& to, const std::string& topic,
-                                  const published_columns& columns);
 
 } // namespace pessoa::client

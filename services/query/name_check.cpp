@@ -14,43 +14,12 @@ namespace {
 
 constexpr uint64_t name_sample_records = 100'000;
 
-// An object that has each column, and the fields of nested records.
-std::string sample_of(const std::vector<sql::described_column>& columns) {
-  sql::named_values members;
-  for (const auto& each : columns)
-    members.emplace_back(each.name, each.type.kind == sql::data_kind::record
-                                        ? sql::value{sql::json_tree{sample_of(each.type.parts)}}
-                                        : sql::value{});
-  return sql::object_of(members);
-}
-
-// The names that a closed description lacks, while it has a similar one.
-std::vector<sql::misspelling> undescribed_names(const sql::plan& of, size_t source) {
-  const auto& description = of.sources[source].description;
-  if (!description || description->is_open) return {};
-  const auto sample = sample_of(description->columns);
-  client::received record;
-  record.value = sample;
-  sql::row_reader reader{of, source};
-  try {
-    sql::source_row row;
-    reader.read_unchanged(record, row);
-  } catch (const sql::data_error&) {
-    return {};
-  }
-  auto out = reader.misspellings();
-  for (auto& each : out)
-    each.is_described = true;
-  return out;
-}
-
 class name_search {
 public:
   name_search(const planned_query& query, size_t source, record_decoding& decoding,
               const std::function<bool()>& goes_on)
       : topic_(query.topics[source]), fields_(query.plan->sources[source].fields), decoding_(decoding),
-        goes_on_(goes_on), reader_(*query.plan, source, make_part_decoder(decoding)),
-        undescribed_(undescribed_names(*query.plan, source)) {}
+        goes_on_(goes_on), reader_(*query.plan, source, make_part_decoder(decoding)) {}
 
   // Those that all records of the source confirm.
   client::result<std::vector<sql::misspelling>> run(const client::cluster& cluster) {
@@ -71,10 +40,9 @@ public:
   }
 
 private:
-  // Older records may have a name that the description lacks, and lack one that it has.
+  // Older records may lack a column that the description has.
   [[nodiscard]] std::vector<sql::misspelling> misspellings() const {
     auto out = reader_.misspellings();
-    out.insert(out.end(), undescribed_.begin(), undescribed_.end());
     std::erase_if(out, [this](const sql::misspelling& each) { return is_known(each.slot); });
     return out;
   }
@@ -109,7 +77,6 @@ private:
   record_decoding& decoding_;
   const std::function<bool()>& goes_on_;
   sql::row_reader reader_;
-  std::vector<sql::misspelling> undescribed_;
   sql::source_row row_;
   uint64_t records_ = 0;
 };

@@ -8,8 +8,9 @@ namespace pessoa::cli {
 
 sql::query_failure fail_misspelling(const std::string& topic, const sql::misspelling& of);
 
-// Applies the rule before a continuous query has read anything. A closed description counts as a record. It looks at the first 100,000 committed records of each
-// source, and reads on only to confirm a misspelling. It waits for no transaction, and stops when `goes_on` is false.
+// Applies the rule before a continuous query has read anything. A closed description counts as a record. It looks at the
+// first 100,000 committed records of each source, and reads on only to confirm a misspelling. It waits for no transaction,
+// and stops when `goes_on` is false.
 // Error: invalid_argument. It leaves bad records, and sources that it cannot read, for the query to report.
 client::result<void> check_member_names(const client::cluster& cluster, const planned_query& query,
                                         record_decoding& decoding, const std::function<bool()>& goes_on);

@@ -245,10 +245,10 @@ client::result<client::topic_info> find_source_topic(const client::cluster& clus
 }
 
 client::result<void> add_description(const client::cluster& cluster, const std::string& topic,
-                                     const decoding_setup& decoding, sql::plan_options& options) {
-  auto* const schemas = decoding.parts.values ? decoding.source.get() : nullptr;
+                                     const query_setup& setup, sql::plan_options& options) {
+  auto* const schemas = setup.decoding.parts.values ? setup.decoding.source.get() : nullptr;
   const auto warn = [&options](const std::string& text) { options.warnings.push_back(text); };
-  PESSOA_TRY(auto found, find_topic_columns(cluster, topic, schemas, warn));
+  PESSOA_TRY(auto found, find_topic_columns(cluster, topic, schemas, warn, setup.on_registry_outage));
   if (found)
     options.descriptions[topic] =
         std::make_shared<const sql::record_description>(std::move(found->description));
@@ -266,7 +266,7 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
     if (topics.contains(source.topic)) continue;
     PESSOA_TRY(auto topic, find_source_topic(cluster, source.topic));
     if (is_compacted(topic)) options.compacted.insert(topic.name);
-    PESSOA_CHECK(add_description(cluster, topic.name, setup.decoding, options));
+    PESSOA_CHECK(add_description(cluster, topic.name, setup, options));
     topics[source.topic] = std::move(topic);
   }
   if (!setup.is_continuous)

@@ -21,6 +21,8 @@ struct query_setup {
   remedy_wording wording = remedy_wording::command;
   decoding_setup decoding = {};                 // if it decodes values, their schemas describe the topics
   std::optional<sql::earlier_run> earlier = {}; // of an INSERT
+  // Waits after an outage of the registry, and returns whether to try again. Empty: an outage is an error.
+  std::function<bool(const client::error&)> on_registry_outage = {};
 };
 
 // Errors also: unknown_topic; invalid_argument for a statement outside the subset.

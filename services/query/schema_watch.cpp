@@ -6,10 +6,10 @@ namespace pessoa::cli {
 
 client::result<registry::found_schema> schema_watch::find(const registry::schema_name& name) {
   PESSOA_TRY(auto found, source_->find(name));
-  if (const std::lock_guard held{mutex_}; met_.contains(name)) return found;
+  if (const std::lock_guard held{mutex_}; seen_.contains(name)) return found;
   PESSOA_CHECK(compare_descriptions());
   const std::lock_guard held{mutex_};
-  met_.insert(name);
+  seen_.insert(name);
   return found;
 }
 

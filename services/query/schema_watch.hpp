@@ -1,6 +1,6 @@
 // Keeps a continuous query from reading the records of a schema that is newer than its plan.
 //
-// It stands between the query and its source of schemas. When a record has a schema that it has not met, it compares the
+// It stands between the query and its source of schemas. When a record has a schema that it has not seen, it compares the
 // topics' descriptions with those of the plan. After a difference it refuses every new schema, which ends the worker.
 #pragma once
 
@@ -12,7 +12,7 @@
 
 namespace pessoa::cli {
 
-// For any thread.
+// Thread-safe.
 class schema_watch final : public registry::schema_source {
 public:
   // Requires: the query decodes values.
@@ -34,7 +34,7 @@ private:
   std::shared_ptr<registry::schema_source> source_;
   std::atomic<bool> has_changed_ = false;
   std::mutex mutex_;
-  std::set<registry::schema_name> met_;
+  std::set<registry::schema_name> seen_;
 };
 
 } // namespace pessoa::cli

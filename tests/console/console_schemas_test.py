@@ -173,6 +173,7 @@ class Open(SchemaWorld):
         other.fault = lambda request: (503, "")
         self.assertEqual(self.found("offset=4&where=id=7"), ([], 50))
         self.assertLess(len(other.requests), 10)
+        self.assertIn("without the types and defaults", self.api.get(RECORDS + "decode=true&where=id=7")["warnings"][0])
         self.assertEqual(self.api.request("GET", RECORDS + "offset=4&decode=true&onBadRecord=skip&where=id=7").status, 503)
         other.fault = None
         self.assertEqual(self.found("offset=4&where=id=7"), ([11], 0))
@@ -207,6 +208,10 @@ class Open(SchemaWorld):
         copies = [(each["partition"], each["key"], each["value"], each["timestamp"] > 1000)
                   for each in self.api.get("topics/wide/records")["records"]]
         self.assertEqual(copies, [(3, "Porto", "it's\n", True)] * 2)
+
+    def test_a_condition_applies_the_defaults_of_the_newest_schema(self):
+        self.add_schema("orders-value", avro_record("Order", id="long", item="string", vat=("int", 23)))
+        self.assertEqual(self.found("where=" + quote("vat = 23 AND item = 'tea'")), ([0], 1))
 
     def test_the_columns_of_a_topic_are_shown_as_text(self):
         self.ok("topic", "create", "plain")

@@ -1,5 +1,6 @@
 """pessoa topic columns, and the descriptions of CSV loads and of the registry."""
 import json
+import re
 import unittest
 
 from records_world import RecordsWorld
@@ -25,6 +26,9 @@ class ColumnsWorld(RecordsWorld):
 
     def load(self, rows, *flags, env=None):
         return self.ok("produce", "t", "-f", "csv", *flags, stdin=rows, env=env).err.decode()
+
+    def follow_remedy(self, said):
+        self.ok(*re.search("`pessoa (.*?)`", said)[1].split())
 
 
 class Open(ColumnsWorld):
@@ -93,10 +97,12 @@ class Open(ColumnsWorld):
         self.assertIn("declared other types for 'day'", self.load(b"amount,day\n3,soon\n", *TYPED[:2]))
         merged = self.shown()
         self.assertEqual(self.types(), {"id": "json", "amount": "decimal", "day": "json", "shop": "json"})
-        self.assertRegex(self.load(b"amount,vat\nx,y\n"), "differs in 'amount', 'vat' .* `pessoa topic columns t --remove`")
+        said = self.load(b"amount,vat\nx,y\n")
+        self.assertRegex(said, "differs in 'amount', 'vat' .* give that load's flags")
+        self.assertNotIn("warning", self.load(b"amount,day\n4,later\n", *TYPED[:2]))
         self.assertEqual(self.shown(), merged)
-        self.ok("topic", "columns", "t", "--remove")
-        self.assertNotIn("warning", self.load(b"amount,vat\nx,y\n") + self.load(ROWS, *TYPED))
+        self.follow_remedy(said)
+        self.assertNotIn("warning", self.load(b"amount,vat\nx,1\n") + self.load(ROWS, *TYPED))
         self.assertIsNone(self.shown())
 
     def test_a_load_replaces_only_its_own_description_and_only_in_an_empty_topic(self):
@@ -107,11 +113,15 @@ class Open(ColumnsWorld):
                   "--date-column", "b=YYYY-MM-DD HH24:MIOF")
         self.assertEqual(self.types(), {"a": "timestamp", "b": "timestamp with zone"})
         self.publish(KEYED)
-        self.assertRegex(self.load(ROWS, *TYPED), "warning: .* described by 'command'")
+        said = self.load(ROWS, *TYPED)
+        self.assertRegex(said, "warning: .* described by 'command'")
+        self.assertNotIn("again", said)  # the rows are loaded
         self.assertEqual((self.shown()["publisher"], len(self.stored("t"))), ("command", 2))
+        self.follow_remedy(said)
+        self.assertIsNone(self.shown())
 
 
-class Secured(ColumnsWorld, SecuredWorld):
+class Secured(SecuredWorld, ColumnsWorld):
     def login(self, name, *grants):
         return {"PESSOA_SECRET_FILE": "", "PESSOA_CLIENT_SETTINGS": self.user(name, *grants)}
 

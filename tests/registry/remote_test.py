@@ -1,10 +1,12 @@
 """Reading the schemas of another registry: a second cluster's, and a mock that fails in many ways."""
 import base64
 import http.server
+import itertools
 import json
 import ssl
 import subprocess
 import threading
+import time
 import unittest
 
 from records_world import ORDER, RecordsWorld, Running, order
@@ -105,7 +107,7 @@ class Mock(RecordsWorld):
         self.fails(5, "denies access", "streams", "run", "app", "--from", "orders", "--to", "copy", "--decode", "--on-bad-record", "skip")
         self.fails(5, "denies access", "sql", "--decode", "--on-bad-record", "skip", "INSERT INTO ids SELECT id FROM orders")
         self.fails(5, "denies access", "queue", "work", "jobs", "--from", "orders", "--decode", "--", "true")
-        self.assertEqual({path for path, _ in self.requests}, {"/schemas/ids/7?subject=orders-value"})
+        self.assertEqual({path for path, _ in self.requests}, {"/schemas/ids/7?subject=orders-value", "/subjects/orders-value/versions/latest"})
         for answer in (MISSING, (200, {"schema": "{"}), (200, {"schema": "", "schemaType": "XML"})):
             self.answer = lambda path, answer=answer: answer
             self.assertIn(b"bad records skipped: 1", self.ok(*skipping).err)
@@ -156,7 +158,7 @@ class Mock(RecordsWorld):
 
     def test_every_reader_waits_out_an_outage(self):
         self.serve()
-        self.answer = lambda path: (503, MISSING[1])
+        self.answer = lambda path: MISSING if path.endswith("/latest") else (503, MISSING[1])
         self.create("events")
         self.write("events", b'{"shop":"b"}')
         skip = ("--decode", "--on-bad-record", "skip")
@@ -177,12 +179,43 @@ class Mock(RecordsWorld):
             self.assertNotIn(LINE, each.out)
         readers, writers = start(finite), start(workers.values())
         self.assertEqual(readers[0].out, b'{"id":0}\n')
-        self.answer = lambda path: SCHEMA
+        self.answer = lambda path: MISSING if path.endswith("/latest") else SCHEMA
         for each in readers:
             self.assertEqual((each.wait(), each.out.count(LINE), each.err.count("waiting for schema")), (0, 1, 1), each.err)
         for topic, each in zip(workers, writers):
             each.until(lambda topic=topic: self.run_command("consume", topic, "-e").out.endswith(LINE))
             self.assertEqual(each.stop(), 0)
+
+    def test_a_query_waits_for_the_newest_schema(self):
+        self.serve()
+        self.answer = lambda path: (503, b"")
+        select = "SELECT id, vat FROM orders WHERE id = 1"
+
+        def start():
+            started = [Running(self, "sql", "--decode", *each) for each in (("--output", "jsonl", select), ("INSERT INTO copy " + select,))]
+            for each in started:
+                each.until(lambda each=each: "waiting for the registry" in each.err and "HTTP 503" in each.err)
+            return started
+
+        self.assertEqual([(each.stop(), each.out) for each in start()], [(143, b""), (0, b"")])
+        reader, writer = start()
+        newest = {"id": 8, "schema": json.dumps(avro_record("Order", id="long", shop="string", vat=("int", 23)))}
+        self.answer = lambda path: (200, newest) if path.endswith("/latest") else SCHEMA
+        self.assertEqual((reader.wait(), reader.out), (0, b'{"id":1,"vat":23}\n'))
+        writer.until(lambda: reader.out in self.run_command("consume", "copy", "-e").out)
+
+    def test_a_query_does_not_spin_while_the_registry_contradicts_itself(self):
+        self.serve()
+        versions = itertools.count(8)
+        self.answer = lambda path: SCHEMA if "/ids/" in path else (200, {"id": 8, "schema": json.dumps(
+            avro_record("Order", id="long", shop="string", vat=("int", next(versions))))})
+        began = time.monotonic()
+        writer = Running(self, "sql", "--decode", "INSERT INTO copy SELECT id FROM orders WHERE id = 1")
+        writer.until(lambda: writer.err.count("the description of a source has changed") >= 4)
+        self.assertGreater(time.monotonic() - began, 3)
+        self.answer = lambda path: (200, {**SCHEMA[1], "id": 7})
+        writer.until(lambda: b'{"id":1}' in self.run_command("consume", "copy", "-e").out)
+        self.assertEqual(writer.stop(), 0, writer.err)
 
     def test_a_signal_ends_the_wait_for_a_silent_registry(self):
         self.serve()

@@ -144,6 +144,24 @@ class Sql(RecordsWorld):
         copy.until(lambda: len(self.stored("copy")) == 3)
         self.assertEqual([column["name"] for column in described("copy")["columns"]], ["shop", "net"])
 
+    def test_older_records_get_the_defaults_of_the_newest_schema(self):
+        def add(record, **fields):
+            self.add_schema("payments-value", avro_record("Payment", amount="long", **fields))
+            self.ok("produce", "payments", "--encode", stdin=json_lines([record]))
+
+        self.create("payments")
+        add({"amount": 1, "payer": {"id": 1}}, payer=avro_record("Payer", id="long"))
+        later = {"payer": avro_record("Payer", id="long", land=("string", "PT")), "currency": (["string", "null"], "EUR")}
+        add({"amount": 10, "payer": {"id": 2, "land": "SE"}, "currency": None}, **later)
+        add({"amount": 100, "payer": {"id": 3}, "currency": "EUR"}, **later)
+        in_euros = "SELECT sum(amount) AS total FROM payments WHERE currency = 'EUR'"
+        self.assertEqual(self.rows(in_euros, "--decode"), [{"total": 101}])
+        self.assertEqual(self.rows("SELECT payer.land, currency FROM payments", "--decode"),
+                         [{"land": "PT", "currency": "EUR"}, {"land": "SE", "currency": None}, {"land": "PT", "currency": "EUR"}])
+        self.assertEqual(self.rows("SELECT * FROM payments LIMIT 1", "--decode"), [{"amount": 1, "payer": {"id": 1, "land": "PT"}, "currency": "EUR"}])
+        worker = Running(self, "sql", "--decode", "INSERT INTO euros " + in_euros)
+        worker.until(lambda: b'{"total":101}' in self.run_command("consume", "euros", "-e").out)
+
     def test_state_that_is_made_of_keys_needs_the_same_decoding(self):
         self.prepare_orders()
         self.write("orders", (b"a", b'{"id":1}'))

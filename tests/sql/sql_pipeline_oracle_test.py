@@ -7,6 +7,7 @@ import json
 import os
 import random
 import signal
+import time
 import unittest
 from collections import Counter
 
@@ -17,6 +18,7 @@ from table_world import TableWorld
 from tier import long_test
 from typed_statements import draw_queries
 from typed_tables import DEFINITIONS, draw_tables
+from world import PATIENCE
 
 SEED = int(os.environ.get("PESSOA_SEED", "1"))
 QUERIES_IN_A_ROUND = 20
@@ -25,20 +27,26 @@ COMPARE = """
     CREATE SCHEMA copy; CREATE SCHEMA expected;
     CREATE FUNCTION categories(regclass) RETURNS TABLE (name name, category "char") LANGUAGE sql AS $$
         SELECT attname, typcategory FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
-        WHERE attrelid = $1 AND attnum > 0 AND typcategory IN ('N', 'D', 'B') AND typname <> 'money' $$;
-    CREATE FUNCTION compare(target text, results text) RETURNS json LANGUAGE plpgsql AS $$
+        WHERE attrelid = $1 AND attnum > 0 AND typcategory IN ('N', 'D', 'B') AND typname NOT IN ('money', 'regtype') $$;
+    CREATE FUNCTION compare(target text, results text, has_null_key text) RETURNS json LANGUAGE plpgsql AS $$
     DECLARE answer json;
     BEGIN
         EXECUTE format('WITH ours AS (SELECT ROW(%2$s)::text AS r FROM copy.%1$I),
                              theirs AS (SELECT ROW(%2$s)::text AS r FROM expected.%1$I)
             SELECT json_build_object(''rows'', (SELECT count(*) FROM theirs),
+                ''null_key'', EXISTS (SELECT FROM expected.%1$I WHERE %3$s),
                 ''missing'', ARRAY(TABLE theirs EXCEPT ALL TABLE ours ORDER BY 1 LIMIT 3),
                 ''surplus'', ARRAY(TABLE ours EXCEPT ALL TABLE theirs ORDER BY 1 LIMIT 3),
                 ''mistyped'', ARRAY(SELECT name FROM (SELECT * FROM categories($1) EXCEPT SELECT * FROM categories($2)) c))',
-            target, results) INTO answer USING ('expected.' || target)::regclass, ('copy.' || target)::regclass;
+            target, results, has_null_key) INTO answer USING ('expected.' || target)::regclass, ('copy.' || target)::regclass;
         RETURN answer;
-    EXCEPTION WHEN OTHERS THEN RETURN json_build_object('rows', 0, 'error', SQLERRM);
+    EXCEPTION WHEN OTHERS THEN RETURN json_build_object('rows', 0, 'null_key', false, 'error', SQLERRM);
     END $$;"""
+
+
+def comparison(target, results):
+    has_null_key = " OR ".join(["false", *(f'"{each.name}" IS NULL' for each in results if each.is_key)])
+    return f"SELECT compare('{target}', {quoted(', '.join(each.comparable() for each in results))}, {quoted(has_null_key)});\n"
 
 
 class Round:
@@ -46,7 +54,8 @@ class Round:
         self.world, self.seed, self.rng = world, seed, random.Random(seed)
         self.tables = draw_tables(self.rng)
         self.queries = {f"out{number}": query for number, query in enumerate(draw_queries(self.rng, self.tables, count))}
-        self.database, self.steps, self.running, self.filled = f"round{seed}", [], {}, set()
+        self.database, self.steps, self.running = f"round{seed}", [], {}
+        self.filled, self.with_null_keys = set(), set()
         world.server.sql("postgres", f"CREATE DATABASE {self.database} TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'")
         self._sql(DEFINITIONS + COMPARE + "".join(table.create() for table in self.tables)
                   + "".join(f"CREATE VIEW expected.{target} AS {query.theirs};\n" for target, query in self.queries.items()))
@@ -56,7 +65,9 @@ class Round:
                                                   "slot": self.database, "partitions": self.rng.randint(1, 2)}}),
             "sink": world.config({"sink.copy": {**server, "topics": list(self.queries), "table": "copy.{topic}", "create": True}})}
         world.ok("connect", "run", self.files["source"], "-e")
-        self._start([*self.files, *self.queries])
+        self._start(["source", *self.queries])
+        world.await_topics(*self.queries)
+        self._start(["sink"])
 
     def _sql(self, text):
         return self.world.server.sql(self.database, text)
@@ -113,16 +124,25 @@ class Round:
 
     def _differences(self):
         ended = {name: "it has ended" for name, worker in self.running.items() if worker.process.poll() is not None}
-        self.world.assertFalse(ended and self._report(ended))
-        answers = self._sql("".join(f"SELECT compare('{target}', {quoted(', '.join(each.comparable() for each in query.results))});\n"
-                                    for target, query in self.queries.items()))
+        if ended:
+            self.world.fail(self._report(ended))
+        answers = self._sql("".join(comparison(target, query.results) for target, query in self.queries.items()))
         found = dict(zip(self.queries, map(json.loads, answers), strict=True))
         self.rows = {target: answer.pop("rows") for target, answer in found.items()}
-        wrong = {target: answer for target, answer in found.items() if any(answer.values())}
-        return self._report(wrong) if wrong else ""
+        self.with_null_keys.update(target for target, answer in found.items() if answer.pop("null_key"))
+        return {target: answer for target, answer in found.items() if any(answer.values())}
+
+    def _wrong_columns(self, target):
+        results = self.queries[target].results
+        answers = map(json.loads, self._sql("".join(comparison(target, [each]) for each in results)))
+        return {each.name: answer for each, answer in zip(results, answers, strict=True) if answer.get("missing") or answer.get("surplus")}
 
     def compare(self):
-        self.world.wait(self._differences)
+        deadline = time.monotonic() + PATIENCE
+        while wrong := self._differences():
+            if time.monotonic() > deadline:
+                self.world.fail(self._report({target: self._wrong_columns(target) or answer for target, answer in wrong.items()}))
+            time.sleep(0.3)
         self.filled.update(target for target, count in self.rows.items() if count > 0)
         self.world.counts.update(comparisons=len(self.queries), rows=sum(self.rows.values()))
 
@@ -140,6 +160,9 @@ class Round:
         self.world.end(list(self.running.values()), signal.SIGKILL)
         self.world.counts.update(query.shape for query in self.queries.values())
         self.world.counts["with rows"] += len(self.filled)
+        self.world.counts["NULL keys"] += len(self.with_null_keys)
+        self.world.counts["renamed keys"] += sum(any(each.is_key and each.is_renamed() for each in query.results)
+                                                 for query in self.queries.values())
 
 
 class GeneratedPipelines(ConnectWorld, TableWorld):
@@ -155,6 +178,8 @@ class GeneratedPipelines(ConnectWorld, TableWorld):
             Round(self, seed, min(QUERIES_IN_A_ROUND, count - done)).run()
             print(f"seed {seed}, {min(done + QUERIES_IN_A_ROUND, count)} queries: {dict(self.counts)}", flush=True)
         self.assertGreaterEqual(self.counts["with rows"], 0.8 * count, "too many results were always empty")
+        for case in "NULL keys", "renamed keys", "total":
+            self.assertGreaterEqual(self.counts[case], 0.1 * count, f"too few queries of the case {case}")
 
     def test_a_query_of_each_shape(self):
         self.check(7)

@@ -2,12 +2,13 @@
 import json
 import re
 import shlex
+import signal
 import unittest
 from pathlib import Path
 
 from table_world import TableWorld
 from tier import long_test
-from world import PATIENCE
+from world import BINARY, PATIENCE, suspend
 
 ID = {"name": "id", "type": "integer", "bits": 32, "nullable": False}
 LAND = {"name": "land", "type": "text", "length": 2}
@@ -175,6 +176,17 @@ class Description(Results):
         self.await_rows("old", {"number": 1})
         self.assertEqual(self.description("old")["columns"], self.description("new")["columns"])
 
+    def test_an_unmatched_record_of_a_stream_has_null_too(self):
+        self.stream("clicks", ['{"id":1}'])
+        self.stream("views", ['{"id":2,"land":"PT"}'])
+        self.publish("views", [ID, LAND], key=None)
+        self.described("notes", [ID, LAND])
+        self.insert("INSERT INTO noted SELECT n.* FROM clicks c LEFT JOIN notes n ON n.id = c.id")
+        self.insert("INSERT INTO viewed SELECT v.* FROM clicks c LEFT JOIN views v ON v.id = c.id "
+                    "AND v._time BETWEEN c._time AND c._time + interval '1 second'", "--grace", "0s", "--close-when-idle", "1s")
+        for topic in "noted", "viewed":
+            self.await_rows(topic, {"id": None, "land": None})
+
 
 class ChangedSource(Results):
     def rename_amount(self):
@@ -228,12 +240,26 @@ class ChangedSource(Results):
         self.await_rows("out", {"amount": "11.00"})
         self.assertEqual(len(self.written("out")), 2)
 
+    def test_a_dropped_column_is_taken_out(self):
+        worker = self.begin("INSERT INTO out SELECT id, amount FROM orders WHERE id = 1", {"id": 1, "amount": "10.00"})
+        self.publish("orders", [ID])
+        self.assertIn("if it was dropped, take it out", self.await_failure(worker))
+        self.insert("INSERT INTO out SELECT id FROM orders WHERE id = 1")
+        self.await_rows("out", {"id": 1})
+        self.assertEqual(self.names("out"), ["id"])
+
     def test_a_query_of_an_earlier_release_only_warns(self):
         self.begin_under_release_05("out")
         worker = self.begin("INSERT INTO out SELECT sum(amount) AS total FROM orders", {"total": 30})
         self.rename_amount()
         self.await_rows("out", {"total": None})
         self.assertRegex(worker.log(), "warning: topic orders no longer has the column amount")
+        self.end([worker])
+        self.assertIn("start over with", worker.log())
+        for command in re.findall(r"pessoa ([^;\n]* --yes)", worker.log()):
+            self.ok(*command.split())
+        self.insert("INSERT INTO out SELECT sum(net) AS total FROM orders")
+        self.await_rows("out", {"total": 35})
 
     def test_a_chain_follows_an_added_column_and_stops_at_a_renamed_one(self):
         first = self.begin("INSERT INTO out SELECT * FROM orders", {"id": 1, "amount": "10.00"}, {"id": 2, "amount": "20.00"})
@@ -271,6 +297,9 @@ class ChangedSource(Results):
     def test_names_are_checked_by_a_closed_description(self):
         self.described("orders", [ID, AMOUNT, {"name": "buyer", "type": "record", "columns": [LAND]}])
         self.fails(1, r"(?s)member amout, but its description has amount.*write amount", "sql", "INSERT INTO out SELECT amout FROM orders")
+        self.fails(1, "also test it with IS NULL", "sql", "INSERT INTO out SELECT amout FROM orders")
+        self.insert("INSERT INTO absent SELECT amout FROM orders WHERE amout IS NULL")
+        self.await_description("absent")
         self.fails(1, "description has buyer.land", "sql", "INSERT INTO out SELECT buyer.lnad FROM orders")
         # Older records have a name that the description lacks, and lack one that it has.
         self.put_rows("orders", {"id": 1, "amounts": 5})
@@ -278,6 +307,27 @@ class ChangedSource(Results):
         self.insert("INSERT INTO out SELECT amount FROM orders")
         self.await_rows("former", {"amounts": 5})
         self.await_rows("out", {"amount": None})
+
+
+class ThreeNodes(Results):
+    @long_test
+    def test_a_query_goes_on_while_each_node_is_lost_in_turn(self):
+        self.node.end()
+        self.nodes.remove(self.node)
+        self.start_three_nodes()
+        self.described("orders", [ID, AMOUNT], [{"id": 0, "amount": "1.00"}])
+        worker = self.spawn([BINARY, "sql", "INSERT INTO out SELECT sum(amount) AS total FROM orders"])
+        self.await_rows("out", {"total": 1})
+        for number, node in enumerate(self.nodes, 1):
+            suspend(node.process)
+            self.env["PESSOA_BOOTSTRAP"] = ",".join(other.rpc for other in self.nodes if other is not node)
+            self.publish("orders", [ID, AMOUNT, renamed(LAND, f"land{number}")])
+            self.put_rows("orders", {"id": number, "amount": "1.00"})
+            self.await_rows("out", {"total": 1 + number})
+            node.process.send_signal(signal.SIGCONT)
+            self.ok("cluster", "health", "-e")
+        self.assertEqual(worker.log().count(RESTART), 3, worker.log())
+        self.end([worker])
 
 
 if __name__ == "__main__":

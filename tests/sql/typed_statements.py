@@ -1,6 +1,7 @@
 """Random continuous queries over the tables of typed_tables.py. They rely on the columns' types, and cast nothing to state them.
 
-Integers are never divided: the manual promises a fraction there, which PostgreSQL drops.
+Integers are never divided: the manual promises a fraction there, which PostgreSQL drops. No constant is declared as `timestamp`,
+which is refused.
 """
 from dataclasses import dataclass
 
@@ -19,13 +20,19 @@ class Result:
     name: str
     kind: str | None = None  # none: a column that is copied
     has_any_scale: bool = False  # of equal numbers, any may be shown
+    is_key: bool = False
+
+    def is_renamed(self):
+        return self.text.rpartition(".")[2] != self.name
 
     def comparable(self):
         """An expression over a table of results. A copied value keeps its text; a computed one may have a wider type."""
         name = f'"{self.name}"'
         if self.has_any_scale and self.kind == "numeric":
             return f"trim_scale({name}::numeric)"
-        wider = {"timestamp": "timestamptz", "enum": "text", "json": "jsonb"}.get(self.kind)
+        if self.kind == "json":  # a query drops the white space between its parts
+            return f"replace({name}::text, ' ', '')"
+        wider = {"timestamp": "timestamptz", "enum": "text", "jsonb": "jsonb"}.get(self.kind)
         return f"{name}::{wider}" if wider else name
 
 
@@ -35,6 +42,10 @@ class Query:
     ours: str
     theirs: str
     results: list
+
+
+def json_kind(column):
+    return column.type if column.type in ("json", "jsonb") else None
 
 
 class Expressions:
@@ -57,7 +68,7 @@ class Expressions:
         value = self.rng.choice(self.rng.choice(COMPUTED[kind])[1])
         if kind in ("integer", "numeric", "boolean"):
             return f"({value})"
-        return self.pick("", "", f"{kind} " * (kind in TIME_KINDS)) + quoted(value)
+        return self.pick("", "", f"{kind} " * (kind in ("date", "timestamptz"))) + quoted(value)
 
     def operand(self, kind, depth):
         return self.value(kind, depth) if self.rng.random() < 0.5 else self.constant(kind)
@@ -154,19 +165,21 @@ class QueryDraft:
                                condition + self.draw.pick("", "", "", lambda: f" AND {self.draw.filter(0)}")))
         self.conditions = [self.draw.filter(1)] * (rng.random() < 0.6)
 
-    def add(self, text, kind, has_any_scale=False):
+    def add(self, text, kind, has_any_scale=False, is_key=False, keeps_name=False):
         """A plain column may keep its name."""
         name = text.rpartition(".")[2]
-        if not name.isidentifier() or self.rng.random() < 0.5 or any(each.name == name for each in self.results):
+        if not name.isidentifier() or (self.rng.random() < 0.5 and not keeps_name) or any(each.name == name for each in self.results):
             name = f"{self.rng.choice(['c', 'c', 'Col '])}{len(self.results)}"
-        self.results.append(Result(text, name, kind, has_any_scale))
+        self.results.append(Result(text, name, kind, has_any_scale, is_key))
 
     def add_column(self, table, column):
-        self.add(self.draw.name(table, column), "json" if column.type == "json" else None)
+        """JSON's null stays apart from NULL only in a column that keeps its name; otherwise the query warns."""
+        self.add(self.draw.name(table, column), json_kind(column), is_key=column in self.first.key,
+                 keeps_name=bool(json_kind(column)) and "null" in column.values)
 
     def finish(self, shape, our_end="", their_end="", their_bounds=""):
         def select(schema, bounds, end):
-            items = ", ".join(each.text + f' AS "{each.name}"' * (each.text.rpartition(".")[2] != each.name) for each in self.results)
+            items = ", ".join(each.text + f' AS "{each.name}"' * each.is_renamed() for each in self.results)
             joins = "".join(f" {join} {schema}.{name} ON {condition}" for join, name, condition in self.joins)
             where = " WHERE " * bool(self.conditions) + " AND ".join(self.conditions)
             return f"SELECT {items} FROM {schema}.{self.first.name}{joins}{bounds}{where}{end}"
@@ -185,7 +198,7 @@ class QueryDraft:
     def groups(self, key_count, has_windows=False):
         keys = {self.draw.value(kind, self.draw.pick(0, 0, 1)): kind for kind in self.rng.choices(KINDS, k=key_count)}
         for text, kind in keys.items():
-            self.add(text, kind, True)
+            self.add(text, kind, has_any_scale=True, is_key=True)
         for _ in range(self.rng.randint(2, 5)):
             self.add(*self.draw.aggregate())
         extreme = self.draw.pick("enum", "text")
@@ -208,7 +221,7 @@ def draw_copy(rng, table):
     draft = QueryDraft(rng, [table], False)
     draft.conditions.clear()
     if rng.random() < 0.3:
-        results = [Result(each.name, each.name, "json" if each.type == "json" else None) for each in table.columns]
+        results = [Result(each.name, each.name, json_kind(each)) for each in table.columns]
         return Query("copy", f"SELECT * FROM db.{table.name}", f"TABLE {table.name}", results)
     for column in table.columns:
         draft.add_column(table, column)

@@ -25,7 +25,8 @@ COMPUTED = {
     "enum": [("level", LABELS)],
     "text": [("text", NUMBER_TEXTS), ("code", NUMBER_TEXTS), ("text", TIME_TEXTS), ("varchar(40)", NUMBER_TEXTS + WORDS)]}
 FLOATS = ["0.1", "-0", "1e-30", "3e38", "16777217", "NaN", "Infinity", "-Infinity"]
-DOCUMENTS = ['{"a": [1, 2.50, {"b": null}], "c": ""}', "[]", '"text"', '"7"', '""', "1.10", "true", "null", "12345678901234567890123"]
+DOCUMENTS = ['{"a": [1, 2.50, {"b": null}], "c": ""}', "[]", '"text"', '"7"', '""', "1.10", "true", "12345678901234567890123",
+             '{"z": 1e2, "a": 2, "a": 3}']
 # These are only copied, as are the values of the kinds above that are not finite.
 COPIED = {
     "real": FLOATS, "double precision": [*FLOATS, "1.7976931348623157e308", "5e-324"], "numeric": ["NaN", "Infinity", "1.500"],
@@ -37,7 +38,14 @@ COPIED = {
     "interval": ["1 year 2 months", "-1 day +02:00:00.5", "36 hours", "0"], "json": DOCUMENTS, "jsonb": DOCUMENTS,
     "inet": ["10.0.0.1", "::1/64"], "cidr": ["10.0.0.0/8"], "macaddr": ["08:00:2b:01:02:03"], "point": ["(1.5,-2)"],
     "int4range": ["[1,5)", "empty"], "tstzrange": ["[2026-01-05 10:00Z,)"], "tsvector": ["a:1 fat:2", ""], "pg_lsn": ["16/B374D848"],
-    "integer[]": ["{}", "{{1,2},{NULL,4}}"], "text[]": ['{"a,b",""}'], "level[]": ["{high,9}"], "pair": ['(1,"a b")', "(,)"]}
+    "integer[]": ["{}", "{{1,2},{NULL,4}}"], "text[]": ['{"a,b",""}'], "level[]": ["{high,9}"], "pair": ['(1,"a b")', "(,)"],
+    "xml": ['<a b="1"> x </a>', ""], "jsonpath": ["$.a[*] ? (@ > 1)"], "tsquery": ["a & !fat"], "macaddr8": ["08:00:2b:01:02:03:04:05"],
+    "line": ["{1,-1,0.5}"], "lseg": ["[(0,0),(1,1)]"], "box": ["(1,1),(0,0)"], "path": ["[(0,0),(1,1)]", "((0,0),(1,1),(2,0))"],
+    "polygon": ["((0,0),(1,1),(2,0))"], "circle": ["<(0,0),1.5>"], "int8range": ["(,5]"], "numrange": ["(1.10,2]"],
+    "daterange": ["[2026-01-05,infinity)"], "tsrange": ["[2026-01-05 10:00,)"], "tid": ["(1,2)"], "xid": ["7"], "xid8": ["7"],
+    "pg_snapshot": ["10:20:10,14"], "regtype": ["integer"], "interval day to second(1)": ["1 day 02:00:00.5"],
+    "numeric[]": ["{1.10,NaN}", "[0:1]={1,2}"], "jsonb[]": ['{"{}","null",NULL}'], "bytea[]": ['{"\\\\x00"}'],
+    "timestamptz[]": ['{"2026-01-05 10:00Z"}'], "char(2)[]": ["{a}"], "pair[]": ['{"(1,a)"}']}
 KEYS = {"integer": ("integer", [str(number) for number in range(-2, 22)]),
         "text": ("text", NUMBER_TEXTS + WORDS),
         "numeric": ("numeric(6, 2)", [str(number / 4) for number in range(-2, 22)]),
@@ -71,6 +79,7 @@ class Table:
                        for number, each in enumerate(types if has_all_types else rng.choices(types, k=2))]
         if has_all_types:
             self.others += [Column(f"{name}_copied{number}", None, *each) for number, each in enumerate(COPIED.items())]
+            self.others += [Column(f"{name}_{each}_null", None, each, ["null", "1"]) for each in ("json", "jsonb")]
         if parent:
             self.link = Column(f"{name}_link", parent.key[0].kind, parent.key[0].type, parent.key[0].values)
             self.others.append(self.link)

@@ -39,12 +39,73 @@ void check_label(const expression& literal, const expression& column) {
                 "write one of its labels; or cast the column with ::text to compare text"};
 }
 
+// In the other cases, the rules for fields without a description report such a constant, or compare it rightly as text.
+void check_unread_constant(const expression& literal, const expression& column, bool orders) {
+  const auto family = family_of(column);
+  const char* example = family == type_family::number && !orders ? "-1234.5"
+                        : family == type_family::clock           ? "'21:30:00'"
+                        : family == type_family::interval        ? "'1 day 02:00:00'"
+                                                                 : nullptr;
+  if (example != nullptr)
+    throw refusal{literal.position,
+                  joined(describe(literal.evaluate({})), " is no value of ",
+                         column.label.empty() ? "the column" : column.label, ", which has the type ",
+                         name_of(column.described->kind)),
+                  joined("write one such as ", example, "; or cast the column with ::text to compare text")};
+}
+
+// Null unless one has all labels of the other, in the same order.
+const data_type* find_wider_enum(const data_type& a, const data_type& b) {
+  return keeps_order(b.labels, a.labels) ? &a : keeps_order(a.labels, b.labels) ? &b : nullptr;
+}
+
+[[noreturn]] void refuse_other_orders(const expression& at) {
+  throw refusal{at.position, "these are enums with different orders",
+                "cast both with ::text to compare text, or give their labels numbers with CASE"};
+}
+
+// A choice between an enum and other fields can have any value. So its type is JSON, with the enum as its one part.
+bool is_mixed_enum(const expression& of) {
+  return of.of == type::member && of.described && of.described->kind == data_kind::json
+         && !of.described->parts.empty();
+}
+
+expression unmixed(expression of) {
+  if (is_mixed_enum(of)) of.described = make_type(of.described->parts.front().type);
+  return of;
+}
+
+// Null unless the alternatives are such a choice.
+type_pointer find_mixed_enum(const expressions& alternatives, bool ordered) {
+  std::optional<expression> widest;
+  bool is_mixed = false;
+  for (const auto& each : alternatives) {
+    if (each.of == type::literal || each.of == type::null) continue;
+    if (each.of != type::member) return nullptr;
+    is_mixed = is_mixed || family_of(each) != type_family::enumeration;
+    auto column = unmixed(each);
+    if (family_of(column) != type_family::enumeration) continue;
+    const auto* wider = find_wider_enum(*column.described, *(widest ? *widest : column).described);
+    if (wider == nullptr && ordered) refuse_other_orders(each);
+    if (wider == nullptr) return nullptr;
+    if (wider == column.described.get()) widest = std::move(column);
+  }
+  if (!widest || !is_mixed) return nullptr;
+  for (const auto& each : alternatives) {
+    if (each.of == type::literal && ordered) check_label(each, *widest);
+    if (each.of == type::literal && !is_label(each, *widest->described)) return nullptr;
+  }
+  return make_type({.parts = {{"", *widest->described}}});
+}
+
 // The type by which the other operand of a comparison is read. Null if the two do not go together.
 type_pointer type_beside(const expression& described, const expression& other) {
   const auto family = family_of(described);
   const auto if_family = [&](type_family wanted, type_pointer type) {
     return family == wanted ? std::move(type) : nullptr;
   };
+  if (family == type_family::enumeration && (other.of == type::text || family_of(other) == type_family::text))
+    return described.described;
   switch (other.of) {
   case type::literal:
     return described.described;
@@ -92,8 +153,11 @@ std::optional<data_type> widened(data_type a, const data_type& b) {
     const bool has_float = a.kind == data_kind::floating || b.kind == data_kind::floating;
     return data_type{.kind = has_float ? data_kind::floating : data_kind::decimal};
   }
-  if (a.has_zone != b.has_zone || a.is_hex != b.is_hex || a.is_padded != b.is_padded || a.labels != b.labels)
-    return std::nullopt;
+  if (a.kind == data_kind::enumeration) {
+    const auto* wider = find_wider_enum(a, b);
+    return wider != nullptr ? std::optional{*wider} : std::nullopt;
+  }
+  if (a.has_zone != b.has_zone || a.is_hex != b.is_hex || a.is_padded != b.is_padded) return std::nullopt;
   a.bits = std::max(a.bits, b.bits);
   a.precision = a.scale = a.length = std::nullopt;
   return a;
@@ -115,11 +179,23 @@ type_family family_of(const expression& of) {
   return of.of == type::member && of.described ? family_of(*of.described) : type_family::none;
 }
 
+bool keeps_order(const std::vector<std::string>& labels, const std::vector<std::string>& more) {
+  auto next = more.begin();
+  return std::ranges::all_of(labels, [&](const std::string& label) {
+    next = std::find(next, more.end(), label);
+    return next != more.end();
+  });
+}
+
 // -- comparisons ---
 
 std::optional<typed_comparison> typed_comparison::find(const expression& left, const expression& right,
                                                        bool orders, const time_zone& zone) {
-  const bool is_left = family_of(left) != type_family::none;
+  if (orders && (is_mixed_enum(left) || is_mixed_enum(right)))
+    return find(unmixed(left), unmixed(right), orders, zone);
+  const bool is_left =
+      family_of(left) != type_family::none
+      && !(family_of(left) == type_family::text && family_of(right) == type_family::enumeration);
   const auto &column = is_left ? left : right, &other = is_left ? right : left;
   const auto family = family_of(column);
   if (family == type_family::none) return std::nullopt;
@@ -127,12 +203,18 @@ std::optional<typed_comparison> typed_comparison::find(const expression& left, c
   const auto literal = is_literal ? to_text(other.evaluate({})) : std::string{};
   // A test for empty text finds the empty cells of any column.
   if (is_literal && literal.empty() && family != type_family::text) return std::nullopt;
-  if (is_literal && family == type_family::enumeration) check_label(other, column);
+  const bool is_text = orders && other.of == type::text && other.is_constant && !is_null(other.evaluate({}));
+  if ((is_literal || is_text) && family == type_family::enumeration) check_label(other, column);
   if (!orders && (family == type_family::enumeration || family_of(other) == type_family::enumeration))
     return find(with_labels_as_text(left), with_labels_as_text(right), orders, zone);
 
   auto own_type = column.described, other_type = type_beside(column, other);
-  if (!other_type || own_type->labels != other_type->labels) return std::nullopt;
+  if (!other_type) return std::nullopt;
+  if (own_type->labels != other_type->labels) {
+    const auto* wider = find_wider_enum(*own_type, *other_type);
+    if (wider == nullptr) refuse_other_orders(right);
+    own_type = other_type = make_type(*wider);
+  }
   // PostgreSQL compares varchar with char as char.
   if (own_type->is_padded && other_type->length) other_type = own_type;
   if (other_type->is_padded && own_type->length) own_type = other_type;
@@ -142,6 +224,7 @@ std::optional<typed_comparison> typed_comparison::find(const expression& left, c
   operand own{{own_type, zone, is_instant}}, beside{{other_type, zone, is_instant}};
   if (other.is_constant) {
     beside.constant = is_literal ? beside.type.read_constant(literal) : beside.type.read(other.evaluate({}));
+    if (!beside.constant && is_literal) check_unread_constant(other, column, orders);
     if (!beside.constant) return std::nullopt;
   }
   note_type_use(left, orders);
@@ -177,6 +260,7 @@ expression as_key(expression of, const time_zone& zone) {
 }
 
 std::optional<cell_type> order_of(const expression& of, const time_zone& zone) {
+  if (is_mixed_enum(of)) return order_of(unmixed(of), zone);
   if (family_of(of) == type_family::none) {
     of.note_ordering();
     return std::nullopt;
@@ -226,6 +310,7 @@ expression without_padding(expression of) {
 }
 
 std::shared_ptr<const data_type> common_description(const expressions& alternatives, bool ordered) {
+  if (auto mixed = find_mixed_enum(alternatives, ordered)) return mixed;
   const auto first = std::ranges::find(alternatives, type::member, &expression::of);
   if (first == alternatives.end() || !first->described) return nullptr;
   std::optional<data_type> out = *first->described;

@@ -11,6 +11,9 @@ namespace pessoa::sql {
 // type_family::none unless it is a member with a type that decides how it compares.
 type_family family_of(const expression& of);
 
+// Whether `more` has all the labels, in their order.
+bool keeps_order(const std::vector<std::string>& labels, const std::vector<std::string>& more);
+
 // Compares two operands, of which at least one is described. The other is read by that type, unless it has its own.
 class typed_comparison {
 public:
@@ -48,7 +51,8 @@ expression with_time_type(expression of, const expression_compiler& compiler);
 expression without_padding(expression of);
 
 // The type of a choice among the alternatives; null unless all are NULL, described alike, or constants of that type.
-// A string that is no label makes text of an enum, unless the alternatives are `ordered`.
+// A string that is no label makes text of an enum, unless the alternatives are `ordered`. An enum beside fields of other
+// types gives a type that decides only their order.
 std::shared_ptr<const data_type> common_description(const expressions& alternatives, bool ordered);
 
 } // namespace pessoa::sql

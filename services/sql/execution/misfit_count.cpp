@@ -46,7 +46,7 @@ std::optional<std::string> misfit_count::take_warning(bool at_end) {
   return joined("records that do not fit the description of ", source_.topic,
                 ", and are read as without one: ", count, ends_ ? "" : " so far", "; the first is in ",
                 describe(source_.topic, {first_->partition, first_->offset}), ", where ", member.name, " is ",
-                first_->cell, " and should be ", name_of(member.described->type.kind));
+                first_->cell, " and should have the type ", name_of(member.described->type.kind));
 }
 
 } // namespace pessoa::sql

@@ -214,7 +214,8 @@ std::vector<misspelling> row_reader::misspellings() const {
   for (size_t slot = 0; slot < found_.size(); ++slot)
     if (const auto& each = source_.fields[slot];
         !found_[slot] && !similar_[slot].empty() && !is_absence_expected(slot))
-      out.push_back({slot, spell_member(each.from, each.path), similar_[slot]});
+      out.push_back({slot, spell_member(each.from, each.path), similar_[slot],
+                     find_meant_path(source_, each).has_value()});
   return out;
 }
 

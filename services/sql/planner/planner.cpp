@@ -1,5 +1,6 @@
 #include "services/sql/planner/planner.hpp"
 
+#include "schema/base/joined.hpp"
 #include "schema/remedies.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/json_paths.hpp"
@@ -90,6 +91,23 @@ std::optional<uint64_t> row_count_of(const syntax& node, const std::string& clau
   throw refusal{node.position, clause + " takes a constant from 0 on", "write " + clause + " 10"};
 }
 
+// The first rules do not note which fields are ordered.
+void warn_of_unused_descriptions(rule_set rules, plan& out) {
+  const auto needs_description = [rules](const field& each) {
+    return each.described != nullptr
+           && (each.described->default_json.value_or("null") != "null"
+               || (each.described->type.kind == data_kind::enumeration
+                   && (each.use.is_ordered || rules == rule_set::first)));
+  };
+  for (const auto& source : out.sources)
+    if (const auto found = std::ranges::find_if(source.fields, needs_description);
+        found != source.fields.end())
+      out.warnings.push_back(joined("the query began under an earlier release, so it reads ", found->name,
+                                    " without the description of topic ", source.topic,
+                                    ": enums sort as text, and defaults do not apply; to use it, run the "
+                                    "query with a new --name and a new topic"));
+}
+
 void compile_statement(statement& of, const plan_options& options, plan& out) {
   if (!options.now_micros) check_continuous(of);
   resolve_names(of, of.target.has_value(), options.descriptions);
@@ -124,6 +142,7 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
       !notice.empty())
     out.warnings.push_back(notice);
   if (options.rules >= rule_set::second) rows.decide_members(of, out);
+  if (options.rules < rule_set::third) warn_of_unused_descriptions(options.rules, out);
   out.links = rows.links();
   if (of.target) {
     out.results = describe_results(of, out);

@@ -2,6 +2,7 @@
 
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/planner/described_fields.hpp"
@@ -101,14 +102,6 @@ type_uses decode_uses(const std::string& object) {
 }
 
 // -- changes ---
-
-bool keeps_order(const std::vector<std::string>& before, const std::vector<std::string>& now) {
-  auto next = now.begin();
-  return std::ranges::all_of(before, [&](const std::string& label) {
-    next = std::find(next, now.end(), label);
-    return next != now.end();
-  });
-}
 
 // The first that both have, and whose earlier values no longer mean the same. Empty if there is none.
 std::string find_change(const type_uses& before, const type_uses& now) {

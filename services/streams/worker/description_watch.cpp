@@ -15,13 +15,13 @@ description_watch::description_watch(cluster_access& cluster, const plan& of)
     : cluster_(cluster), plan_(of), sources_(tags_with_prefix(of.graph.tags, source_tag)) {}
 
 // The readers of a deleted topic report that.
-routine<void> description_watch::ask() {
-  std::vector<pending<client::known_topic>> questions;
-  questions.reserve(sources_.size());
+routine<void> description_watch::compare_versions() {
+  std::vector<pending<client::known_topic>> requests;
+  requests.reserve(sources_.size());
   for (const auto& source : sources_)
-    questions.push_back(find_topic(cluster_, source.first));
-  for (auto& question : questions) {
-    PESSOA_AWAIT(const auto found, std::move(question));
+    requests.push_back(find_topic(cluster_, source.first));
+  for (auto& request : requests) {
+    PESSOA_AWAIT(const auto found, std::move(request));
     if (!found && found.error().code != ec::unknown_topic) co_return found.error();
     if (found && has_other_description(found->info, sources_.at(found->info.name))) has_changed_ = true;
   }
@@ -31,7 +31,7 @@ routine<void> description_watch::ask() {
 routine<bool> description_watch::confirm() {
   for (const auto wanted = rounds_begun_ + 1; rounds_ended_ < wanted && !has_changed_;) {
     if (!round_) {
-      round_.emplace(ask());
+      round_.emplace(compare_versions());
       ++rounds_begun_;
     }
     if (round_->poll()) {
@@ -73,11 +73,11 @@ routine<void> description_watch::offer_outputs(const settings& options) {
 }
 
 routine<void> description_watch::publish_outputs(const settings& options) {
-  for (bool has_said = false;; has_said = true) {
+  for (bool has_logged = false;; has_logged = true) {
     PESSOA_AWAIT(const auto offered, offer_outputs(options));
     if (offered) break;
     const bool gives_up = client::is_permanent(offered.error());
-    if (gives_up || !has_said)
+    if (gives_up || !has_logged)
       options.log(
           joined(gives_up ? "warning: the output is not described: " : "waiting to describe the output: ",
                  to_string(offered.error())));

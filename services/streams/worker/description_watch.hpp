@@ -19,15 +19,15 @@ public:
   [[nodiscard]] bool has_sources() const { return !sources_.empty(); }
   [[nodiscard]] bool has_changed() const { return has_changed_; }
 
-  // Whether all descriptions are unchanged, by questions that are asked after this call. Concurrent callers share them.
+  // Whether all descriptions are unchanged, by requests that are sent after this call. Concurrent callers share them.
   routine<bool> confirm();
-  // Asks once a second, and ends when one has changed.
+  // Polls once a second, and ends when one has changed.
   routine<void> await_change();
   // Does nothing after a change. It waits out an outage, and only logs a refusal. Requires: the outputs exist.
   routine<void> publish_outputs(const settings& options);
 
 private:
-  routine<void> ask();
+  routine<void> compare_versions();
   routine<void> offer_outputs(const settings& options);
 
   cluster_access& cluster_;

@@ -1,7 +1,8 @@
 #include "tools/cli/records/load_description.hpp"
 
-#include "client/worker/column_publishing.hpp"
+#include "pessoa/admin.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/error_reasons.hpp"
 #include "services/common/program/values.hpp"
 #include "services/sql/columns/alternatives.hpp"
 
@@ -65,11 +66,18 @@ void load_description::add_file(const std::vector<std::string>& names) {
   if (is_given_up_ || topic_.restoring) return;
   const auto file = describe_file(names, declared_);
   if (declared_.empty()) return warn_of_undeclared(file);
-  if (const auto done = publish(file); !done) {
-    is_given_up_ = true;
-    term_.warn(joined("the columns of this load are not published, so readers of topic ", topic_.name,
-                      " do not get their types: ", client::to_string(done.error())));
-  }
+  const auto done = publish(file);
+  if (done) return;
+  is_given_up_ = true;
+  const auto& why = done.error();
+  if (why.code == ec::unsupported_version) return;
+  term_.warn(joined("the columns of this load are not published, so readers of topic ", topic_.name,
+                    " do not get their types: ",
+                    why.reason == error_reason::described_by_another ? joined(
+                        why.message,
+                        "; if that description does not fit the loaded rows, run `pessoa topic columns ",
+                        topic_.name, " --remove`")
+                                                                     : client::to_string(why)));
 }
 
 client::result<void> load_description::publish(const sql::record_description& file) {
@@ -81,11 +89,8 @@ client::result<void> load_description::publish(const sql::record_description& fi
     term_.warn(joined("earlier loads into topic ", topic_.name, " have declared other types for ", names,
                       ", so readers guess the types there; give all loads of a topic the same flags"));
   if (wanted == published_) return {};
-  PESSOA_TRY(const auto warning,
-             client::offer_columns(cluster_, topic_.name,
-                                   {std::string{load_publisher}, sql::encode_description(wanted)}));
-  is_given_up_ = !warning.empty();
-  if (is_given_up_) term_.warn(warning);
+  PESSOA_CHECK(client::admin{cluster_}.publish_columns(
+      topic_.name, {std::string{load_publisher}, sql::encode_description(wanted)}));
   published_ = std::move(wanted);
   return {};
 }

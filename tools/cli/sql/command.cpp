@@ -16,7 +16,7 @@ namespace {
 
 constexpr const char* program_name = "pessoa sql";
 constexpr size_t memory_bytes_default = 256 << 20, file_bytes_max = 1 << 20;
-constexpr std::chrono::milliseconds progress_interval{200};
+constexpr std::chrono::milliseconds progress_interval{200}, registry_retry_interval{1000};
 
 struct sql_options {
   std::optional<std::string> statement, file;
@@ -126,13 +126,22 @@ int run_statement(console& term, const sql_options& o, command app) {
   if (!decoding) return fail(term, report_failed_start(*cluster, target, continuous, decoding.error()));
   query_setup setup{
       .zone = o.zone, .is_continuous = target || o.follows, .rules = continuous.rules, .decoding = *decoding};
-  const auto plan = [&]() -> client::result<planned_query> {
-    if (target) {
-      PESSOA_TRY(setup.earlier, recall_types(*cluster, *target, continuous, term));
-    }
+  const auto plan = [&](const continuous_options& recalled) {
+    if (target) setup.earlier = recall_types(*cluster, *target, recalled);
     return plan_query(*cluster, *parsed, setup);
   };
-  const auto query = plan();
+  std::optional<interrupts> signals; // from the first outage on
+  setup.on_registry_outage = [&](const client::error& why) {
+    if (!signals) {
+      signals.emplace();
+      term.warn("waiting for the registry: " + client::to_string(why));
+    }
+    return signals->wait_for(registry_retry_interval);
+  };
+  const auto query = plan(continuous);
+  if (signals && signals->raised()) return setup.is_continuous ? exit_ok : 128 + signals->signal();
+  signals.reset();
+  setup.on_registry_outage = {};
   if (!query) return fail(term, report_failed_start(*cluster, target, continuous, query.error()));
   const auto schemas = open_encoding(*decoding, o.schemas, *cluster, term, target.value_or(""));
   if (!schemas) return fail(term, report_failed_start(*cluster, target, continuous, schemas.error()));

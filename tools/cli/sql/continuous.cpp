@@ -27,7 +27,7 @@ using namespace std::chrono_literals;
 using std::chrono::steady_clock;
 
 constexpr const char* preview_name = "sql-preview";
-constexpr auto quiet_time = 3s, silent_loading_time = 1s;
+constexpr auto quiet_time = 3s, silent_loading_time = 1s, planning_interval_min = 1s;
 constexpr std::chrono::milliseconds windowed_row_wait_max = 5s;
 constexpr size_t worker_memory_bytes_min = 16 << 20;
 
@@ -310,6 +310,7 @@ void take_earlier_runs(const streams::topology_record& earlier, continuous_optio
   const auto checksum = earlier.statement.substr(0, earlier.statement.find(';'));
   options.has_changed = !checksum.empty() && checksum != statement_checksum(options.statement);
   options.read_columns = earlier.read_columns;
+  options.types = earlier.types;
 }
 
 bool has_changed_description(const client::cluster& cluster, const planned_query& query) {
@@ -319,15 +320,31 @@ bool has_changed_description(const client::cluster& cluster, const planned_query
   });
 }
 
+// Waits out an outage, until a signal comes.
+client::result<planned_query> plan_after_change(const client::cluster& cluster, const std::string& target,
+                                                continuous_options& options, const query_planner& plan,
+                                                const interrupts& signals, console& term) {
+  const end_watch cancel{signals, -1, [&cluster] { client::cluster{cluster}.close(); }};
+  for (bool has_said = false;; has_said = true) {
+    const auto earlier = streams::fetch_record(cluster, application_of(options, target));
+    const bool is_known = earlier || earlier.error().code == ec::not_found;
+    if (is_known) take_earlier_runs(earlier ? *earlier : streams::topology_record{}, options);
+    auto planned = is_known ? plan(options) : client::result<planned_query>{earlier.error()};
+    if (planned || !is_temporary(planned.error()) || signals.raised()) return planned;
+    if (!has_said) term.say("waiting: " + client::to_string(planned.error()));
+    if (!signals.wait_for(planning_interval_min)) return planned;
+  }
+}
+
 // A worker that has ended by itself without an error has seen a description change. One that has failed may have met the
 // records that followed the change.
 client::result<void> run_with_current_plans(const client::cluster& cluster, planned_query query,
                                             record_schemas schemas, const std::optional<std::string>& target,
-                                            continuous_options options,
-                                            const std::function<client::result<planned_query>()>& plan_again,
+                                            continuous_options options, const query_planner& plan_again,
                                             console& term) {
   const interrupts signals;
   for (;;) {
+    const auto began = steady_clock::now();
     {
       const auto watch = watch_schemas(cluster, query, schemas, target.has_value());
       continuous_run run{cluster, query, schemas, options, watch.get(), signals, term};
@@ -341,11 +358,9 @@ client::result<void> run_with_current_plans(const client::cluster& cluster, plan
     }
     term.say(
         "the description of a source has changed; the query goes on from its last commit with the new one");
-    PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application_of(options, *target), term));
-    take_earlier_runs(earlier, options);
-    auto planned = plan_again();
-    while (!planned && is_temporary(planned.error()) && signals.wait_for(1s))
-      planned = plan_again();
+    // The servers of another registry may disagree for a while.
+    if (!signals.wait_for(began + planning_interval_min - steady_clock::now())) return {};
+    auto planned = plan_after_change(cluster, *target, options, plan_again, signals, term);
     if (signals.raised()) return {};
     if (!planned) return report_failed_start(cluster, target, options, planned.error());
     for (const auto& each : planned->plan->warnings)
@@ -372,28 +387,23 @@ client::result<void> recall_earlier_runs(const client::cluster& cluster, const s
   if (*rules != sql::rule_set::current)
     term.say(application + " began under an earlier release, and keeps its rules for "
              + (*rules == sql::rule_set::first ? "empty text, windows and sums of integers, and for " : "")
-             + "a date plus an interval, leading zeros, and greatest and least");
+             + "described columns, a date plus an interval, leading zeros, and greatest and least");
   return {};
 }
 
-client::result<std::optional<sql::earlier_run>> recall_types(const client::cluster& cluster,
-                                                             const std::string& target,
-                                                             const continuous_options& options,
-                                                             console& term) {
+std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, const std::string& target,
+                                             const continuous_options& options) {
+  auto types = sql::type_record::decode(options.types);
+  if (!types) return std::nullopt;
   const auto application = application_of(options, target);
-  PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application, term));
-  auto types = sql::type_record::decode(earlier.types);
-  if (!types) return std::optional<sql::earlier_run>{};
-  auto recalled = options;
-  take_earlier_runs(earlier, recalled);
   const auto has_committed = [&cluster, application] {
     const auto group = client::admin{cluster}.describe_group(application);
     if (!group) return group.error().code != ec::not_found;
     return std::ranges::any_of(group->offsets, [](const auto& each) { return each.committed > 0; });
   };
-  return std::optional{sql::earlier_run{
-      std::move(*types), recalled.has_changed, has_committed,
-      joined("pessoa streams reset ", application, " --yes; pessoa topic delete ", target, " --yes")}};
+  return sql::earlier_run{
+      std::move(*types), options.has_changed, has_committed,
+      joined("pessoa streams reset ", application, " --yes; pessoa topic delete ", target, " --yes")};
 }
 
 client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,
@@ -405,7 +415,7 @@ client::error report_failed_start(const client::cluster& cluster, const std::opt
 
 int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
                    const std::optional<std::string>& target, const continuous_options& options,
-                   const std::function<client::result<planned_query>()>& plan_again, console& term) {
+                   const query_planner& plan_again, console& term) {
   const bool has_event_time = has_closing_windows(*query.plan) || query.plan->stream_join;
   if (has_event_time && !options.grace)
     return term.refuse(

@@ -19,16 +19,17 @@ struct continuous_options {
   bool has_changed = false;                // its last run had another statement
   bool has_unchecked_names = false;        // no record has followed its last check of names, in this process
   std::set<std::string> read_columns = {}; // as its last run has recorded them
+  std::string types = {};                  // likewise
 };
+
+using query_planner = std::function<client::result<planned_query>(const continuous_options&)>;
 
 // Sets whether an INSERT is new, and otherwise the rules under which it has begun.
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
                                          continuous_options& options, console& term);
 // What the next plan of an INSERT has to fit. None if no run has recorded its types. `cluster` outlives it.
-client::result<std::optional<sql::earlier_run>> recall_types(const client::cluster& cluster,
-                                                             const std::string& target,
-                                                             const continuous_options& options,
-                                                             console& term);
+std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, const std::string& target,
+                                             const continuous_options& options);
 
 // Leaves in the cluster an error that keeps an INSERT from starting its worker. Returns that error.
 client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,
@@ -38,6 +39,6 @@ client::error report_failed_start(const client::cluster& cluster, const std::opt
 // changed, and goes on with that plan.
 int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
                    const std::optional<std::string>& target, const continuous_options& options,
-                   const std::function<client::result<planned_query>()>& plan_again, console& term);
+                   const query_planner& plan_again, console& term);
 
 } // namespace pessoa::cli

@@ -57,12 +57,12 @@ result<scan_request> parse_scan_request(const call& c) {
   return wanted;
 }
 
-client::result<record_filter> parse_filter(const call& c) {
+client::result<record_filter> parse_filter(const call& c, const decoding_setup& decoding) {
   record_filter filter{
       {text_parameter(c.http, "key"), text_parameter(c.http, "contains"), text_parameter(c.http, "header")}};
   PESSOA_TRY(const auto zone, find_time_zone(text_parameter(c.http, "timeZone").value_or("")));
   if (const auto text = text_parameter(c.http, "where")) {
-    PESSOA_TRY(auto condition, record_condition::compile(c.caller->cluster, c.name(), *text, zone));
+    PESSOA_TRY(auto condition, record_condition::compile(c.caller->cluster, c.name(), *text, zone, decoding));
     filter.where.emplace(std::move(condition));
   }
   return filter;
@@ -70,8 +70,8 @@ client::result<record_filter> parse_filter(const call& c) {
 
 client::result<read_options> parse_read_options(const call& c, bool follow) {
   const auto& from = c.http;
-  PESSOA_TRY(auto filter, parse_filter(c));
   PESSOA_TRY(const auto decoded, parse_decode_choice(text_parameter(from, "decode").value_or("false")));
+  PESSOA_TRY(auto filter, parse_filter(c, {c.schema_source(), decoded}));
   read_options options{std::move(filter), {decoded, c.schema_source()}};
   PESSOA_TRY(options.keeps_bytes, flag_parameter(from, "keepBytes"));
   PESSOA_TRY(options.limit, integer_parameter(from, "limit", 1, INT64_MAX));

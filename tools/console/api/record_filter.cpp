@@ -63,14 +63,30 @@ result<bool> text_filter::matches(const decoded_record& record) const {
 
 client::result<record_condition> record_condition::compile(const client::cluster& cluster,
                                                            const std::string& topic, std::string text,
-                                                           const sql::time_zone& zone) {
-  PESSOA_TRY(auto parsed, sql::parse_condition(std::move(text), topic));
-  PESSOA_TRY(auto planned,
-             plan_query(cluster, std::move(parsed), {.zone = zone, .wording = remedy_wording::console}));
+                                                           const sql::time_zone& zone,
+                                                           const decoding_setup& decoding) {
+  PESSOA_TRY(const auto parsed, sql::parse_condition(std::move(text), topic));
+  std::vector<std::string> warnings;
+  query_setup setup{.zone = zone, .wording = remedy_wording::console, .decoding = decoding};
+  setup.on_registry_outage = [&warnings](const client::error& why) {
+    warnings.push_back("the condition is applied without the types and defaults of the topic's schema: "
+                       + why.message);
+    return false;
+  };
+  auto found = plan_query(cluster, parsed, setup);
+  if (!warnings.empty()) found = plan_query(cluster, parsed, {.zone = zone, .wording = setup.wording});
+  PESSOA_TRY(auto planned, std::move(found));
   if (planned.plan->grouping)
     return client::with_remedy(ec::invalid_argument, "a condition on one record cannot have an aggregate",
                                "write a SELECT on the Query page");
-  return record_condition{std::move(planned.plan)};
+  warnings.insert(warnings.end(), planned.plan->warnings.begin(), planned.plan->warnings.end());
+  return record_condition{std::move(planned.plan), std::move(warnings)};
+}
+
+std::vector<std::string> record_condition::take_warnings() {
+  for (auto& each : reader_.take_warnings(true))
+    warnings_.push_back(std::move(each));
+  return std::exchange(warnings_, {});
 }
 
 result<bool> record_condition::holds(const decoded_record& record) {

@@ -19,25 +19,27 @@ struct text_filter {
 
 class record_condition {
 public:
-  // Errors: those of plan_query().
+  // During an outage of the registry it does without the schema, and warns. Errors: those of plan_query().
   static client::result<record_condition> compile(const client::cluster& cluster, const std::string& topic,
-                                                  std::string text, const sql::time_zone& zone);
+                                                  std::string text, const sql::time_zone& zone,
+                                                  const decoding_setup& decoding);
 
   // False for a tombstone. Error: invalid_record, with the record's place.
   result<bool> holds(const decoded_record& record);
-  // About members that the records so far lack.
-  std::vector<std::string> take_warnings() { return reader_.take_warnings(true); }
+  // About the topic's description, and members that the records so far lack.
+  std::vector<std::string> take_warnings();
   // About the time zone.
   std::vector<std::string> take_notices();
 
 private:
-  explicit record_condition(std::shared_ptr<const sql::plan> plan)
-      : plan_(std::move(plan)), reader_(*plan_, 0) {}
+  record_condition(std::shared_ptr<const sql::plan> plan, std::vector<std::string> warnings)
+      : plan_(std::move(plan)), reader_(*plan_, 0), warnings_(std::move(warnings)) {}
   result<bool> evaluate(const client::received& record);
 
   std::shared_ptr<const sql::plan> plan_;
   sql::row_reader reader_;
   sql::source_row row_;
+  std::vector<std::string> warnings_;
 };
 
 struct record_filter {
