@@ -83,6 +83,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     replica/replica_state.cpp
     replica/replica_table.cpp
     replica/setting_aside.cpp
+    replica/upkeep_schedule.cpp
     supervisor/supervisor.cpp
     transaction/delivery.cpp
     transaction/transaction_coordinator.cpp

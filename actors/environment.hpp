@@ -6,6 +6,7 @@
 #include "actors/follower_read_budget.hpp"
 #include "actors/leader_offsets.hpp"
 #include "actors/replica/damage_watch.hpp"
+#include "actors/replica/upkeep_schedule.hpp"
 #include "actors/transaction/transaction_watch.hpp"
 #include "persistence/commit/commit_service.hpp"
 #include "persistence/env/storage_env.hpp"
@@ -159,6 +160,7 @@ struct environment {
   protocol::transaction_settings transactions;
   transaction_watch open_transactions;
   mutable damage_watch damage;
+  upkeep_schedule upkeeps;
   std::shared_ptr<node_queues> queues;         // actors/queue/node_queues.hpp; null in tests without queues
   std::shared_ptr<node_bucket> bucket;         // actors/archive/node_bucket.hpp; null without --bucket
   std::atomic<uint64_t> kafka_connections{0};  // so far: each has its number

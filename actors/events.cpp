@@ -3,6 +3,7 @@
 #include "actors/environment.hpp"
 #include "actors/routing.hpp"
 #include "protocol/metadata/metadata_image.hpp"
+#include "protocol/metadata/partition_deltas.hpp"
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
@@ -107,11 +108,11 @@ void record_for_replica(const environment& env, const partition_key& key, node_e
 
 // Only the leader records changes of the in-sync set: otherwise one lost node would fill every node's log.
 void record_partition_change(const environment& env, const protocol::metadata_image& image,
-                             const partition_changed& now) {
-  auto* before = image.find(partition_key{now.topic, now.partition});
+                             const partition_key& key, const protocol::partition_state& now) {
+  auto* before = image.find(key);
   if (before == nullptr) return;
   auto record = [&](event_kind kind, node_id node) {
-    record_event(env, {kind, node, image.find(now.topic)->name, now.partition, now.epoch});
+    record_event(env, {kind, node, image.find(key.topic)->name, key.index, now.epoch});
   };
   if (now.leader == node_id{-1} && before->leader != now.leader)
     record(event_kind::leaderless, before->leader);
@@ -120,6 +121,18 @@ void record_partition_change(const environment& env, const protocol::metadata_im
     if (!protocol::contains(now.isr, node)) record(event_kind::out_of_sync, node);
   for (auto node : now.isr)
     if (!protocol::contains(before->isr, node)) record(event_kind::in_sync, node);
+}
+
+void record_partition_changes(const environment& env, const protocol::metadata_image& image,
+                              const partitions_changed& changes) {
+  protocol::partition_state now;
+  for (const auto& [key, delta] : changes.entries) {
+    const auto* before = image.find(key);
+    if (before == nullptr || protocol::find_contradiction(*before, delta) != nullptr) return;
+    now = *before;
+    protocol::apply_delta(now, delta);
+    record_partition_change(env, image, key, now);
+  }
 }
 
 } // namespace
@@ -172,7 +185,9 @@ void record_metadata(const environment& env, const protocol::metadata_image& ima
   else if (auto* unfenced = std::get_if<node_unfenced>(&record))
     record_event(env, {event_kind::unfenced, unfenced->node});
   else if (auto* changed = std::get_if<partition_changed>(&record))
-    record_partition_change(env, image, *changed);
+    record_partition_change(env, image, {changed->topic, changed->partition}, protocol::state_of(*changed));
+  else if (const auto* many = std::get_if<partitions_changed>(&record))
+    record_partition_changes(env, image, *many);
 }
 
 } // namespace pessoa::actors

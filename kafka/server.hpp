@@ -11,6 +11,7 @@
 #include "kafka/codec/advertised.hpp"
 #include "kafka/service.hpp"
 #include "schema/base/counters.hpp"
+#include "schema/limits.hpp"
 #include "schema/seams/log_sink.hpp"
 
 namespace pessoa::kafka {
@@ -35,7 +36,7 @@ private:
 
 // Shared by the fetch sessions of a node; any thread.
 struct fetch_session_pool {
-  size_t partitions_max = 100'000; // of all sessions; an idle one takes about 2 KiB
+  size_t partitions_max = partitions_per_node_max; // of all sessions; an idle one takes about 2 KiB
   std::atomic<size_t> partitions{0};
   std::atomic<uint64_t> sessions_made{0};
 };

@@ -4,6 +4,7 @@
 #include "persistence/data_directory.hpp"
 #include "persistence/lost_journal.hpp"
 #include "protocol/metadata/node_names.hpp"
+#include "schema/limits.hpp"
 #include "schema/seams/seams_posix.hpp"
 
 namespace pessoa::node {
@@ -45,8 +46,14 @@ result<recover_report> recover_log(actors::metadata_log& opened, node_id self, c
   if (!options.apply) return out;
   leader_epoch term{std::max(out.term, opened.votes->last().term).value() + protocol::recovery_epoch_gap};
   PESSOA_CHECK(opened.votes->write({term, std::nullopt}));
-  PESSOA_CHECK(
-      log.write({actors::frame_of(actors::encode_proposal(out.plan.records, log.log_end(), term, now))}));
+  const auto entry = actors::encode_proposal(out.plan.records, log.log_end(), term, now);
+  // Such an entry could not be sent to other nodes. A snapshot is as atomic, and is sent in parts.
+  if (entry.size() > proposal_bytes_max && image.feature_level() >= actors::level_with_snapshots) {
+    PESSOA_TRY(const auto state, actors::decode_state(actors::encode_state(image, term)));
+    PESSOA_CHECK(actors::install(state.snapshot, *opened.snapshots, log));
+    return out;
+  }
+  PESSOA_CHECK(log.write({actors::frame_of(entry)}));
   PESSOA_TRY([[maybe_unused]] auto durable_end, log.sync());
   return out;
 }

@@ -50,6 +50,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/bucket_choice.cpp
     metadata/candidates.cpp
     metadata/controller_rules.cpp
+    metadata/due_partitions.cpp
     metadata/election_rules.cpp
     metadata/leader_balance.cpp
     metadata/loss_remedies.cpp
@@ -69,6 +70,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/node_names.cpp
     metadata/node_rules.cpp
     metadata/security_rules.cpp
+    metadata/partition_deltas.cpp
     metadata/partition_draft.cpp
     metadata/placement.cpp
     metadata/reconnect_waits.cpp

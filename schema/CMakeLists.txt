@@ -101,6 +101,7 @@ pessoa_library(pessoa_wire
     wire/convert.cpp
     wire/metadata_codec.cpp
     wire/metadata_snapshot.cpp
+    wire/partition_delta_codec.cpp
     wire/peer_codec.cpp
     wire/peer_queue_codec.cpp
     wire/peer_signal_codec.cpp

@@ -25,6 +25,8 @@ using protocol::replica_stage;
 
 namespace {
 
+constexpr int64_t round_portion = 100; // replicas that get their upkeep together
+
 bool is_sole_replica(const protocol::partition_state* partition, node_id node) {
   return partition != nullptr && partition->replicas == std::vector{node};
 }
@@ -260,6 +262,7 @@ void broker_state::coordinate(const partition_leading& message, const protocol::
     local.transaction_coordinator = self->spawn<caf::monitored>(
         transaction_coordinator, std::move(options), static_cast<int32_t>(topic.partitions.size()));
   local.coordinates = message.epoch;
+  env_->upkeeps.request(message.key, env_->time->now() + env_->upkeep_interval);
 }
 
 void broker_state::end_coordinator(const partition_key& key) {
@@ -316,6 +319,7 @@ void broker_state::released(const replica_released& message) {
 void broker_state::gone(const replica_gone& message) {
   if (begin_rebuild(message)) return;
   auto& key = message.key;
+  env_->upkeeps.cancel(key);
   if (!message.problem) env_->damage.clear(key);
   if (message.problem)
     env_->log->warn("broker", "closing " + to_string(key) + ": " + to_string(*message.problem));
@@ -500,33 +504,51 @@ void broker_state::check_ready() {
 
 // -- life ---
 
-// Spreads the upkeep of thousands of logs over the whole interval: closing files all at once would delay
-// readers and writers. Ten thousand logs take longer than that: at most a portion in two seconds, so that they
-// cost little while nobody uses them.
+// A round spreads the upkeep of all logs over the interval: closing files all at once would delay readers and writers. With
+// thousands of logs it takes longer, so that they cost little while nobody uses them. Those that have asked then get theirs beside it.
 void broker_state::upkeep() {
-  constexpr size_t portion = 100;
   constexpr duration pause_min = std::chrono::seconds{2};
+  constexpr duration due_pause = std::chrono::milliseconds{200};
+  constexpr size_t due_portion = 50;
   if (stopping_) return;
-  if (auto now = env_->time->now(); now >= next_look_) {
+  const auto now = env_->time->now();
+  if (now >= next_look_) {
     next_look_ = now + env_->upkeep_interval;
     env_->retry_deletions();
     env_->measure_removed_nodes();
     look_after_node();
   }
+  const auto portions = std::max<int64_t>((std::ssize(local_) + round_portion - 1) / round_portion, 1);
+  const auto pause = std::max(env_->upkeep_interval / portions, std::min(env_->upkeep_interval, pause_min));
+  if (pause * portions <= env_->upkeep_interval) {
+    continue_round(false);
+    return self->delayed_send(self, pause, upkeep_atom::value);
+  }
+  if (now >= next_portion_) {
+    next_portion_ = now + pause;
+    continue_round(true);
+  }
+  for (const auto& key : env_->upkeeps.take_due(now, due_portion))
+    if (const auto found = local_.find(key); found != local_.end()) send_upkeep(key, found->second);
+  self->delayed_send(self, std::min(pause, due_pause), upkeep_atom::value);
+}
+
+void broker_state::continue_round(bool skips_due) {
+  const auto soon = env_->time->now() + env_->upkeep_interval;
   auto next = looked_after_ ? local_.upper_bound(*looked_after_) : local_.begin();
-  for (size_t i = 0; i < portion && next != local_.end(); ++i, ++next) {
-    auto& [key, local] = *next;
-    if (hosting_->find(key)->stage == replica_stage::open) self->send(local.replica, upkeep_atom::value);
-    if (local.coordinator != nullptr) self->send(local.coordinator, upkeep_atom::value);
-    if (local.transaction_coordinator != nullptr)
-      self->send(local.transaction_coordinator, upkeep_atom::value);
-    looked_after_ = key;
+  for (int64_t i = 0; i < round_portion && next != local_.end(); ++i, ++next) {
+    // A log counts as idle if it is not used between two upkeeps.
+    if (!skips_due || !env_->upkeeps.is_due_by(next->first, soon)) send_upkeep(next->first, next->second);
+    looked_after_ = next->first;
   }
   if (next == local_.end()) looked_after_.reset();
-  auto portions = std::max<size_t>((local_.size() + portion - 1) / portion, 1);
-  auto pause = std::max(env_->upkeep_interval / static_cast<int64_t>(portions),
-                        std::min(env_->upkeep_interval, pause_min));
-  self->delayed_send(self, pause, upkeep_atom::value);
+}
+
+void broker_state::send_upkeep(const partition_key& key, const local_replica& local) {
+  if (hosting_->find(key)->stage == replica_stage::open) self->send(local.replica, upkeep_atom::value);
+  if (local.coordinator != nullptr) self->send(local.coordinator, upkeep_atom::value);
+  if (local.transaction_coordinator != nullptr) self->send(local.transaction_coordinator, upkeep_atom::value);
+  if (local.coordinates != no_epoch) env_->upkeeps.request(key, env_->time->now() + env_->upkeep_interval);
 }
 
 void broker_state::look_after_node() {

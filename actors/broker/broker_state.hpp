@@ -92,6 +92,9 @@ private:
   void end_dispatchers();
   void list_leftovers();
   void look_after_node();
+  // With `skips_due`, not those that have asked for an upkeep soon.
+  void continue_round(bool skips_due);
+  void send_upkeep(const partition_key& key, const local_replica& local);
   // Another replica may lead instead of the failed one.
   void report_failure(const partition_key& key, const error& why);
   void changed();
@@ -121,6 +124,7 @@ private:
   std::vector<ptr<all_ready_wait>> ready_waits_;
 
   instant next_look_{};                       // at what the whole node has in common
+  instant next_portion_{};                    // of the round, on a node with many replicas
   std::optional<partition_key> looked_after_; // the last one of this round of upkeep; none: the next begins
   bool listing_ = false;                      // a job reads which copies there are
   ptr<broker_stop> stopping_;

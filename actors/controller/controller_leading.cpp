@@ -201,8 +201,9 @@ controller_state::records controller_state::own_work() {
   look_after_ = false;
   candidates_.look(image_, now(), leases_->linked());
   timers_.look(image_, now());
-  if (auto out = protocol::look_after(image_, leases_->alive(image_), *env_->random, candidates_,
-                                      lost_nodes(), timers_.flapping(now()), reconnect_waits_.waiting(now()));
+  if (auto out =
+          protocol::look_after(image_, leases_->alive(image_), *env_->random, candidates_, lost_nodes(),
+                               timers_.flapping(now()), reconnect_waits_.waiting(now()), &due_);
       !out.empty()) {
     look_after_ = true; // in portions
     return out;
@@ -235,7 +236,8 @@ controller_state::records controller_state::fence_and_unfence() {
   else
     env_->log->warn("controller", name + (decided->why == cause::stalled ? " stores no metadata" : " is down")
                                       + ": its partitions get new leaders, "
-                                      + std::to_string(decided->records.size() - 1) + " partitions change");
+                                      + std::to_string(protocol::count_changed_partitions(decided->records))
+                                      + " partitions change");
   return std::move(decided->records);
 }
 

@@ -63,7 +63,7 @@ controller_state::records controller_state::balance() {
   if (!env_->balance || image_.feature_level() < feature_level_2 || image_.move_settings().paused
       || !timers_.may_balance(now()))
     return {};
-  balanced state{image_.last(), leases_->alive(image_), timers_.unreliable(now())};
+  balanced state{due_.last_change(), leases_->alive(image_), timers_.unreliable(now())};
   if (balanced_ == state) return {};
   auto out = protocol::balance_replicas(image_, state.alive);
   if (out.empty()) out = protocol::balance_leaders(image_, state.alive, state.unreliable);

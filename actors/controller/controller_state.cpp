@@ -220,6 +220,7 @@ void controller_state::take_installed(const protocol::raft_snapshot& snapshot) {
   recovered_begin_ = recovered_end_ = snapshot.end;
   log_bytes_ = 0;
   look_after_ = true;
+  due_.note_snapshot(image_);
   reconnect_waits_.note_snapshot(image_, now());
   note_addresses();
   note_voters();
@@ -243,6 +244,7 @@ void controller_state::take_committed(const std::vector<protocol::raft_entry>& e
                          + ": its batch lacks records");
     for (auto& record : *committed) {
       look_after_ = look_after_ || calls_for_a_look(record, image_);
+      due_.note_record(record, image_);
       reconnect_waits_.note_record(record, image_, now());
       if (!apply(record)) return;
       note_address(record);

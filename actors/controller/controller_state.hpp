@@ -13,6 +13,7 @@
 #include "actors/peer/peer_monitor.hpp"
 #include "protocol/liveness/node_leases.hpp"
 #include "protocol/metadata/candidates.hpp"
+#include "protocol/metadata/due_partitions.hpp"
 #include "protocol/metadata/hold_rules.hpp"
 #include "protocol/metadata/node_timers.hpp"
 #include "protocol/metadata/reconnect_waits.hpp"
@@ -52,6 +53,7 @@ struct controller_state {
 
   [[nodiscard]] const protocol::metadata_image& image() const { return image_; }
   [[nodiscard]] const protocol::raft& raft() const { return consensus_->raft(); }
+  [[nodiscard]] const protocol::due_partitions& due() const { return due_; }
   // Between two messages: the first broken invariant in words.
   [[nodiscard]] std::optional<std::string> check_invariants() const;
 
@@ -199,6 +201,7 @@ private:
   protocol::candidates candidates_;  // for partitions without a leader
   std::set<node_id> removed_in_log_; // at the start, committed or not
   std::set<node_id> removed_;        // by a recovery, committed or not; or by a committed node_removed
+  protocol::due_partitions due_;
   protocol::node_timers timers_;
   protocol::hold_leases hold_leases_;
   protocol::reconnect_waits reconnect_waits_; // also kept while another node leads

@@ -58,6 +58,7 @@ void leader_state::start(leader_options options) {
   publisher_.emplace(env_->offsets_of_leaders, leader_->key());
   publish_offsets();
   start_archiver();
+  request_retention();
   tell_of_late_syncs();
   env_->counters->leaderships.fetch_add(1, std::memory_order_relaxed);
   record_leadership(*env_, event_kind::elected, leader_->key(), leader_->epoch());
@@ -428,11 +429,16 @@ void leader_state::perform(answer_fetch& answer) {
 // -- the log: one job at a time ---
 
 void leader_state::next_job() {
+  if (used_since_upkeep_ && !std::exchange(upkeep_requested_, true))
+    env_->upkeeps.request(leader_->key(), env_->time->now() + env_->upkeep_interval);
   if (commits_ > 0 && !waiting_.empty() && may_write_on() && env_->commits->extend(*log_, waiting_))
     return void(take_waiting());
   if (commits_ == 1 && waiting_bytes_ >= env_->commit_overlap_bytes && may_write_on()) return write_waiting();
   if (commits_ > 0 || upkeep_running_) return;
-  if (new_config_) log_->apply(env_->logs.with(*std::exchange(new_config_, std::nullopt)));
+  if (new_config_) {
+    log_->apply(env_->logs.with(*std::exchange(new_config_, std::nullopt)));
+    request_retention();
+  }
   // failed() takes the log's lock, so it is asked last.
   if (!waiting_deletes_.empty() && !log_->failed()) delete_waiting();
   if (!upkeep_running_ && retention_ && *retention_ <= leader_->removable() && !log_->failed())
@@ -512,6 +518,7 @@ void leader_state::upkeep() {
   if (auto why = log_->failed(); why && commits_ == 0 && !upkeep_running_ && !leader_->failure())
     return log_failed(*why);
   upkeep_due_ = true;
+  upkeep_requested_ = false;
   has_tail_readers_ = false;
   tail_.drop_below(leader_->high_watermark());
   if (archiver_ != nullptr) {
@@ -553,7 +560,22 @@ void leader_state::compact_alone() {
 
 // -- what is due ---
 
+// Each upkeep halves the wait for the next expiry. Later ones are found by the broker's round, which takes less than the horizon.
+void leader_state::request_retention() {
+  constexpr duration horizon = std::chrono::hours{1};
+  const auto expires_within = [this](duration span) {
+    const timestamp then{env_->time->wall().value() + span / std::chrono::milliseconds{1}};
+    return log_->retention_start(then, log_->log_end()).has_value();
+  };
+  if (log_->failed() || !expires_within(horizon)) return;
+  auto wait = env_->upkeep_interval;
+  while (2 * wait < horizon && !expires_within(2 * wait))
+    wait *= 2;
+  env_->upkeeps.request(leader_->key(), env_->time->now() + wait);
+}
+
 void leader_state::look_after() {
+  request_retention();
   auto start =
       log_->failed() ? std::nullopt : log_->retention_start(env_->time->wall(), leader_->last_stable());
   if (archiver_ != nullptr && !log_->failed()

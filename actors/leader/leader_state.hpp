@@ -151,6 +151,7 @@ private:
   void announce_deletions();
   void delete_waiting();
   void look_after();
+  void request_retention();
   void compact();
   void compact_alone();
   void log_failed(const error& why);
@@ -196,6 +197,7 @@ private:
   std::optional<transaction_watch::reporter> reporter_;
   std::optional<leader_offsets::publisher> publisher_;
   bool used_since_upkeep_ = false;
+  bool upkeep_requested_ = false; // since the last one, because the log is in use
   bool files_open_ = true; // as far as we know, from an earlier role, too: then an idle upkeep closes them
   deadline_timer timer_;
 };

@@ -117,6 +117,7 @@ void following::upkeep() {
   // Only a sync beside the writer can have failed unseen.
   if (running_ == job::none && !failure_) failure_ = log().failed();
   rest_due_ = true;
+  upkeep_requested_ = false;
   carry_out(rules_.note_consumers(reader_.rules().has_consumers(options_.env->time->now())));
   carry_out(rules_.look_after());
   compact();
@@ -239,6 +240,8 @@ void following::note_loss(offset from, offset committed_end) {
 // -- the log: one job at a time ---
 
 void following::next_job() {
+  if (auto& env = *options_.env; used_since_upkeep_ && !std::exchange(upkeep_requested_, true))
+    env.upkeeps.request(log().key(), env.time->now() + env.upkeep_interval);
   if (running_ != job::none || failure_) return;
   if (loss_) return report_loss();
   if (cut_) return cut();

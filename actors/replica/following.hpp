@@ -123,7 +123,8 @@ private:
   purge_marks purged_;               // to be saved before `waiting_` is written
   std::optional<topic_config> new_config_;
   bool used_since_upkeep_ = false;
-  bool files_open_ = true; // as far as we know
+  bool upkeep_requested_ = false; // since the last one, because the log is in use
+  bool files_open_ = true;        // as far as we know
   bool rest_due_ = false;
   bool roll_due_ = false;
 };

@@ -291,7 +291,7 @@ kj::Promise<answer> fetch_handler::handle(exchange x, fetch_request asked) {
   if (asked.isolation_level != read_uncommitted && asked.isolation_level != read_committed)
     return closing({ec::malformed_message,
                     "isolation level " + std::to_string(asked.isolation_level) + " is neither 0 nor 1"});
-  auto count = count_partitions(asked.topics);
+  auto count = count_partitions(asked.topics, partitions_per_node_max);
   if (!count) return closing(count.error());
 
   auto [session, error_code] = fetch_session::open(x, asked);

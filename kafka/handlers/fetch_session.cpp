@@ -77,7 +77,7 @@ bool fetch_session::apply(const fetch_request& asked) {
     return true;
   }
   return (pool_->partitions += reserved_ - before) <= pool_->partitions_max
-         && check_partition_count(reserved_).ok();
+         && check_partition_count(reserved_, partitions_per_node_max).ok();
 }
 
 void fetch_session::activate(partitions::iterator which) {

@@ -51,11 +51,10 @@ kj::Promise<answer> in_room(exchange x, std::function<answer()> build, int tries
   });
 }
 
-result<void> check_partition_count(size_t count) {
-  if (count <= partitions_per_node_max) return {};
-  return {ec::malformed_message, "the request names " + std::to_string(count)
-                                     + " partitions; a node has at most "
-                                     + std::to_string(partitions_per_node_max)};
+result<void> check_partition_count(size_t count, size_t limit) {
+  if (count <= limit) return {};
+  return {ec::malformed_message, "the request names " + std::to_string(count) + " partitions; at most "
+                                     + std::to_string(limit) + " are allowed"};
 }
 
 std::optional<partition_key> partition_of(const actors::topic_route* topic, int32_t index) {

@@ -75,14 +75,14 @@ inline constexpr int reply_memory_tries = 50;
 // connection ends (overloaded).
 kj::Promise<answer> in_room(exchange x, std::function<answer()> build, int tries = reply_memory_tries);
 
-// Requests name partitions by the thousand; more than any node has is nonsense that would cost us memory.
-result<void> check_partition_count(size_t count);
+// Requests name partitions by the thousand; each costs memory.
+result<void> check_partition_count(size_t count, size_t limit = partitions_per_request_max);
 template <class Topics>
-result<size_t> count_partitions(const Topics& topics) {
+result<size_t> count_partitions(const Topics& topics, size_t limit = partitions_per_request_max) {
   size_t count = 0;
   for (auto& topic : topics)
     count += topic.partitions.size();
-  PESSOA_CHECK(check_partition_count(count));
+  PESSOA_CHECK(check_partition_count(count, limit));
   return count;
 }
 

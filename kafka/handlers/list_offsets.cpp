@@ -95,7 +95,8 @@ kj::Promise<answer> list_offsets_handler::handle(exchange x, list_offsets_reques
   size_t count = 0;
   for (auto& topic : asked.topics)
     count += topic.partitions.size();
-  if (auto checked = check_partition_count(count); !checked) return closing(checked.error());
+  if (auto checked = check_partition_count(count, partitions_per_node_max); !checked)
+    return closing(checked.error());
   auto r = std::make_shared<open_request>(open_request{std::move(x), std::move(asked), {}});
   std::set<std::pair<std::string_view, int32_t>> seen;
   for (auto& topic : r->asked.topics)

@@ -41,7 +41,7 @@ partition_entry entry_of(const exchange& x, const partition_question& in, const 
 template <>
 kj::Promise<answer> offset_for_leader_epoch_handler::handle(exchange x,
                                                             offset_for_leader_epoch_request asked) {
-  auto count = count_partitions(asked.topics);
+  auto count = count_partitions(asked.topics, partitions_per_node_max);
   if (!count) return closing(count.error());
   auto r = std::make_shared<open_request>(open_request{std::move(x), std::move(asked)});
   auto routes = r->x.to().routes();

@@ -20,7 +20,7 @@ struct peer_limits {
   duration redial_max = std::chrono::milliseconds{500};
 
   // By lane (control, data). One message: its batches, and room for what is around them.
-  std::array<size_t, 2> message_bytes_max{8u << 20, pessoa::message_bytes_max + (1u << 20)};
+  std::array<size_t, 2> message_bytes_max{control_message_bytes_max, pessoa::message_bytes_max + (1u << 20)};
   // Bytes sent and not yet released by the receiver. One message may exceed it.
   std::array<size_t, 2> window_bytes{16u << 20, 32u << 20};
   // Waiting for the window or the socket. Above it the link is renewed, and all that was outstanding is lost.

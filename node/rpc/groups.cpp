@@ -219,9 +219,9 @@ kj::Promise<void> replica_statuses(rpc_caller& caller, replica_statuses_context 
   auto partitions = context.getParams().getPartitions();
   for (auto in : partitions) {
     offsets += in.getOffsets().size();
-    if (offsets > api::queried_offsets_max || partitions.size() > partitions_per_node_max)
+    if (offsets > api::queried_offsets_max || partitions.size() > partitions_per_request_max)
       return fail(context, {ec::invalid_argument,
-                            joined("one call takes at most ", partitions_per_node_max, " partitions and ",
+                            joined("one call takes at most ", partitions_per_request_max, " partitions and ",
                                    api::queried_offsets_max, " offsets: ask for fewer at a time")});
     auto& wanted = queries[{wire::read<topic_id>(in.getTopic()), partition_id{in.getPartition()}}];
     for (auto at : in.getOffsets())

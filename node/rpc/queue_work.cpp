@@ -40,9 +40,9 @@ result<protocol::worker_request> read_work_request(wire::WorkRequest::Reader in,
   if (in.getLockMs() < lock_ms_min || in.getLockMs() > lock_ms_max)
     return error{ec::invalid_argument, joined("lockMs must be from ", lock_ms_min, " to ", lock_ms_max)};
   const error too_many{ec::invalid_argument,
-                       joined("one call has at most ", partitions_per_node_max, " partitions and ",
+                       joined("one call has at most ", partitions_per_request_max, " partitions and ",
                               acknowledgements_per_call_max, " acknowledgements")};
-  if (in.getPartitions().size() > partitions_per_node_max) return too_many;
+  if (in.getPartitions().size() > partitions_per_request_max) return too_many;
   protocol::worker_request out;
   out.worker = text_of(in.getWorker());
   out.epoch = in.getClose() ? protocol::worker_request::closes : protocol::worker_request::opens;

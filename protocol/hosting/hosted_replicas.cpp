@@ -22,6 +22,9 @@ void metadata_changes::note(const metadata_record& record) {
     settings.insert(r->released.begin(), r->released.end());
   }
   if (auto* r = std::get_if<partition_changed>(&record)) partitions.insert({r->topic, r->partition});
+  if (const auto* r = std::get_if<partitions_changed>(&record))
+    for (const auto& entry : r->entries)
+      partitions.insert(partitions.end(), entry.key);
   if (auto* r = std::get_if<node_registered>(&record)) nodes.insert(r->node);
   if (auto* r = std::get_if<node_fenced>(&record)) nodes.insert(r->node);
   if (auto* r = std::get_if<node_unfenced>(&record)) nodes.insert(r->node);

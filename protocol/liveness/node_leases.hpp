@@ -26,7 +26,7 @@ struct fencing_decision {
   enum class cause : uint8_t { down, stalled, returned };
   node_id node;
   cause why = cause::down;
-  std::vector<metadata_record> records; // the node's own, then one for each partition that changes
+  std::vector<metadata_record> records; // about the node, and about its partitions
 };
 
 class node_leases {

@@ -156,12 +156,28 @@ public:
             const std::vector<node_id>& avoided)
       : image_(image), linked_(linked), said_(said), lost_(lost), flapping_(flapping),
         living_(living_nodes{image, &linked}.avoiding(avoided)) {
+    if (image_.feature_level() >= feature_level_2) return;
     for (auto& [id, topic] : image_.topics())
       for (auto& partition : topic.partitions)
         plans_ += !partition.adding.empty();
   }
 
-  void look_at(const topic_state& topic, size_t index) {
+  due_partitions::verdict look_at(const topic_state& topic, size_t index) {
+    using verdict = due_partitions::verdict;
+    if (records.size() >= records_max) return verdict::stop;
+    const auto& now = topic.partitions[index];
+    const auto made = records.size();
+    decide_about(topic, index);
+    if (records.size() > made || now.leader == node_id{-1}) return verdict::again;
+    const bool waits =
+        returns_ >= returns_max && (living_.is_drained(now.leader) || find_better_leader(topic, now));
+    return waits ? verdict::postponed : verdict::settled;
+  }
+
+  metadata_records records;
+
+private:
+  void decide_about(const topic_state& topic, size_t index) {
     auto& now = topic.partitions[index];
     if (now.leader == node_id{-1}) {
       find_leader(topic, index);
@@ -179,9 +195,6 @@ public:
     }
   }
 
-  metadata_records records;
-
-private:
   // The first replica. While it cannot lead, another one in the leader rack is better than a leader outside of it.
   [[nodiscard]] std::optional<node_id> find_better_leader(const topic_state& topic,
                                                           const partition_state& now) const {
@@ -278,8 +291,9 @@ private:
   }
 
   static constexpr size_t returns_max =
-      50;                                 // a partition does not answer for a moment while its leader changes
-  static constexpr size_t plans_max = 16; // each copies a whole partition
+      50; // a partition does not answer for a moment while its leader changes
+  static constexpr size_t records_max = 1000; // of one proposal, which has to fit a message
+  static constexpr size_t plans_max = 16;     // each copies a whole partition
 
   const metadata_image& image_;
   const std::set<node_id>& linked_;
@@ -295,16 +309,35 @@ private:
 
 metadata_records look_after(const metadata_image& image, const std::set<node_id>& linked, random_source&,
                             const candidates& said, const std::set<node_id>& lost,
-                            const std::set<node_id>& flapping, const std::vector<node_id>& avoided) {
+                            const std::set<node_id>& flapping, const std::vector<node_id>& avoided,
+                            due_partitions* due) {
+  due_partitions all;
+  if (due == nullptr) due = &all;
+  due->note_conditions({linked, lost, flapping, avoided});
   caretaker care{image, linked, said, lost, flapping, avoided};
   // Nodes may have registered with a controller that was older than they, and older nodes may be lost.
   care.records = raise_feature_level(image, nullptr, lost);
-  for (auto& [id, topic] : image.topics())
-    for (size_t i = 0; i < topic.partitions.size(); ++i)
-      care.look_at(topic, i);
+  due->visit(image, [&care](const topic_state& topic, size_t index) { return care.look_at(topic, index); });
   if (!care.records.empty() || image.feature_level() < feature_level_2) return std::move(care.records);
   if (auto marks = mark_lost(image, lost); !marks.empty()) return marks;
-  return plan_moves(image, linked);
+  if (!due->are_moves_due()) return {};
+  auto moves = plan_moves(image, linked);
+  if (moves.empty()) due->note_moves_planned();
+  return moves;
+}
+
+std::optional<std::string> find_overlooked_work(const metadata_image& image, const due_partitions& due) {
+  const auto& nodes = due.conditions();
+  const candidates none;
+  caretaker care{image, nodes.linked, none, nodes.lost, nodes.flapping, nodes.avoided};
+  for (const auto& [id, topic] : image.topics())
+    for (size_t i = 0; i < topic.partitions.size(); ++i)
+      if (const partition_key key{id, partition_id{static_cast<int32_t>(i)}};
+          !due.is_due(key) && care.look_at(topic, i) != due_partitions::verdict::settled)
+        return to_string(key) + " needs a decision, and is not due";
+  if (!due.are_moves_due() && !plan_moves(image, nodes.linked).empty())
+    return "a move needs a decision, and the planning is not due";
+  return std::nullopt;
 }
 
 } // namespace pessoa::protocol

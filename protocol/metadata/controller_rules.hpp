@@ -8,6 +8,7 @@
 #pragma once
 
 #include "protocol/metadata/candidates.hpp"
+#include "protocol/metadata/due_partitions.hpp"
 #include "protocol/metadata/in_sync_rules.hpp"
 #include "protocol/metadata/metadata_image.hpp"
 #include "protocol/metadata/node_rules.hpp"
@@ -42,11 +43,15 @@ decision decide(const controller_request& request, const metadata_image& image, 
 // with a full disk out of in-sync sets, leadership away from drained nodes and back to the preferred replica once it is in sync, and
 // moves (move_planner.hpp). `linked`: the nodes that the controller hears, itself included. `said`: by replicas whose
 // partition has no leader. `lost`: nodes that were down for so long that others take their place. `flapping`: nodes that get no
-// leaderships back yet. `avoided`: likewise, and they succeed a leader only where no other can, in the order given. Looks at every
-// partition, so it is for a tick and not for each record.
+// leaderships back yet. `avoided`: likewise, and they succeed a leader only where no other can, in the order given. Looks at the
+// partitions that are `due`, or else at all.
 metadata_records look_after(const metadata_image& image, const std::set<node_id>& linked,
                             random_source& random, const candidates& said = {},
                             const std::set<node_id>& lost = {}, const std::set<node_id>& flapping = {},
-                            const std::vector<node_id>& avoided = {});
+                            const std::vector<node_id>& avoided = {}, due_partitions* due = nullptr);
+
+// In words, the first work that a look at all partitions finds and that is not due. For tests and simulations.
+[[nodiscard]] std::optional<std::string> find_overlooked_work(const metadata_image& image,
+                                                              const due_partitions& due);
 
 } // namespace pessoa::protocol

@@ -3,6 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/kafka_topic_config.hpp"
+#include "schema/limits.hpp"
 
 #include <algorithm>
 
@@ -31,6 +32,11 @@ metadata_records raise_feature_level(const metadata_image& image, const node_reg
   }
   if (lowest <= image.feature_level() || (coming == nullptr && image.nodes().empty())) return {};
   return {feature_level_raised{lowest}};
+}
+
+size_t replica_limit(const metadata_image& image) {
+  return image.feature_level() >= feature_level_5 ? partitions_per_node_max
+                                                  : partitions_per_node_before_level_5_max;
 }
 
 result<void> check_feature_level(const node_registered& coming, const metadata_image& image) {

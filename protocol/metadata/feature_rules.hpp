@@ -22,6 +22,9 @@ result<void> check_settings_readable(const std::map<std::string, std::string>& c
                                      const std::map<std::string, std::string>& before,
                                      const metadata_image& image);
 
+// The most replicas that a node may get. Below feature level 5, the fence of a node with more would not fit a message.
+[[nodiscard]] size_t replica_limit(const metadata_image& image);
+
 // Error: unsupported_version, which says that `what` needs the level and names the nodes to upgrade.
 result<void> check_level(int32_t level, std::string_view what, const metadata_image& image);
 

@@ -1,6 +1,7 @@
 #include "protocol/metadata/metadata_image.hpp"
 
 #include "protocol/forming/founding.hpp"
+#include "protocol/metadata/partition_deltas.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
@@ -362,7 +363,7 @@ result<void> metadata_image::check(const partition_state& partition) const {
   return {};
 }
 
-void metadata_image::count(const std::vector<partition_state>& partitions, bool come) {
+void metadata_image::count(std::span<const partition_state> partitions, bool come) {
   auto change = [this, come](node_id node, size_t node_load::*number) {
     auto& load = loads_[node];
     come ? ++(load.*number) : --(load.*number);
@@ -515,31 +516,50 @@ result<partition_state*> metadata_image::partition_of(const partition_changed& r
 
 result<void> metadata_image::replace(partition_state& now, partition_state next) {
   PESSOA_CHECK(check(next));
-  count({now}, false);
+  count({&now, 1}, false);
   now = std::move(next);
-  count({now}, true);
+  count({&now, 1}, true);
   return {};
 }
 
 result<void> metadata_image::take(const partition_changed& r, metadata_index) {
   PESSOA_TRY(auto* found, partition_of(r));
   auto& now = *found;
-  auto where = to_string(partition_key{r.topic, r.partition});
-  if (r.epoch < now.epoch) return wrong(where, " goes back from epoch ", now.epoch, " to ", r.epoch);
+  const auto where = [&r] { return to_string(partition_key{r.topic, r.partition}); };
+  if (r.epoch < now.epoch) return wrong(where(), " goes back from epoch ", now.epoch, " to ", r.epoch);
   if (r.epoch == now.epoch && r.leader != now.leader) {
-    return wrong(where, " has leaders ", now.leader, " and ", r.leader, " in epoch ", r.epoch);
+    return wrong(where(), " has leaders ", now.leader, " and ", r.leader, " in epoch ", r.epoch);
   }
   // Records of format version 1 say neither: each was a change of its own, under the topic's settings.
   bool says_all = r.min_in_sync > 0;
   if (says_all && r.partition_epoch <= now.partition_epoch)
-    return wrong(where, " goes from partition epoch ", now.partition_epoch, " to ", r.partition_epoch);
+    return wrong(where(), " goes from partition epoch ", now.partition_epoch, " to ", r.partition_epoch);
   auto next = state_of(r);
   if (!says_all) {
     next.partition_epoch = now.partition_epoch + 1;
     next.min_in_sync = effective_min_in_sync(topics_.at(r.topic).settings, r.replicas.size());
   }
   if (auto replaced = replace(now, std::move(next)); !replaced)
-    return wrong(where, ": ", replaced.error().message);
+    return wrong(where(), ": ", replaced.error().message);
+  return {};
+}
+
+result<void> metadata_image::take(const partitions_changed& r, metadata_index /*index*/) {
+  const partition_key* last = nullptr;
+  for (const auto& [key, delta] : r.entries) {
+    const auto* partition = find(key);
+    if (partition == nullptr) return wrong(to_string(key), " changes and does not exist");
+    if (last != nullptr && key <= *last) return wrong(to_string(key), " changes out of order, or twice");
+    if (const auto* why = find_contradiction(*partition, delta)) return wrong(to_string(key), ": ", why);
+    last = &key;
+  }
+  for (const auto& [key, delta] : r.entries) {
+    auto& partition = topics_.at(key.topic).partitions[static_cast<size_t>(key.index.value())];
+    // A leader has a replica, so its node stays in the map.
+    if (partition.leader != node_id{-1}) --loads_.at(partition.leader).leaders;
+    apply_delta(partition, delta);
+    if (partition.leader != node_id{-1}) ++loads_.at(partition.leader).leaders;
+  }
   return {};
 }
 

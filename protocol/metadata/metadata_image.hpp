@@ -19,6 +19,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -180,6 +181,7 @@ private:
   result<void> take(const topic_config_changed& r, metadata_index index);
   result<void> take(const partitions_added& r, metadata_index index);
   result<void> take(const partition_changed& r, metadata_index index);
+  result<void> take(const partitions_changed& r, metadata_index index);
   result<void> take(const producer_ids_allocated& r, metadata_index index);
   result<void> take(const feature_level_raised& r, metadata_index index);
   result<void> take(const term_began& r, metadata_index index);
@@ -198,7 +200,7 @@ private:
   result<void> take(const hold_changed& r, metadata_index index);
   result<void> take(const bucket_chosen& r, metadata_index index);
   result<node_state*> present_life(node_id node, incarnation life);
-  void count(const std::vector<partition_state>& partitions, bool come);
+  void count(std::span<const partition_state> partitions, bool come);
   void remember_deleted(const topic_deleted& deleted);
   result<void> restore(const metadata_record& record); // of a summary
   result<partition_state*> partition_of(const partition_changed& r);

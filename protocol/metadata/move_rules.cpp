@@ -17,8 +17,8 @@ result<void> check_destination(node_id id, const metadata_image& image) {
   const auto& marks = image.find_node(id)->marks;
   if (marks.full) return refuse(" has a full disk: free space there, or choose another node");
   if (marks.lost) return refuse(" is lost: start it, or choose another node");
-  if (image.load(id).replicas >= partitions_per_node_max)
-    return refuse(" has ", partitions_per_node_max, " replicas, which is the limit: choose another node");
+  if (image.load(id).replicas >= replica_limit(image))
+    return refuse(" has ", replica_limit(image), " replicas, which is the limit: choose another node");
   return {};
 }
 

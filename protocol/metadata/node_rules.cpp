@@ -1,16 +1,22 @@
 #include "protocol/metadata/node_rules.hpp"
 
 #include "protocol/metadata/feature_rules.hpp"
+#include "protocol/metadata/partition_deltas.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "protocol/metadata/security_rules.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
+#include "schema/limits.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
 #include <limits>
 
 namespace pessoa::protocol {
+
+// The changes of all replicas of a node fit one proposal, beside the node's own records.
+static_assert(partitions_per_node_max * partitions_changed::entry_bytes_max + (256U << 10U)
+              <= proposal_bytes_max);
 
 namespace {
 
@@ -23,14 +29,22 @@ error refusal(ec code, const Ts&... parts) {
 template <class Decide>
 void each_replica(node_id node, const metadata_image& image, const living_nodes& living,
                   metadata_records& out, Decide decide) {
+  const bool compact = image.feature_level() >= feature_level_5;
+  partitions_changed all;
   for (auto& [id, topic] : image.topics()) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       if (!contains(topic.partitions[i].replicas, node)) continue;
       partition_draft draft{topic, i, living};
       decide(draft);
-      if (draft.changed()) out.push_back(draft.record());
+      if (!draft.changed()) continue;
+      if (compact)
+        all.entries.push_back(
+            {{id, partition_id{static_cast<int32_t>(i)}}, delta_between(topic.partitions[i], draft.state())});
+      else
+        out.push_back(draft.record());
     }
   }
+  if (!all.entries.empty()) out.emplace_back(std::move(all));
 }
 
 result<void> check_registration(const node_registered& r, const metadata_image& image) {
@@ -112,6 +126,15 @@ result<metadata_records> set_marks(const node_state& node, const node_marks& mar
 }
 
 } // namespace
+
+size_t count_changed_partitions(const metadata_records& records) {
+  size_t count = 0;
+  for (const auto& record : records) {
+    if (const auto* many = std::get_if<partitions_changed>(&record)) count += many->entries.size();
+    if (std::holds_alternative<partition_changed>(record)) ++count;
+  }
+  return count;
+}
 
 bool is_everywhere(std::string_view address) {
   return address.starts_with("0.0.0.0:") || address.starts_with("[::]:");

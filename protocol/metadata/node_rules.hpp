@@ -18,6 +18,8 @@ struct producer_id_block {
   friend bool operator==(const producer_id_block&, const producer_id_block&) = default;
 };
 
+[[nodiscard]] size_t count_changed_partitions(const metadata_records& records);
+
 // "0.0.0.0:PORT", "[::]:PORT": where a node listens, and no address that another machine could call.
 bool is_everywhere(std::string_view address);
 // Nodes that listen everywhere and say nothing else would not find each other after a restart of all. Error: invalid_argument,

@@ -1,5 +1,6 @@
 #include "protocol/metadata/placement.hpp"
 
+#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/leader_rack.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/limits.hpp"
@@ -155,11 +156,12 @@ result<void> check_room_on_nodes(const std::vector<partition_assignment>& placed
       ++more[node];
   for (auto& [node, count] : more) {
     auto there = image.load(node).replicas;
-    if (there + count > partitions_per_node_max)
+    if (there + count > replica_limit(image))
       return error{ec::invalid_partitions,
                    joined("node ", node, " holds ", there, " partitions, ", count,
-                          " more are asked for, and ", partitions_per_node_max,
-                          " are allowed: delete topics, or ask for fewer partitions")};
+                          " more are asked for, and ", replica_limit(image),
+                          " are allowed: delete topics, or ask for fewer partitions",
+                          replica_limit(image) < partitions_per_node_max ? ", or upgrade all nodes" : "")};
   }
   return {};
 }
@@ -223,7 +225,7 @@ std::optional<node_id> place_one_more(const metadata_image& image, const partiti
     return std::tuple{racks.count(image.find_node(node)->registration.rack), image.load(node).replicas};
   };
   for (auto& [id, node] : image.nodes()) {
-    if (contains(partition.replicas, id) || !living(id) || image.load(id).replicas >= partitions_per_node_max)
+    if (contains(partition.replicas, id) || !living(id) || image.load(id).replicas >= replica_limit(image))
       continue;
     if (!best || rank(id) < rank(*best)) best = id;
   }

@@ -74,7 +74,7 @@ queue_error dispatcher::check_session(const worker_request& asked, uint64_t conn
     const auto added = static_cast<size_t>(std::ranges::count_if(asked.added, is_new));
     if (added > 0
         && (memory.session_partitions->is_full()
-            || worker.partitions.size() + added > partitions_per_node_max))
+            || worker.partitions.size() + added > partitions_per_request_max))
       return queue_error::too_many_sessions;
     worker.next_epoch = worker.next_epoch == INT32_MAX ? 1 : worker.next_epoch + 1;
     return queue_error::none;

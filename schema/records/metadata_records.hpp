@@ -24,7 +24,7 @@ struct cluster_created {
 };
 
 // A node entered, or came back: the index of this record is its incarnation. Every partition that it led gets a new
-// leader epoch by partition_changed records in the same proposal (docs/internals/protocols/membership.md).
+// leader epoch in the same proposal (docs/internals/protocols/membership.md).
 struct node_registered {
   node_id node;
   directory_id directory;
@@ -186,6 +186,28 @@ struct partition_changed {
   friend bool operator==(const partition_changed&, const partition_changed&) = default;
 };
 
+// The change of one partition when a node is fenced or returns. Replicas are named by their position in the partition's list.
+struct partition_delta {
+  int8_t leader = -1;     // afterwards; -1: none
+  bool new_epoch = false; // the leader epoch rises by one. The partition epoch always does
+  // A bit for each replica that enters or leaves the list. Those that enter are appended.
+  uint64_t isr = 0, eligible = 0, suspect = 0, stale = 0;
+  friend auto operator<=>(const partition_delta&, const partition_delta&) = default;
+};
+
+// The changes of all partitions of such a node, in place of a partition_changed for each. It needs feature level 5.
+struct partitions_changed {
+  struct entry {
+    partition_key key;
+    partition_delta delta;
+    friend bool operator==(const entry&, const entry&) = default;
+  };
+  std::vector<entry> entries; // ascending by key
+  // Stored, at worst: each entry has its own topic and its own delta. Usually it takes six bytes.
+  static constexpr size_t entry_bytes_max = 64;
+  friend bool operator==(const partitions_changed&, const partitions_changed&) = default;
+};
+
 // Ids below `next` have been handed out, in blocks, to `node`; never again (failures T8).
 struct producer_ids_allocated {
   node_id node;
@@ -207,8 +229,7 @@ struct term_began {
 };
 
 // The controller has declared this process of a node lost: it leads nothing and is in no in-sync set until it
-// registers again, or `node_unfenced` follows. Its partitions change by partition_changed records in the same
-// proposal.
+// registers again, or `node_unfenced` follows. Its partitions change in the same proposal.
 struct node_fenced {
   node_id node;
   incarnation life;
@@ -319,6 +340,6 @@ using metadata_record =
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
                  moves_configured, topic_restored, access_changed, hold_changed, bucket_chosen,
-                 origins_changed, partition_resumed, columns_published>;
+                 origins_changed, partition_resumed, columns_published, partitions_changed>;
 
 } // namespace pessoa

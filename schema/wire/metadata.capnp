@@ -38,6 +38,7 @@ struct MetadataRecord {
     originsChanged @26 :OriginsChanged;
     partitionResumed @27 :PartitionResumed;
     columnsPublished @28 :ColumnsPublished;
+    partitionsChanged @29 :PartitionsChanged;
   }
 }
 
@@ -100,6 +101,21 @@ struct PartitionChanged {
   target @13 :List(Int32);
   reason @14 :UInt8;               # 0 none, 1 repair, 2 removal, 3 request, 4 resize, 5 balance
   pinned @15 :Bool;
+}
+struct PartitionDelta {            # replicas are named by their position in the partition's list
+  leader @0 :Int8 = -1;
+  newEpoch @1 :Bool;
+  isr @2 :UInt64;                  # a bit for each replica that enters or leaves
+  eligible @3 :UInt64;
+  suspect @4 :UInt64;
+  stale @5 :UInt64;
+}
+struct PartitionsChanged {
+  topics @0 :List(Client.Uuid);
+  counts @1 :List(UInt16);         # for each topic, how many of `partitions` are its own
+  partitions @2 :List(UInt16);
+  deltaIndexes @3 :List(UInt32);   # for each of `partitions`, its place in `deltas`
+  deltas @4 :List(PartitionDelta); # each different one once
 }
 struct ProducerIdsAllocated { node @0 :Int32; next @1 :Int64; }
 struct FeatureLevelRaised { level @0 :Int32; }

@@ -6,6 +6,7 @@
 #include "schema/wire/columns_codec.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata.capnp.h"
+#include "schema/wire/partition_delta_codec.hpp"
 
 #include <capnp/message.h>
 #include <capnp/serialize.h>
@@ -157,6 +158,7 @@ struct writer {
     b.setReason(static_cast<uint8_t>(r.reason));
     b.setPinned(r.pinned);
   }
+  void operator()(const partitions_changed& r) { write_partition_deltas(r, out.initPartitionsChanged()); }
   void operator()(const topic_replicas_changed& r) {
     auto b = out.initTopicReplicasChanged();
     write(r.topic, b.initTopic());
@@ -413,6 +415,10 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
     return read_partitions_added(in.getPartitionsAdded());
   case MetadataRecord::PARTITION_CHANGED:
     return read_partition_changed(in.getPartitionChanged());
+  case MetadataRecord::PARTITIONS_CHANGED: {
+    PESSOA_TRY(auto changes, read_partition_deltas(in.getPartitionsChanged()));
+    return metadata_record{std::move(changes)};
+  }
   case MetadataRecord::PRODUCER_IDS_ALLOCATED: {
     auto r = in.getProducerIdsAllocated();
     return metadata_record{producer_ids_allocated{node_id{r.getNode()}, producer_id{r.getNext()}}};

@@ -51,7 +51,7 @@ void write_claims(const std::vector<peer::claimed_progress>& claims,
 }
 
 result<std::vector<peer::claimed_progress>> read_claims(capnp::List<ClaimedProgress>::Reader in) {
-  if (in.size() > partitions_per_node_max) return out_of_range("the partitions of a queue");
+  if (in.size() > partitions_per_request_max) return out_of_range("the partitions of a queue");
   std::vector<peer::claimed_progress> out;
   for (const auto each : in)
     out.push_back(
@@ -178,7 +178,7 @@ result<peer::queue_answer> read_queue_answer(QueueMessage::Reader in) {
   }
   case QueueMessage::CHECKED: {
     const auto ended = in.getChecked().getEnded();
-    if (ended.size() > partitions_per_node_max) return out_of_range("the ended claims");
+    if (ended.size() > partitions_per_request_max) return out_of_range("the ended claims");
     peer::claims_checked out;
     PESSOA_TRY(out.settings, read_queue_settings(in.getChecked().getSettings()));
     for (const auto claim : ended)

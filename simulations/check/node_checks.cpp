@@ -5,6 +5,7 @@
 #include "actors/leader/leader_state.hpp"
 #include "actors/type_ids.hpp"
 #include "node/node_view.hpp"
+#include "protocol/metadata/controller_rules.hpp"
 #include "schema/internal_topics.hpp"
 #include "simulations/world/quick_cast.hpp"
 
@@ -124,6 +125,9 @@ void node_checks::look_at_metadata(const caf::abstract_actor& actor) {
   }
   if (image == nullptr || !is_news(*image, actor)) return;
   if (auto broken = image->check_invariants()) return world_.fail("invariants", "the metadata: " + *broken);
+  if (const auto* controller = quick_cast<const controller_self>(&actor))
+    if (const auto overlooked = protocol::find_overlooked_work(*image, controller->state.due()))
+      return world_.fail("no_work_is_overlooked", *overlooked);
   if (quick_cast<const broker_self>(&actor) != nullptr) together_.restores().look_at(*image, node_);
   together_.look_at(*image, node_);
 }

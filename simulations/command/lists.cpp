@@ -46,6 +46,7 @@ const named_list& checkers() {
         {"acknowledged_is_there", "what was acknowledged or read is there at the end, at its offset"},
         {"committed_is_on_each_disk",
          "what is committed survives a power cut on every replica that an election could choose"},
+        {"no_work_is_overlooked", "the controller has nothing to decide about partitions that are not due"},
         {"a_move_begins_an_epoch", "a partition with other replicas has a new epoch"},
         {"a_removal_leaves_enough", "a step that removes a replica leaves min.insync.replicas in sync"},
         {"the_removed_have_no_vote", "a node is removed only when it is no voter"},

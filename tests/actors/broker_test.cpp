@@ -550,3 +550,37 @@ TEST_CASE_METHOD(broker_fixture,
     CHECK(disk.env().exists(path_of(deleted)));
   }
 }
+
+TEST_CASE_METHOD(broker_fixture, "broker: retention does not wait for a round over idle partitions",
+                 "[actors][broker]") {
+  env.upkeep_interval = 2s; // a round over 2,000 replicas takes 40 s
+  spawn_anew();
+  settle_in();
+  const auto id = create("many", 2'000);
+  settle();
+  const auto wait = [this](duration span) {
+    for (; span > 0s; span -= 200ms) {
+      pass(200ms);
+      settle();
+    }
+  };
+  const auto log_start = [&] {
+    auto [heard, reply] = listen<partition_status>();
+    auto query = std::make_shared<status_query>();
+    query->reply = std::move(reply);
+    caf::anon_send(route(id, 1'999).local->actor, std::move(query));
+    settle();
+    return heard->at(0).value().log_start;
+  };
+  const bool is_set_first = GENERATE(true, false);
+  const topic_config_changed retention{id, {{"retention.ms", "15000"}}};
+  if (is_set_first) say({retention});
+  settle();
+  REQUIRE(produce(route(id, 1'999).local->actor)->at(0).ok());
+  wait(10s);
+  if (!is_set_first) say({retention});
+  wait(4s);
+  CHECK(log_start() == offset{0});
+  wait(4s);
+  CHECK(log_start() == offset{1});
+}

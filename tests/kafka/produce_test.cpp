@@ -351,15 +351,15 @@ TEST_CASE("kafka: a client's timeout is about other replicas, and the node's own
   CHECK(wire_client::read<produce_request>(*late->got, 9).topics[0].partitions[0].base_offset == 6);
 }
 
-TEST_CASE("kafka: more partitions than a node can have are nonsense", "[kafka]") {
+TEST_CASE("kafka: more partitions than a request may name end the connection", "[kafka]") {
   one_thread_node n;
   REQUIRE(n.start().ok());
   node_peer c{n};
   produce_request asked;
   asked.acks = -1;
   asked.topics.emplace_back().name = "t";
-  asked.topics[0].partitions.resize(partitions_per_node_max + 1);
+  asked.topics[0].partitions.resize(partitions_per_request_max + 1);
   CHECK(c.end_of(asked, 9) == ec::malformed_message);
-  asked.topics[0].partitions.resize(partitions_per_node_max);
-  CHECK(c.ask(asked, 9).topics.at(0).partitions.size() == partitions_per_node_max);
+  asked.topics[0].partitions.resize(partitions_per_request_max);
+  CHECK(c.ask(asked, 9).topics.at(0).partitions.size() == partitions_per_request_max);
 }

@@ -10,6 +10,7 @@ pessoa_test(protocol
     object_format_test.cpp
     compaction_test.cpp
     controller_rules_test.cpp
+    due_partitions_test.cpp
     epoch_rules_test.cpp
     eviction_rules_test.cpp
     feature_rules_test.cpp
@@ -38,6 +39,7 @@ pessoa_test(protocol
     move_rules_test.cpp
     node_liveness_test.cpp
     node_names_test.cpp
+    partition_deltas_test.cpp
     partition_fetch_test.cpp
     partition_model_test.cpp
     partition_pipeline_test.cpp

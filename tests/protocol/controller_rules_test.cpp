@@ -1,4 +1,5 @@
 // The controller's decisions. Each is applied to the image, so that a promise broken there fails here.
+#include "schema/feature_level.hpp"
 #include "schema/limits.hpp"
 #include "tests/protocol/metadata_fixture.hpp"
 
@@ -28,7 +29,7 @@ RULES_TEST("a topic has one partition and as many replicas as there are nodes, u
 
 RULES_TEST("a node holds so many partitions and no more, whichever topics they are of") {
   form(1);
-  auto limit = static_cast<int32_t>(partitions_per_node_max);
+  auto limit = static_cast<int32_t>(partitions_per_node_before_level_5_max);
   create("a", limit / 2);
   create("b", limit / 2 - 1);
   auto refused = create_topic({"c", 2, -1, {}}, image, random);
@@ -40,6 +41,29 @@ RULES_TEST("a node holds so many partitions and no more, whichever topics they a
   CHECK(code_of(create_topic({"c", 1, -1, {}}, image, random)) == ec::invalid_partitions);
   must(delete_topic("a", image));
   must(create_topic({"c", 2, -1, {}}, image, random));
+}
+
+RULES_TEST("a node holds more partitions only from feature level 5 on, and their fence stays two records") {
+  form(1);
+  const auto add = [this](size_t number, int32_t partitions) {
+    return create_topic({"t" + std::to_string(number), partitions, -1, {}}, image, random);
+  };
+  const auto fill = [&](size_t limit) {
+    while (image.load(node_id{1}).replicas < limit)
+      for (const auto records = add(image.topics().size(), partitions_per_topic_max);
+           const auto& record : records.value())
+        REQUIRE(take(record).ok());
+    const auto refused = add(image.topics().size(), 1);
+    REQUIRE(code_of(refused) == ec::invalid_partitions);
+    return refused.error().message;
+  };
+  must(feature_level_raised{feature_level_4});
+  CHECK_THAT(fill(partitions_per_node_before_level_5_max), Catch::Contains("upgrade all nodes"));
+  must(feature_level_raised{feature_level_5});
+  CHECK_THAT(fill(partitions_per_node_max), Catch::Contains("120000") && !Catch::Contains("upgrade"));
+  const auto records = fence(node_id{1}, image);
+  CHECK(records.size() == 2);
+  CHECK(count_changed_partitions(records) == partitions_per_node_max);
 }
 
 RULES_TEST("an explicit factor is wanted as it is, and refused above the number of nodes, with that number") {

@@ -81,6 +81,9 @@ std::vector<metadata_record> one_of_each() {
       partition_resumed{{topic, partition_id{2}},
                         {5, offset{1}, offset{9}, leader_epoch{2}, leader_epoch{3}, timestamp{77}}},
       columns_published{topic, {"query totals", "User:app", R"({"columns":[]})"}},
+      partitions_changed{{{{topic, partition_id{0}}, {1, true, 1, 2, 4, 8}},
+                          {{topic, partition_id{9'999}}, {}},
+                          {{topic_id{id()}, partition_id{3}}, {63, false, uint64_t{1} << 63U}}}},
   };
 }
 
@@ -114,6 +117,21 @@ TEST_CASE("metadata codec: every kind of record survives its bytes", "[schema][m
     REQUIRE(back.ok());
     CHECK(*back == records[i]);
   }
+}
+
+TEST_CASE("metadata codec: a changed partition takes six bytes, and at worst what the limits count on",
+          "[schema][metadata]") {
+  constexpr size_t count = 5'000, head_bytes_max = 256;
+  seeded_random random{3};
+  partitions_changed usual, worst;
+  for (size_t i = 0; i < count; ++i) {
+    usual.entries.push_back({{topic_id{{1}}, partition_id{static_cast<int32_t>(i)}}, {1, i % 3 == 0, 1}});
+    worst.entries.push_back({{topic_id{draw_uuid(random)}, partition_id{0}}, {1, true, i}});
+  }
+  CHECK(wire::encode_metadata(usual).size() <= 6 * count + head_bytes_max);
+  const auto bytes = wire::encode_metadata(worst);
+  CHECK(bytes.size() <= partitions_changed::entry_bytes_max * count + head_bytes_max);
+  CHECK(wire::decode_metadata(bytes).value() == metadata_record{worst});
 }
 
 TEST_CASE("metadata codec: damaged bytes are refused or read as a record, never worse",
