@@ -28,7 +28,7 @@ PLANTS = {"answer_before_sync": None, "skip_directory_sync": None, "no_epoch_bum
 CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactions_saved", "compaction_during_hold", "deletion_during_hold",
                   "hold_never_expires", "marker_during_restore", "restored_batch_not_compared",
                   "admit_who_lags", "fenced_stays_in_sync", "move_before_it_has_caught_up", "remember_the_eligible", "trust_a_start",
-                  "fence_in_part", "changed_partition_not_due",
+                  "fence_in_part", "changed_partition_not_due", "replace_another_publisher", "snapshot_without_descriptions",
                   "ignore_the_start_count", "elect_the_first_witness", "truncate_without_setting_aside", "first_election_by_majority",
                   "follow_any_history", "late_down_hits_next_process", "store_a_moved_commit", "found_by_majority",
                   "found_without_listening", "serve_before_formed", "trust_stored_addresses", "end_answered_early",
