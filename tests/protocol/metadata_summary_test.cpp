@@ -93,7 +93,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(29)) {
+    switch (draw(30)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
@@ -155,6 +155,8 @@ struct any_records : metadata_fixture {
                                {small(9), offset{0}, offset{small(9)}}};
     case 27:
       return columns_published{known_topic(), {"query", "", std::string(draw(3), 'x')}};
+    case 28:
+      return partitions_changed{{{{known_topic(), partition_id{small(2)}}, {-1, true, draw(4), draw(2)}}}};
     default:
       return any_change();
     }

@@ -367,7 +367,7 @@ routine<std::optional<size_t>> sink_runner::compare_batch(session& at, int64_t f
     if (auto* appending = dynamic_cast<appending_sink*>(to.get())) {
       PESSOA_TRY(appends, appending->appends(*partition));
     }
-    if (of->selection) PESSOA_CHECK(of->selection->follow_input(topic, all->slices));
+    if (of->selection) PESSOA_CHECK(of->selection->follow_input(partition->topic.name, all->slices));
     PESSOA_CHECK(all->transform(*of, appends, SIZE_MAX));
     if (all->ready < all->entries.size()) return count{};
     std::vector<size_t> offered;
@@ -537,6 +537,7 @@ routine<void> sink_runner::flush(session& at) {
   const std::function<result<void>()> transform =
       [all = at.gathered, of = context_.options.of, appends, topic = at_.topic,
        growth_max = context_.options.memory_bytes / 2]() -> result<void> {
+    if (of->selection) PESSOA_CHECK(of->selection->follow_input(topic, all->slices));
     PESSOA_CHECK(all->transform(*of, appends, growth_max));
     return of->selection ? of->selection->check_names(topic) : result<void>{};
   };
