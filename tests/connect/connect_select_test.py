@@ -73,6 +73,7 @@ class Select(CaptureWorld):
                  "INSERT INTO t VALUES (1, 0, 'low'), (2, 0, 'high')")
         self.is_blocked(self.source(select="* WHERE p > 'mid'"), "mid. is no label of p")
         self.worker(self.config(self.source(select="* WHERE p >= 'medium'")))
+        self.until(lambda: self.run_command("topic", "describe", "shop.t").status == 0, "the topic is created")
         self.until(lambda: self.ids() == [2], "the row with high is captured")
         self.sql("ALTER TYPE priority ADD VALUE 'burning'")
         self.sql("INSERT INTO t VALUES (3, 0, 'burning')")

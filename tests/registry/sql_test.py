@@ -43,7 +43,7 @@ class Sql(RecordsWorld):
             self.add_schema("customers-value", CUSTOMER % field, extension="proto")
             self.ok("produce", "customers", "--encode", "--key-field", "id", stdin=json_lines([record]))
         self.ok("produce", "json_sales", stdin=json_lines(sales))
-        self.ok("produce", "json_customers", "--key-field", "id", stdin=json_lines(customers))
+        self.ok("produce", "json_customers", "--key-field", "id", stdin=json_lines([{"tier": "", **each} for each in customers]))
         self.assertEqual({value[:5] for topic in ("sales", "customers") for _, value in self.stored(topic)},
                          {framed(number, b"") for number in (1, 2, 3, 4)})
 

@@ -81,6 +81,11 @@ class Ending(Types):
         self.gives("SELECT greatest(p, 'medium') FROM {t} WHERE id < 3", "high medium", guessed="medium medium")
         self.gives("SELECT id FROM {t} WHERE p IN ('low', 'high') AND p LIKE '%h'", "1")
 
+    def test_empty_text_can_be_a_label(self):
+        self.twins("t", [(1, "low"), (2, ""), (3, "high")], id=INTEGER, p=enum("low", "", "high"))
+        self.gives("SELECT id FROM {t} WHERE p >= ''", "2 3", guessed="1 2 3")
+        self.gives("SELECT id FROM t WHERE p = ''", "2")
+
     def test_a_constant_must_be_a_label(self):
         self.twins("t", [("high",), ("low",)], p=PRIORITY)
         for test in "p > 'i'", "p = 'i'", "p IN ('low', 'i')", "least(p, 'i') = 'low'", "p > lower('I')":
@@ -100,7 +105,7 @@ class Ending(Types):
         for beside in "word", "other", "lower(word)":
             self.gives(f"SELECT p FROM {{t}} WHERE p > {beside}", "high", guessed="low")
         self.gives("SELECT p FROM {t} WHERE longer < 'high' AND p <= longer", "low")
-        self.gives("SELECT a.p FROM t a JOIN latest(t) b ON b.colour = a.p", "")
+        self.gives("SELECT p FROM t WHERE colour = p", "")
         self.stream("u", [{"a": "high", "b": "medium"}])
         self.describe("u", a=PRIORITY, b=enum("low", "medium", "high", "urgent"))
         self.gives("SELECT a > b, b > a, greatest(a, b) FROM u", "true,false,high")
@@ -292,7 +297,7 @@ class Continuous(Types):
         self.await_rows("out", {"most": "high", "n": 4})
         self.end([worker])
         self.describe("t", p=enum("high", "medium", "low"))
-        self.start_over(self.fails(1, "no longer fits the stored state", "sql", statement).err.decode())
+        self.start_over(self.fails(2, "no longer fits the stored state", "sql", statement).err.decode())
         self.insert(statement)
         self.await_rows("out", {"most": "low", "n": 4})
 

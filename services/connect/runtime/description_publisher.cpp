@@ -64,13 +64,14 @@ routine<std::string> description_publisher::send(const std::string& topic, std::
                    " are not described, so its readers guess their types: ", offered.error().message);
 }
 
-// From the metadata that the client follows. Deleted topics are left out.
+// From the metadata that the call before has asked for: one request for all topics. Deleted ones are left out.
 pending<description_publisher::digests> description_publisher::find_digests() {
   std::vector<std::string> names;
   for (const auto& each : offers_)
     names.push_back(each.first);
   return context_.cluster.call<digests>([names](client::engine& core) -> kj::Promise<result<digests>> {
     digests out;
+    core.refresh();
     for (const auto& name : names)
       if (const auto* known = core.metadata().topic(name)) out[name] = known->info.columns_digest;
     return result<digests>{std::move(out)};

@@ -202,7 +202,8 @@ std::optional<typed_comparison> typed_comparison::find(const expression& left, c
   const bool is_literal = other.of == type::literal;
   const auto literal = is_literal ? to_text(other.evaluate({})) : std::string{};
   // A test for empty text finds the empty cells of any column.
-  if (is_literal && literal.empty() && family != type_family::text) return std::nullopt;
+  const bool orders_labels = orders && family == type_family::enumeration;
+  if (is_literal && literal.empty() && family != type_family::text && !orders_labels) return std::nullopt;
   const bool is_text = orders && other.of == type::text && other.is_constant && !is_null(other.evaluate({}));
   if ((is_literal || is_text) && family == type_family::enumeration) check_label(other, column);
   if (!orders && (family == type_family::enumeration || family_of(other) == type_family::enumeration))
