@@ -10,7 +10,7 @@ namespace pessoa::protocol {
 
 namespace {
 
-// What was published on an open cluster has no owner, and callers there have no name.
+// A description from an open cluster has no owner, and callers there have no name.
 bool has_same_publisher(const stored_columns& present, const stored_columns& wanted) {
   return present.publisher == wanted.publisher
          && (present.owner.empty() || wanted.owner.empty() || present.owner == wanted.owner);

@@ -13,7 +13,7 @@
 
 namespace pessoa::protocol {
 
-// What the controller knows of the nodes beyond the image; look_after() describes the parts.
+// The controller's knowledge of the nodes beyond the image; look_after() describes the parts.
 struct node_conditions {
   std::set<node_id> linked, lost, flapping;
   std::vector<node_id> avoided;

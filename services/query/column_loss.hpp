@@ -1,4 +1,4 @@
-// What a continuous query says when a column that it reads has left its topic's description, as after a rename.
+// The message of a continuous query when a column that it reads has left its topic's description, as after a rename.
 #pragma once
 
 #include "pessoa/error.hpp"

@@ -56,7 +56,7 @@ struct scenario {
   // Of the administrators: change what a batch may weigh, and remove records, again and again.
   int32_t resizers = 0, removers = 0;
   int32_t column_publishers = 0; // rival publishers of the first topic's description
-  int32_t operators = 0; // moves partitions, drains nodes and changes replication factors
+  int32_t operators = 0;         // moves partitions, drains nodes and changes replication factors
   int32_t kafka_writers = 0, kafka_readers = 0; // clients that speak Kafka's protocol
   int32_t kafka_short_writers = 0;              // they take a new producer id after each acknowledgement
   int32_t time_searchers = 0;                   // ask for the offsets of times that readers have seen

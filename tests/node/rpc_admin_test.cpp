@@ -94,14 +94,15 @@ TEST_CASE("rpc: a node that cannot hold more partitions says so, and what to do"
   REQUIRE(n.start().ok());
   rpc_session c{n};
   n.hold_reads = true; // no log of these is opened
-  auto full = c.admin.createTopicRequest();
-  full.initRequest().setName("full");
-  full.getRequest().setPartitions(partitions_per_topic_max);
-  auto first = c.begin(full);
-  auto again = c.admin.createTopicRequest();
-  again.initRequest().setName("also-full");
-  again.getRequest().setPartitions(partitions_per_topic_max);
-  auto second = c.begin(again);
+  const auto begin_topic = [&](size_t number) {
+    auto full = c.admin.createTopicRequest();
+    full.initRequest().setName("full-" + std::to_string(number));
+    full.getRequest().setPartitions(partitions_per_topic_max);
+    return c.begin(full);
+  };
+  std::vector<decltype(begin_topic(0))> begun;
+  for (size_t i = 0; i < partitions_per_node_max / partitions_per_topic_max; ++i)
+    begun.push_back(begin_topic(i));
   auto refused = c.create("one-more");
   CHECK(name_of(refused.getError()) == "invalid_partitions");
   CHECK_THAT(message_of(refused.getError()), Contains("delete topics"));

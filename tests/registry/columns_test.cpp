@@ -165,7 +165,7 @@ TEST_CASE("records of several kinds get what is true of all", "[columns]") {
       columns(json_schema(
           R"({'oneOf':[{'properties':{'id':{'type':'integer'},'a':{'type':'string'}},'additionalProperties':false},
                                          {'properties':{'id':{'type':'integer'},'b':{'type':'string'}}}]})"))
-      == strings{"id integer(64)", "a json", "b text", "..."});
+      == strings{"a json", "id integer(64)", "b text", "..."});
 }
 
 TEST_CASE("a schema of other values than objects has no columns", "[columns]") {

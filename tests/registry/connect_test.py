@@ -51,7 +51,8 @@ class Sinks(FileWorld):
 
     def test_select_has_the_enums_and_defaults_of_the_newest_schema(self):
         def add(*symbols, **more):
-            return self.add_schema("orders-value", avro_record("Order", id="long", p={"type": "enum", "name": "P", "symbols": symbols}, **more))
+            return self.add_schema("orders-value",
+                                   avro_record("Order", id="long", p={"type": "enum", "name": "P", "symbols": symbols}, **more))
 
         first = add("low", "medium", "high")
         second = add("low", "medium", "high", currency=("string", "EUR"))

@@ -107,7 +107,8 @@ class Mock(RecordsWorld):
         self.fails(5, "denies access", "streams", "run", "app", "--from", "orders", "--to", "copy", "--decode", "--on-bad-record", "skip")
         self.fails(5, "denies access", "sql", "--decode", "--on-bad-record", "skip", "INSERT INTO ids SELECT id FROM orders")
         self.fails(5, "denies access", "queue", "work", "jobs", "--from", "orders", "--decode", "--", "true")
-        self.assertEqual({path for path, _ in self.requests}, {"/schemas/ids/7?subject=orders-value", "/subjects/orders-value/versions/latest"})
+        self.assertEqual({path for path, _ in self.requests},
+                         {"/schemas/ids/7?subject=orders-value", "/subjects/orders-value/versions/latest"})
         for answer in (MISSING, (200, {"schema": "{"}), (200, {"schema": "", "schemaType": "XML"})):
             self.answer = lambda path, answer=answer: answer
             self.assertIn(b"bad records skipped: 1", self.ok(*skipping).err)

@@ -158,7 +158,8 @@ class Sql(RecordsWorld):
         self.assertEqual(self.rows(in_euros, "--decode"), [{"total": 101}])
         self.assertEqual(self.rows("SELECT payer.land, currency FROM payments", "--decode"),
                          [{"land": "PT", "currency": "EUR"}, {"land": "SE", "currency": None}, {"land": "PT", "currency": "EUR"}])
-        self.assertEqual(self.rows("SELECT * FROM payments LIMIT 1", "--decode"), [{"amount": 1, "payer": {"id": 1, "land": "PT"}, "currency": "EUR"}])
+        self.assertEqual(self.rows("SELECT * FROM payments LIMIT 1", "--decode"),
+                         [{"amount": 1, "payer": {"id": 1, "land": "PT"}, "currency": "EUR"}])
         worker = Running(self, "sql", "--decode", "INSERT INTO euros " + in_euros)
         worker.until(lambda: b'{"total":101}' in self.run_command("consume", "euros", "-e").out)
 

@@ -13,7 +13,7 @@ from world import BINARY, PATIENCE, suspend
 ID = {"name": "id", "type": "integer", "bits": 32, "nullable": False}
 LAND = {"name": "land", "type": "text", "length": 2}
 AMOUNT = {"name": "amount", "type": "decimal", "precision": 10, "scale": 2}
-NET = {**AMOUNT, "name": "net"}
+NET = dict(AMOUNT, name="net")
 PRIORITY = {"name": "priority", "type": "enum", "labels": ["low", "high"], "nullable": False}
 AT = {"name": "at", "type": "timestamp", "zone": True}
 ORDERS = [ID, LAND, AMOUNT, PRIORITY, AT]
@@ -92,7 +92,8 @@ class Description(Results):
         expected = {
             "id": ID, "land": LAND, "amount": AMOUNT, "nullif(priority, 'low')": nullable(PRIORITY), "_key.id": ID,
             "coalesce(land, 'unknown')": {"type": "text", "nullable": False}, "coalesce(priority, 'high')": PRIORITY,
-            "CASE WHEN id = 1 THEN 'none' ELSE priority END": {"type": "text"}, "coalesce(amount, id)": {"type": "decimal", "nullable": False},
+            "CASE WHEN id = 1 THEN 'none' ELSE priority END": {"type": "text"},
+            "coalesce(amount, id)": {"type": "decimal", "nullable": False},
             "coalesce(land, other)": {"type": "json"}, "other": {"type": "json"}, "NULL": {"type": "json"}, "_key": {"type": "text"},
             "amount * 2": {"type": "decimal"}, "id > 0": {"type": "boolean"}, "at::date": {"type": "date"}, "_time": AT,
             "length(land)": {"type": "integer", "bits": 64}, "at - interval '1 hour'": AT, "'x'": {"type": "text", "nullable": False},
@@ -126,7 +127,8 @@ class Description(Results):
             "SELECT sum(amount) AS total FROM orders": [],
             "SELECT land AS country, count(*) AS n FROM orders GROUP BY land, priority": [("country", "country"), ("priority",)],
             "SELECT lower(land) AS land, count(*) AS n FROM orders GROUP BY land": [("land",)],
-            "SELECT window_end AS until FROM orders GROUP BY hop(at, '2 minutes', every => '1 minute')": [("window_start", "until", 120000)],
+            "SELECT window_end AS until FROM orders GROUP BY hop(at, '2 minutes', every => '1 minute')":
+                [("window_start", "until", 120000)],
             "SELECT id FROM changes(orders)": None})
 
     def test_the_end_of_a_local_day_is_no_key(self):

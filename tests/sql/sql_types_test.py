@@ -118,7 +118,8 @@ class Ending(Types):
             self.stream(topic, [{"old": "high"}, {"new": "low"}, {"new": "medium"}])
         self.describe("t", new=PRIORITY)
         self.gives("SELECT max(coalesce(new, old)) FROM {t}", "high", guessed="medium")
-        self.gives("SELECT coalesce(old, new) AS p FROM {t} WHERE coalesce(new, old) > 'low' GROUP BY 1 ORDER BY 1", "medium high", guessed="medium")
+        self.gives("SELECT coalesce(old, new) AS p FROM {t} WHERE coalesce(new, old) > 'low' GROUP BY 1 ORDER BY 1",
+                   "medium high", guessed="medium")
 
     def test_nested_columns_and_members_of_the_key(self):
         self.table("t", [(json.dumps({"p": p}), {"p": p, "inner": {"p": p}, "all": [p]}) for p in ("high", "low", "medium")])
@@ -126,7 +127,8 @@ class Ending(Types):
             "columns": [{"name": "p", **PRIORITY}, {"name": "inner", "type": "record", "columns": [{"name": "p", **PRIORITY}]},
                         {"name": "all", "type": "list", "elements": PRIORITY}], "key": [{"name": "p", "column": "p"}]}))
         self.ok("topic", "columns", "t", "--set", self.path("t.json"))
-        self.gives("""SELECT max(_key.p), max(t.inner.p), max("all"[0]), max("inner"->'p'), max("inner"->>'p') FROM t""", "high,high,high,high,medium")
+        self.gives("""SELECT max(_key.p), max(t.inner.p), max("all"[0]), max("inner"->'p'), max("inner"->>'p') FROM t""",
+                   "high,high,high,high,medium")
 
     def test_codes_are_text_in_filters_groups_joins_and_order(self):
         codes = ["007", "7", "7.0", "10", "9"]

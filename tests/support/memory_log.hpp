@@ -77,7 +77,7 @@ public:
     return uint64_t{0};
   }
   std::optional<offset> retention_start(timestamp, offset) const override {
-    return std::exchange(retention_, std::nullopt);
+    return retention_ && *retention_ > start_ ? retention_ : std::nullopt;
   }
   void apply(persistence::log_settings settings) override { applied = settings; }
   result<void> checkpoint() override { return {}; }
@@ -137,7 +137,7 @@ private:
   std::vector<persistence::epoch_start> epochs_;
   producer_table producers_;
   std::optional<error> failed_, refused_, unremoved_;
-  mutable std::optional<offset> retention_;
+  std::optional<offset> retention_;
 };
 
 } // namespace pessoa::test

@@ -56,7 +56,7 @@ struct topic_description {
   std::optional<std::map<std::string, std::string>> chosen_config = {};
 };
 
-// What a topic's writer says about its records. It is not enforced.
+// A topic's records, as their writer describes them. It is not enforced.
 struct published_columns {
   std::string publisher;  // "query totals"
   std::string json;       // docs/reference/columns.md

@@ -69,6 +69,12 @@ bool has_empty_cells(const csv_row& row, size_t columns) {
          || std::ranges::any_of(std::span{row.cells}.first(columns), [](auto& cell) { return cell.blank(); });
 }
 
+bool has_words_after_label(const csv_row& row, size_t columns) {
+  return std::ranges::any_of(std::span{row.cells}.first(columns).subspan(1), [](const auto& cell) {
+    return cell.text.find_first_of("0123456789") == std::string::npos;
+  });
+}
+
 // An empty first cell, and a few characters without digits in the others: ",kg,$".
 bool looks_like_units(const csv_row& row) {
   constexpr size_t unit_bytes_max = 6;
@@ -233,7 +239,8 @@ result<void> csv_table::check_cell_count(const csv_row& row) const {
 }
 
 result<bool> csv_table::skips_totals(const csv_row& row) {
-  is_in_totals_ = looks_like_totals(row);
+  is_in_totals_ = looks_like_totals(row)
+                  && (has_empty_cells(row, names_.size()) || !has_words_after_label(row, names_.size()));
   if (!is_in_totals_) return false;
   // A full row may be data, as that of a firm named Total is, so only the flag refuses it.
   if (refuses_totals(options_) && (options_.totals || has_empty_cells(row, names_.size())))

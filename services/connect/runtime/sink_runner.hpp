@@ -5,7 +5,7 @@
 
 namespace pessoa::connect {
 
-// What the partitions of a sink share.
+// The state that the partitions of a sink share.
 struct sink_share {
   std::shared_ptr<sink> destination; // for the connector's thread
   batch_limits limits;

@@ -1,4 +1,4 @@
-// What the descriptions of its topics have meant to a run of a continuous query, and the plan that may follow that run.
+// The types that a run of a continuous query has taken from descriptions, and the plan that may follow that run.
 //
 // Keys, and the least and greatest values of a stream, are stored in a form that depends on their types. A query that reads
 // its table again can take any other change. docs/reference/sql.md

@@ -19,7 +19,7 @@ public:
 
 private:
   client::result<void> publish(const sql::record_description& file);
-  // What the topic's description must also be true of. Sets `is_given_up_` if nothing can be said.
+  // The earlier records, of which the description must also be true. Sets `is_given_up_` if nothing can be said.
   client::result<std::optional<sql::record_description>> find_earlier(const sql::record_description& file);
   void warn_of_undeclared(const sql::record_description& file);
 

@@ -27,7 +27,7 @@ using query_planner = std::function<client::result<planned_query>(const continuo
 // Sets whether an INSERT is new, and otherwise the rules under which it has begun.
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
                                          continuous_options& options, console& term);
-// What the next plan of an INSERT has to fit. None if no run has recorded its types. `cluster` outlives it.
+// The run that the next plan of an INSERT has to fit. None if no run has recorded its types. `cluster` outlives it.
 std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, const std::string& target,
                                              const continuous_options& options);
 

@@ -1,4 +1,4 @@
-// What a table needs to follow a described topic. A sink with `create` adds and widens columns by itself, and blocks for the
+// The changes that a table needs to follow a described topic. A sink with `create` adds and widens columns by itself, and blocks for the
 // rest. Another sink only warns, and writes as it would without a description. No I/O.
 #pragma once
 
@@ -6,7 +6,7 @@
 
 namespace pessoa::connect {
 
-// What records have had beyond their description, as those of an earlier statement of a query do.
+// The fields that records have had beyond their description, as those of an earlier statement of a query do.
 struct stray_parts {
   std::set<std::string> fields;
   std::map<std::string, std::set<std::string>> labels; // by column

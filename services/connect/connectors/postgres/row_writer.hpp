@@ -41,7 +41,7 @@ enum class rounding_check : uint8_t {
   rows_and_deletions, // and a tombstone whose key would be rounded deletes nothing
 };
 
-// What is known of a topic's records. At most one of the two has a value.
+// The known shape of a topic's records. At most one of the two has a value.
 struct record_knowledge {
   std::optional<table_description> source; // with local types
   std::optional<row_layout> layout;
