@@ -6,6 +6,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     follower_read_budget.cpp
     late_sync.cpp
     leader_offsets.cpp
+    load_meters.cpp
     log_loan.cpp
     log_status.cpp
     archive/archiver.cpp
@@ -44,6 +45,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     controller/controller_following.cpp
     controller/controller_history.cpp
     controller/controller_leading.cpp
+    controller/controller_load.cpp
     controller/controller_membership.cpp
     controller/controller_state.cpp
     controller/controller_state_invariants.cpp

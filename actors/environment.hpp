@@ -5,6 +5,7 @@
 #include "actors/direct_delivery.hpp"
 #include "actors/follower_read_budget.hpp"
 #include "actors/leader_offsets.hpp"
+#include "actors/load_meters.hpp"
 #include "actors/replica/damage_watch.hpp"
 #include "actors/replica/upkeep_schedule.hpp"
 #include "actors/transaction/transaction_watch.hpp"
@@ -149,8 +150,11 @@ struct environment {
   duration replica_lag_max = std::chrono::seconds{10}; // behind for longer, a follower leaves the in-sync set
   duration node_lost_after = std::chrono::minutes{10}; // down for longer, a node is replaced by others
   duration leader_return_delay = std::chrono::seconds{10}; // after a node's return from a failure
-  duration round_trip{0}; // the longest between two sites; it lengthens the waits for other nodes
-  bool balance = true;    // as the controller, this node balances the cluster
+  duration round_trip{0};    // the longest between two sites; it lengthens the waits for other nodes
+  bool balance = true;       // as the controller, this node balances the cluster
+  bool balances_load = true; // and not only the counts
+  protocol::load_settings load;
+  load_meters meters;
   protocol::move_budget moves_in, moves_out; // the broker sets their rate
   protocol::cold_read_pacer cold_reads;
   follower_read_budget follower_reads;

@@ -12,11 +12,11 @@
 namespace pessoa::actors {
 
 std::string_view to_string(event_kind kind) {
-  constexpr std::string_view names[] = {"link_up",   "link_down", "controller_elected", "elected",
-                                        "first_ack", "truncated", "replica_failed",     "registered",
-                                        "fenced",    "unfenced",  "leaderless",         "out_of_sync",
-                                        "in_sync"};
-  static_assert(std::size(names) == static_cast<size_t>(event_kind::in_sync) + 1);
+  constexpr std::string_view names[] = {"link_up",   "link_down",     "controller_elected", "elected",
+                                        "first_ack", "truncated",     "replica_failed",     "registered",
+                                        "fenced",    "unfenced",      "leaderless",         "out_of_sync",
+                                        "in_sync",   "moved_for_load"};
+  static_assert(std::size(names) == static_cast<size_t>(event_kind::moved_for_load) + 1);
   return names[static_cast<size_t>(kind)];
 }
 
@@ -52,6 +52,8 @@ std::string describe(const node_event& event, node_id recorded_by) {
     return partition_name(event) + " has no leader";
   case event_kind::out_of_sync:
     return node + " is out of sync for " + partition_name(event);
+  case event_kind::moved_for_load:
+    return joined(partition_name(event), " moves to ", node, " for load", detail);
   case event_kind::in_sync:
     break;
   }
@@ -135,6 +137,17 @@ void record_partition_changes(const environment& env, const protocol::metadata_i
   }
 }
 
+void record_load_move(const environment& env, const protocol::metadata_image& image,
+                      const moved_for_load& move) {
+  if (const auto* topic = image.find(move.key.topic))
+    record_event(env, {.kind = event_kind::moved_for_load,
+                       .node = move.to,
+                       .topic = topic->name,
+                       .partition = move.key.index,
+                       .detail = joined(move.copies ? "the replica" : "the leadership", " of node ",
+                                        move.from, "; ", move.why)});
+}
+
 } // namespace
 
 void record_event(const environment& env, node_event event) {
@@ -188,6 +201,8 @@ void record_metadata(const environment& env, const protocol::metadata_image& ima
     record_partition_change(env, image, {changed->topic, changed->partition}, protocol::state_of(*changed));
   else if (const auto* many = std::get_if<partitions_changed>(&record))
     record_partition_changes(env, image, *many);
+  else if (const auto* moved = std::get_if<moved_for_load>(&record))
+    record_load_move(env, image, *moved);
 }
 
 } // namespace pessoa::actors

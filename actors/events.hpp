@@ -41,6 +41,7 @@ enum class event_kind : uint8_t {
   leaderless,
   out_of_sync,
   in_sync,
+  moved_for_load,
 };
 std::string_view to_string(event_kind kind);
 constexpr bool is_from_metadata(event_kind kind) { return kind >= event_kind::registered; }

@@ -410,7 +410,10 @@ front::accept_loss(const partition_key& key, const partition_origin& in_bucket, 
 kj::Promise<result<controller_outcome>> front::operate(operator_request request) {
   if (auto allowed = permit_change(*this, request); !allowed)
     return result<controller_outcome>{allowed.error()};
-  if (auto level = check_upgraded(*routes()); !level) return result<controller_outcome>{level.error()};
+  const auto needed =
+      std::holds_alternative<describe_load_request>(request) ? feature_level_5 : feature_level_2;
+  if (auto level = check_upgraded(*routes(), needed); !level)
+    return result<controller_outcome>{level.error()};
   auto action = describe_change(request);
   auto sent =
       send_to_controller(std::visit([](auto& one) { return controller_request{std::move(one)}; }, request));

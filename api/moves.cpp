@@ -73,11 +73,14 @@ void add_progress(move_status& move, const actors::partition_status& leader) {
       std::max<int64_t>(bytes * std::ssize(missing_nodes(move.replicas, move.target)) - move.bytes_copied, 0);
 }
 
-kj::Promise<result<move_report>> ask_leaders(front& node, other_nodes& others, bool balancing) {
+kj::Promise<result<move_report>> ask_leaders(front& node, other_nodes& others,
+                                             const controller_outcome& controller) {
   using status_list = std::vector<actors::partition_status>;
   const auto routes = node.routes();
   auto report = list_moves(*routes);
-  report.balancing = balancing;
+  report.balancing = controller.balancing;
+  for (const auto& move : controller.load_moves)
+    if (const auto* topic = routes->find(move.key.topic)) report.load_moves.push_back({topic->name, move});
   std::map<node_id, replica_queries> by_leader;
   for (const auto& move : report.moves)
     by_leader[routes->find_partition(move.key)->leader][move.key];
@@ -135,7 +138,7 @@ kj::Promise<result<move_report>> gather_moves(front& node, other_nodes& others) 
   return node.operate(describe_controller_request{})
       .then([&node, &others](result<controller_outcome> controller) -> kj::Promise<result<move_report>> {
         if (!controller) return result<move_report>{controller.error()};
-        return ask_leaders(node, others, controller->balancing);
+        return ask_leaders(node, others, *controller);
       });
 }
 

@@ -24,15 +24,21 @@ struct removal_status {
   std::string waits_for; // empty: only for its moves
 };
 
+struct load_move_status {
+  std::string topic;
+  moved_for_load move;
+};
+
 struct move_report {
   std::vector<move_status> moves; // running ones first; at most listed_moves_max
   size_t total = 0;
   std::vector<removal_status> removals;
   moves_configured settings;
-  bool balancing = false; // more is about to be planned
+  bool balancing = false;                   // more is about to be planned
+  std::vector<load_move_status> load_moves; // the newest first, finished or not
 };
 
-// Without bytes, and without `balancing`.
+// Without bytes, `balancing` and `load_moves`.
 [[nodiscard]] move_report list_moves(const actors::routing_snapshot& routes);
 // Asks the controller, and the leaders of the listed partitions. Errors: those of front::operate.
 kj::Promise<result<move_report>> gather_moves(front& node, other_nodes& others);

@@ -36,6 +36,7 @@ struct change_describer {
   }
   std::string operator()(const check_stop_request&) const { return ""; }
   std::string operator()(const describe_controller_request&) const { return ""; }
+  std::string operator()(const describe_load_request& /*request*/) const { return ""; }
 };
 
 } // namespace

@@ -7,9 +7,9 @@
 
 namespace pessoa::api {
 
-using operator_request =
-    std::variant<move_partition_request, configure_moves_request, elect_leader_request, check_stop_request,
-                 drain_node_request, remove_nodes_request, describe_controller_request>;
+using operator_request = std::variant<move_partition_request, configure_moves_request, elect_leader_request,
+                                      check_stop_request, drain_node_request, remove_nodes_request,
+                                      describe_controller_request, describe_load_request>;
 
 // For the node's log: "drained node 2". Empty for a request that changes nothing.
 [[nodiscard]] std::string describe_change(const operator_request& request);

@@ -62,7 +62,8 @@ result<void> permit_change(const front& to, const create_topic_request& request)
 
 result<void> permit_change(const front& to, const operator_request& request) {
   const bool only_asks = std::holds_alternative<check_stop_request>(request)
-                         || std::holds_alternative<describe_controller_request>(request);
+                         || std::holds_alternative<describe_controller_request>(request)
+                         || std::holds_alternative<describe_load_request>(request);
   return permit(to, only_asks ? rights::see_cluster : rights::operate_cluster, resource_kind::cluster);
 }
 

@@ -44,6 +44,33 @@ move_report read_move_report(wire::MoveReport::Reader in) {
                          move.getBytesLeft()});
   for (auto removal : in.getRemovals())
     out.removals.push_back({removal.getNode(), removal.getReplicas(), copy_of(removal.getWaitsFor())});
+  for (const auto move : in.getLoadMoves())
+    out.load_moves.push_back({{copy_of(move.getAt().getTopic()), move.getAt().getPartition()},
+                              move.getFrom(),
+                              move.getTo(),
+                              move.getCopies(),
+                              move.getTimeMs(),
+                              copy_of(move.getWhy())});
+  return out;
+}
+
+load_info read_load(wire::Load::Reader in) {
+  return {in.getProduced(), in.getConsumed(), in.getReplicated(), in.getStoredBytes()};
+}
+
+cluster_load read_cluster_load(wire::LoadReport::Reader in) {
+  cluster_load out;
+  for (const auto node : in.getNodes())
+    out.nodes.push_back({node.getNode(),
+                         node.hasLoad() ? std::optional{read_load(node.getLoad())} : std::nullopt,
+                         node.getFreeBytes()});
+  for (const auto topic : in.getTopics())
+    out.topics.push_back({copy_of(topic.getTopic()), read_load(topic.getLoad())});
+  for (const auto each : in.getPartitions())
+    out.partitions.push_back({{copy_of(each.getAt().getTopic()), each.getAt().getPartition()},
+                              each.getLeader(),
+                              read_load(each.getLoad()),
+                              each.getTooHeavy()});
   return out;
 }
 
@@ -176,6 +203,13 @@ result<move_report> admin::moves() const {
       *cluster_.internals(), "listing the moves", engine::repeat::always,
       [](admin_client& to) { return to.movesRequest(); },
       [](engine&, auto& answer) { return read_move_report(answer.getReport()); });
+}
+
+result<cluster_load> admin::load() const {
+  return call_admin<cluster_load>(
+      *cluster_.internals(), "reading the load", engine::repeat::always,
+      [](admin_client& to) { return to.loadRequest(); },
+      [](engine&, auto& answer) { return read_cluster_load(answer.getReport()); });
 }
 
 result<decision> admin::configure_moves(const move_settings& settings) const {

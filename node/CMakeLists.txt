@@ -61,6 +61,7 @@ pessoa_library(pessoa_node_rpc
     rpc/elsewhere.cpp
     rpc/events.cpp
     rpc/groups.cpp
+    rpc/load_call.cpp
     rpc/membership.cpp
     rpc/operations.cpp
     rpc/produce_queue.cpp
@@ -116,6 +117,7 @@ pessoa_library(pessoa_node PRECOMPILED pessoa_actor_headers
     metrics/mirror_metrics.cpp
     metrics/queue_metrics.cpp
     metrics/storage_metrics.cpp
+    metrics/topic_metrics.cpp
     node.cpp
     outbox.cpp
     peer/dispatch.cpp

@@ -17,6 +17,7 @@
 #include "node/metrics/group_lag.hpp"
 #include "node/metrics/mirror_metrics.hpp"
 #include "node/metrics/queue_metrics.hpp"
+#include "node/metrics/topic_metrics.hpp"
 #include "node/node_view.hpp"
 #include "node/outbox.hpp"
 #include "node/peer/dispatch.hpp"
@@ -239,6 +240,8 @@ result<void> running_node::open_stores() {
   env_.leader_return_delay = settings_.leader_return_delay;
   env_.round_trip = env_.transactions.round_trip = settings_.round_trip;
   env_.balance = settings_.balance;
+  env_.balances_load = settings_.balances_load;
+  env_.load = {settings_.balance_wait, settings_.balance_traffic_min, settings_.balance_size_min};
   wire_removal();
   env_.coordinator_log_records = settings_.coordinator_log_records;
   env_.groups.offsets_retention = settings_.offsets_retention;
@@ -667,7 +670,9 @@ void running_node::serve_http() {
   auto mirrors = std::make_shared<mirror_metrics>(lag_reader{internal, others}, metrics_);
   auto queues = std::make_shared<queue_metrics>(lag_reader{std::move(internal), std::move(others)}, metrics_);
   handlers.before_metrics = [groups = std::move(groups), mirrors = std::move(mirrors),
-                             queues = std::move(queues)] {
+                             queues = std::move(queues),
+                             topics = std::make_shared<topic_metrics>(env_, metrics_)] {
+    topics->update();
     return kj::joinPromises(kj::arr(groups->look(), mirrors->look(), queues->look()));
   };
   handlers.metrics = [this] { return metrics_.exposition(); };

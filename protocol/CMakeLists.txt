@@ -47,6 +47,9 @@ pessoa_library(pessoa_protocol PLANTED
     liveness/node_leases.cpp
     liveness/node_liveness.cpp
     liveness/reachability.cpp
+    load/load_averages.cpp
+    load/load_balance.cpp
+    load/load_watch.cpp
     metadata/bucket_choice.cpp
     metadata/candidates.cpp
     metadata/controller_rules.cpp

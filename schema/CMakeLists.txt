@@ -103,6 +103,7 @@ pessoa_library(pessoa_wire
     wire/metadata_snapshot.cpp
     wire/partition_delta_codec.cpp
     wire/peer_codec.cpp
+    wire/peer_load_codec.cpp
     wire/peer_queue_codec.cpp
     wire/peer_signal_codec.cpp
     wire/peer_transaction_codec.cpp

@@ -25,7 +25,8 @@ inline constexpr int32_t feature_level_2 = 2;
 inline constexpr int32_t feature_level_3 = 3;
 // Rehearsed restores, retries of selected dead letters, and partitions that continue from their objects in the bucket.
 inline constexpr int32_t feature_level_4 = 4;
-// Descriptions of topics' columns, one record for all partitions of a node that is fenced or returns, and more replicas on a node.
+// Descriptions of topics' columns, one record for all partitions of a node that is fenced or returns, more replicas on a node, and
+// balancing by load.
 inline constexpr int32_t feature_level_5 = 5;
 inline constexpr int32_t newest_feature_level = feature_level_5;
 

@@ -58,6 +58,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     check/full_disk_check.cpp
     check/group_checks.cpp
     check/table_checks.cpp
+    check/load_check.cpp
     check/loss_check.cpp
     check/node_checks.cpp
     check/progress.cpp

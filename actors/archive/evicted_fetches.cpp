@@ -65,10 +65,12 @@ void evicted_fetches::serve(const archive_context& context, object_reader& objec
   std::erase_if(parked_, [&](const auto& each) {
     auto outcome = try_to_read(*each.second, context, objects, loader);
     if (!outcome) return false;
-    if (*outcome)
+    if (*outcome) {
       env_.counters->bytes_out.fetch_add((*outcome)->batches.size(), std::memory_order_relaxed);
-    else
+      context.env->meters.add_consumed(context.key, (*outcome)->batches.size());
+    } else {
       env_.counters->fetch_errors.fetch_add(1, std::memory_order_relaxed);
+    }
     each.second->command->reply->answer(std::move(*outcome));
     return true;
   });

@@ -27,6 +27,7 @@ bool may_be_repeated(const controller_request& what) {
          || std::holds_alternative<adopt_archive_request>(what)
          || std::holds_alternative<publish_columns_request>(what)
          || std::holds_alternative<choose_bucket_request>(what)
+         || std::holds_alternative<describe_load_request>(what)
          || std::holds_alternative<describe_controller_request>(what);
 }
 
@@ -77,6 +78,9 @@ void controller_state::hand_on() {
 }
 
 void controller_state::hear_request(const peer_identity& from, const peer::ask_controller& m) {
+  // It gets no answer.
+  if (const auto* load = std::get_if<report_load_request>(&m.what))
+    return loads_.note_report(load->report, image_, leases_->alive(image_), now());
   auto answer = [peers = env_->peers, to = from.node, id = m.id](const error& refused,
                                                                  const controller_outcome& outcome) {
     peers->send(to, peer::message{peer::controller_answered{id, refused, outcome}});

@@ -80,7 +80,10 @@ void controller_state::decide(request next) {
   if (std::holds_alternative<describe_controller_request>(next.what)) {
     made.outcome.node = env_->self;
     made.outcome.balancing = is_balancing();
+    made.outcome.load_moves = newest_load_moves();
   }
+  if (std::holds_alternative<describe_load_request>(next.what))
+    made.outcome.load = loads_.describe(image_, now());
   if (made.refused.code == ec::none) take_word(next.what);
   if (!made.records.empty() && !only_validates(next.what)) {
     std::vector<decided> answers;
@@ -214,6 +217,7 @@ controller_state::records controller_state::own_work() {
   // Balancing costs more than the rest, so it runs once per interval.
   if (out.empty() && std::exchange(balance_due_, false)) {
     out = balance();
+    if (out.empty()) out = balance_load();
     look_after_ = !out.empty();
   }
   return out;

@@ -59,10 +59,18 @@ controller_state::records controller_state::change_voters() {
   return {voters_changed{*better, raft().voters().voters}};
 }
 
+bool controller_state::may_balance() const {
+  return env_->balance && image_.feature_level() >= feature_level_2 && !image_.move_settings().paused
+         && timers_.may_balance(now());
+}
+
+controller_state::records controller_state::balance_load() {
+  if (!may_balance() || !env_->balances_load) return {};
+  return loads_.balance(image_, leases_->alive(image_), timers_.unreliable(now()), now(), env_->time->wall());
+}
+
 controller_state::records controller_state::balance() {
-  if (!env_->balance || image_.feature_level() < feature_level_2 || image_.move_settings().paused
-      || !timers_.may_balance(now()))
-    return {};
+  if (!may_balance()) return {};
   balanced state{due_.last_change(), leases_->alive(image_), timers_.unreliable(now())};
   if (balanced_ == state) return {};
   auto out = protocol::balance_replicas(image_, state.alive);

@@ -35,6 +35,9 @@ void controller_state::start(environment* env, metadata_log opened, cluster_crea
   image_ = std::move(opened.state.image);
   reconnect_waits_ = protocol::reconnect_waits{env->leader_return_delay};
   reconnect_waits_.note_snapshot(image_, now());
+  loads_ = protocol::load_watch{env->load};
+  sampled_at_ = now();
+  next_sample_ = now() + std::min<duration>(env->load.report_interval(), std::chrono::seconds{1});
   saved_ = {opened.votes->applied().index, opened.votes->applied().nonce};
   for (auto& line : opened.damage)
     env_->log->warn("controller", "a snapshot of the metadata cannot be used: " + line);
@@ -113,6 +116,7 @@ void controller_state::tick() {
     return;
   }
   expire();
+  if (env_->peers != nullptr) sample_load_if_due();
   react(consensus_->tick());
 }
 
@@ -139,6 +143,8 @@ void controller_state::react(consensus::news news) {
     for (auto& [node, known] : links_)
       send_history(node);
     leases_->elected(now());
+    loads_.forget_reports();
+    reported_to_.reset();
     next_look_ = now();
     begin_term();
   }
@@ -245,6 +251,7 @@ void controller_state::take_committed(const std::vector<protocol::raft_entry>& e
     for (auto& record : *committed) {
       look_after_ = look_after_ || calls_for_a_look(record, image_);
       due_.note_record(record, image_);
+      if (const auto* moved = std::get_if<moved_for_load>(&record)) loads_.note_move(*moved);
       reconnect_waits_.note_record(record, image_, now());
       if (!apply(record)) return;
       note_address(record);
@@ -298,6 +305,7 @@ void controller_state::snapshot_written(const metadata_snapshot_written& done) {
 
 void controller_state::go_on() {
   if (closed_ || ending_) return;
+  send_load_report();
   if (raft().leads())
     decide_what_waits();
   else
@@ -318,6 +326,7 @@ std::optional<instant> controller_state::next_deadline() const {
   } else if (!waiting_.empty() && hand_on_from_ > now()) {
     also(hand_on_from_);
   }
+  if (env_->peers != nullptr && !stopping_) also(next_sample_);
   if (foreign_) also(foreign_->deadline);
   if (!sent_.empty() || (!raft().leads() && (proposed_ || !waiting_.empty()))) also(next_expiry_);
   return next;

@@ -12,6 +12,7 @@
 #include "actors/interfaces.hpp"
 #include "actors/peer/peer_monitor.hpp"
 #include "protocol/liveness/node_leases.hpp"
+#include "protocol/load/load_watch.hpp"
 #include "protocol/metadata/candidates.hpp"
 #include "protocol/metadata/due_partitions.hpp"
 #include "protocol/metadata/hold_rules.hpp"
@@ -54,6 +55,7 @@ struct controller_state {
   [[nodiscard]] const protocol::metadata_image& image() const { return image_; }
   [[nodiscard]] const protocol::raft& raft() const { return consensus_->raft(); }
   [[nodiscard]] const protocol::due_partitions& due() const { return due_; }
+  [[nodiscard]] const protocol::load_watch& loads() const { return loads_; }
   // Between two messages: the first broken invariant in words.
   [[nodiscard]] std::optional<std::string> check_invariants() const;
 
@@ -143,10 +145,17 @@ private:
   [[nodiscard]] std::set<node_id> lost_nodes() const;
   [[nodiscard]] quorum_state quorum() const;
   records change_voters();
+  [[nodiscard]] bool may_balance() const;
   records balance();
+  records balance_load(); // requires: balance() has found nothing
   [[nodiscard]] bool is_balancing();
   // A drained or leaving controller asks another voter to lead.
   void give_up_role();
+
+  // -- load (controller_load.cpp) ---
+  void sample_load_if_due();
+  void send_load_report();
+  [[nodiscard]] std::vector<moved_for_load> newest_load_moves() const;
 
   // -- while another one does (controller_following.cpp) ---
   void hand_on();
@@ -216,6 +225,11 @@ private:
   std::optional<protocol::node_leases> leases_;
   instant next_look_{};
   bool look_after_ = false; // nodes have changed since the last look
+
+  protocol::load_averages load_averages_; // of this node
+  instant sampled_at_{}, next_sample_{};
+  std::optional<node_id> reported_to_; // has the newest report
+  protocol::load_watch loads_;
 
   struct sent_request {
     node_id to;

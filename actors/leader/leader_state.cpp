@@ -56,6 +56,7 @@ void leader_state::start(leader_options options) {
   reporter_.emplace(env_->open_transactions, leader_->key());
   reporter_->update(leader_->transactions());
   publisher_.emplace(env_->offsets_of_leaders, leader_->key());
+  meter_ = env_->meters.open(leader_->key());
   publish_offsets();
   start_archiver();
   request_retention();
@@ -310,6 +311,9 @@ void leader_state::perform(append_batch& decided) {
   counters.batches_in.fetch_add(1, std::memory_order_relaxed);
   counters.bytes_in.fetch_add(size, std::memory_order_relaxed);
   counters.records_in.fetch_add(records, std::memory_order_relaxed);
+  meter_->produced.fetch_add(size, std::memory_order_relaxed);
+  meter_->stored.fetch_add(size, std::memory_order_relaxed);
+  meter_->replicated.fetch_add(size * leader_->in_sync().followers().size(), std::memory_order_relaxed);
 }
 
 void leader_state::perform(answer_produce& answer) {
@@ -364,6 +368,7 @@ bool leader_state::answer_from_tail(const read_log& read, fetch_command& command
   there.first_bytes = parse_batch_header(cached->data).value().size();
   there.bytes_left = size;
   env_->counters->bytes_out.fetch_add(size, std::memory_order_relaxed);
+  meter_->consumed.fetch_add(size, std::memory_order_relaxed);
   fetched answer{std::move(cached->data), cached->next, read.high_watermark, read.log_start,
                  std::move(charge),       there,        read.last_stable};
   answer.purged = log_->marks().purged();
@@ -380,7 +385,7 @@ void leader_state::perform(read_log& read) {
   if (answer_from_tail(read, *command)) return;
   used_since_upkeep_ = files_open_ = true;
   env_->reads->post([log = log_, command, read, env = env_, replica = replica_, me = leader_actor{self},
-                     cleaned_by_all = leader_->cleaned_by_all()] {
+                     cleaned_by_all = leader_->cleaned_by_all(), meter = meter_] {
     const auto began = env->time->now();
     auto data = read_for_consumer(*log, read, *command, cleaned_by_all);
     // The records were evicted after the read was decided.
@@ -391,6 +396,7 @@ void leader_state::perform(read_log& read) {
       return command->reply->answer(after_failed_read(data.error(), log->key(), *env, replica));
     }
     env->counters->bytes_out.fetch_add(data->batches.size(), std::memory_order_relaxed);
+    meter->consumed.fetch_add(data->batches.size(), std::memory_order_relaxed);
     const auto due = answer_time(*data, began, *env);
     if (due <= env->time->now()) return command->reply->answer(std::move(data));
     caf::anon_send(me, std::make_shared<paced_fetch>(paced_fetch{command->reply, std::move(*data), due}));

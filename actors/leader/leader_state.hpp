@@ -196,6 +196,7 @@ private:
   std::optional<late_sync> late_sync_;
   std::optional<transaction_watch::reporter> reporter_;
   std::optional<leader_offsets::publisher> publisher_;
+  std::shared_ptr<replica_meter> meter_;
   bool used_since_upkeep_ = false;
   bool upkeep_requested_ = false; // since the last one, because the log is in use
   bool files_open_ = true; // as far as we know, from an earlier role, too: then an idle upkeep closes them

@@ -32,7 +32,7 @@ error after_failed_follower_read(const error& why, const partition_key& key, con
 follower_reader::follower_reader(environment& env, replica_actor replica, log_loan log,
                                  const protocol::partition_follower& follower)
     : env_(env), replica_(std::move(replica)), log_(std::move(log)), follower_(follower),
-      rules_(log_->key(), env.parked_fetches_max) {}
+      rules_(log_->key(), env.parked_fetches_max), meter_(env.meters.open(log_->key())) {}
 
 protocol::follower_view follower_reader::view() const {
   const auto routes = env_.routes->load();
@@ -74,7 +74,7 @@ ptr<fetch_command> follower_reader::take(protocol::request_id id) {
 void follower_reader::perform(const protocol::read_log& read) {
   used_ = true;
   env_.reads->post([log = log_, command = take(read.id), read, env = &env_, replica = replica_,
-                    cleaned_by_all = follower_.cleaned_by_all()] {
+                    cleaned_by_all = follower_.cleaned_by_all(), meter = meter_] {
     const auto began = env->time->now();
     auto data = read_for_consumer(*log, read, *command, cleaned_by_all);
     if (!data) {
@@ -83,6 +83,7 @@ void follower_reader::perform(const protocol::read_log& read) {
     }
     env->counters->bytes_out.fetch_add(data->batches.size(), std::memory_order_relaxed);
     env->counters->follower_bytes_out.fetch_add(data->batches.size(), std::memory_order_relaxed);
+    meter->consumed_nearby.fetch_add(data->batches.size(), std::memory_order_relaxed);
     const auto due = answer_time(*data, began, *env);
     const auto pause = due - env->time->now();
     if (pause <= duration{0}) return command->reply->answer(std::move(data));

@@ -42,6 +42,7 @@ private:
   log_loan log_;
   const protocol::partition_follower& follower_;
   protocol::follower_reads rules_;
+  std::shared_ptr<replica_meter> meter_;
   std::map<protocol::request_id, ptr<fetch_command>> open_;
   protocol::request_id next_id_ = 1;
   bool used_ = false;

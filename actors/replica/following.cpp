@@ -60,7 +60,7 @@ following::following(following_options options)
                   options_.wake, options_.replica}),
       late_sync_(*options_.env->reads, options_.log,
                  [me = options_.replica] { caf::anon_send(me, upkeep_atom::value); }),
-      files_open_(options_.files_open) {
+      meter_(options_.env->meters.open(options_.log->key())), files_open_(options_.files_open) {
   if (options_.added) pacer_.emplace(options_.env->moves_in);
 }
 
@@ -192,6 +192,8 @@ void following::perform(protocol::write_batches& e) {
   purged_ = purged_.merged_with(e.purged);
   for (auto& batch : e.batches) {
     reader_.appended(batch);
+    meter_->stored.fetch_add(batch.size(), std::memory_order_relaxed);
+    if (!pacer_) meter_->replicated.fetch_add(batch.size(), std::memory_order_relaxed);
     waiting_.push_back(
         {.batch = std::move(batch), .append_time = e.append_time, .may_use_reserve = e.may_use_reserve});
   }

@@ -107,6 +107,7 @@ private:
   follower_reader reader_;
   compactor compactor_;
   late_sync late_sync_;
+  std::shared_ptr<replica_meter> meter_;
   std::shared_ptr<follower_check> check_; // null until one is wanted
   std::optional<protocol::move_pacer> pacer_;
   std::optional<peer::replica_fetch> held_fetch_; // until the budget allows it

@@ -24,6 +24,7 @@ void replica_state::start(environment* env, broker_actor broker,
   key_ = log->key();
   config_ = std::move(config);
   env_->counters->replicas_open.fetch_add(1, std::memory_order_relaxed);
+  env_->meters.open(key_)->stored = log->size_bytes();
   if (log->marks().is_damaged())
     env_->damage.note(key_, "it was found before this start, and 'pessoa cluster verify' says where");
   auto why = log->failed();
@@ -400,6 +401,7 @@ void replica_state::apply(const topic_config& config) {
 }
 
 void replica_state::upkeep() {
+  if (const auto log = lent_.lock()) env_->meters.open(key_)->stored = log->size_bytes();
   save_marks(true);
   recheck_damage();
   if (table_) table_->upkeep(lent_);
@@ -459,6 +461,7 @@ void replica_state::close(std::unique_ptr<persistence::partition_log> owned) {
 }
 
 void replica_state::closed(const replica_closed& message) {
+  env_->meters.close(key_);
   env_->counters->replicas_open.fetch_sub(1, std::memory_order_relaxed);
   if (failure_) env_->counters->replicas_offline.fetch_sub(1, std::memory_order_relaxed);
   if (!message.outcome)

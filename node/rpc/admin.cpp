@@ -12,6 +12,7 @@
 #include "node/rpc/column_calls.hpp"
 #include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
+#include "node/rpc/load_call.hpp"
 #include "node/rpc/operations.hpp"
 #include "node/rpc/queue_admin.hpp"
 #include "node/rpc/requests.hpp"
@@ -286,6 +287,7 @@ public:
     return replica_statuses(*caller_, context);
   }
 
+  kj::Promise<void> load(LoadContext context) override { return report_load(*caller_, context); }
   kj::Promise<void> moves(MovesContext context) override { return report_moves(*caller_, context); }
   kj::Promise<void> movePartition(MovePartitionContext context) override { return operate(context); }
   kj::Promise<void> configureMoves(ConfigureMovesContext context) override { return operate(context); }

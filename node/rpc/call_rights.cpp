@@ -77,6 +77,7 @@ call_table make_call_table() {
       {"Admin.deleteGroupOffsets", {rights::delete_offsets, {"topic"}}},
       {"Admin.replicaStatuses", {rights::see_cluster}},
       {"Admin.moves", {rights::see_cluster}},
+      {"Admin.load", {rights::see_cluster}},
       {"Admin.movePartition", by_front},
       {"Admin.configureMoves", by_front},
       {"Admin.electLeader", by_front},

@@ -37,6 +37,17 @@ void write_move(const api::move_status& move, wire::Move::Builder out) {
   out.setBytesLeft(move.bytes_left);
 }
 
+void write_load_move(const api::load_move_status& status, wire::LoadMove::Builder out) {
+  const auto& move = status.move;
+  out.initAt().setTopic(text(status.topic));
+  out.getAt().setPartition(move.key.index.value());
+  out.setFrom(move.from.value());
+  out.setTo(move.to.value());
+  out.setCopies(move.copies);
+  out.setTimeMs(move.time.value());
+  out.setWhy(text(move.why));
+}
+
 void write_move_report(const api::move_report& report, wire::MoveReport::Builder out) {
   auto moves = out.initMoves(static_cast<unsigned>(report.moves.size()));
   for (unsigned i = 0; i < moves.size(); ++i)
@@ -47,6 +58,9 @@ void write_move_report(const api::move_report& report, wire::MoveReport::Builder
     removals[i].setReplicas(static_cast<uint32_t>(report.removals[i].replicas));
     removals[i].setWaitsFor(text(report.removals[i].waits_for));
   }
+  auto load_moves = out.initLoadMoves(static_cast<unsigned>(report.load_moves.size()));
+  for (unsigned i = 0; i < load_moves.size(); ++i)
+    write_load_move(report.load_moves[i], load_moves[i]);
   out.setTotal(static_cast<uint32_t>(report.total));
   out.setPaused(report.settings.paused);
   out.setBytesPerSecond(report.settings.bytes_per_second);

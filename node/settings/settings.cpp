@@ -101,6 +101,13 @@ result<void> set_kafka_listeners(node_settings& s, std::string_view text) {
   PESSOA_TRY(s.kafka_listeners, parse_listener_urls(text));
   return {};
 }
+result<void> set_balance(node_settings& s, std::string_view text) {
+  const auto on = text == "counts" ? result<bool>{true} : parse_switch(text);
+  if (!on) return error{ec::invalid_argument, "not on, counts or off"};
+  s.balance = *on;
+  s.balances_load = text != "counts";
+  return {};
+}
 result<void> set_listen_first(node_settings& s, std::string_view text) {
   PESSOA_TRY(bool on, parse_switch(text));
   s.new_wait = on ? node_settings{}.new_wait : duration{0};
@@ -311,10 +318,22 @@ const std::vector<row>& rows() {
         "the clients' longest reconnect backoff.",
         "0s", "20s"},
        set_duration<&s::leader_return_delay, 0, 60 * minute_ms>},
-      {{"balance", "switch", "", "on",
-        "Whether this node, as the controller, spreads replicas and leaders evenly. Set it alike on all "
-        "nodes."},
-       set_switch<&s::balance>},
+      {{"balance", "switch", "or counts", "on",
+        "Whether this node, as the controller, spreads replicas and leaders evenly, and also their traffic "
+        "and "
+        "sizes. counts: only their numbers. Set it alike on all nodes, as the next three."},
+       set_balance},
+      {{"balance-wait", "duration", "3s to 1d", "5m",
+        "Time for which a node is a fifth above the mean load before partitions move. Nodes report their "
+        "load 30 "
+        "times as often, and what has moved stays 12 times as long."},
+       set_duration<&s::balance_wait, 3 * second_ms, day_ms>},
+      {{"balance-traffic-min", "bytes", "1 to 1TiB", "10MiB",
+        "Bytes a second, in and out, by which a node must exceed the mean before partitions move."},
+       set_byte_rate<&s::balance_traffic_min, 1, 1ull << 40>},
+      {{"balance-size-min", "bytes", "1 to 1TiB", "1GiB",
+        "Bytes on disk by which a node must exceed the mean share of a disk before replicas move."},
+       set_bytes<&s::balance_size_min, 1, 1ull << 40>},
       // -- logs ---
       {{"upkeep-interval", "duration", "10ms to 1d", "30s",
         "How often retention runs, idle files are closed and free disk space is checked.", "200ms", "60s"},

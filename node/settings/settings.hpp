@@ -95,6 +95,9 @@ struct node_settings {
   duration node_lost_after = std::chrono::minutes{10}; // its replicas are then made again on others
   duration leader_return_delay = std::chrono::seconds{10};
   bool balance = true;
+  bool balances_load = true;
+  duration balance_wait = std::chrono::minutes{5};
+  uint64_t balance_traffic_min = 10ULL << 20U, balance_size_min = 1ULL << 30U;
 
   // -- logs ---
   duration upkeep_interval = std::chrono::seconds{30};

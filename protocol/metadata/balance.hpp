@@ -1,4 +1,4 @@
-// Spreads replicas and preferred leaders evenly over the nodes. It counts them, and never looks at traffic.
+// Spreads replicas and preferred leaders evenly over the nodes. It counts them; protocol/load/ looks at traffic and sizes.
 //
 // The measure is the sum of squared counts on three levels: the racks of each partition, the nodes of each topic, the nodes
 // of all topics. Every change lowers it on one level and raises none before that. Running moves count as done. So balancing

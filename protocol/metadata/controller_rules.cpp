@@ -82,6 +82,9 @@ struct decider {
     out.outcome.quorum = view.quorum;
     return out;
   }
+  // Both concern the controller's memory only.
+  decision operator()(const report_load_request& /*request*/) const { return {}; }
+  decision operator()(const describe_load_request& /*request*/) const { return {}; }
   decision operator()(const create_topic_request& request) const {
     auto out = of(request.restore_source != 0 ? begin_restore(request, image, random)
                                               : create_topic(request, image, random));

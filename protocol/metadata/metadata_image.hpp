@@ -182,6 +182,7 @@ private:
   result<void> take(const partitions_added& r, metadata_index index);
   result<void> take(const partition_changed& r, metadata_index index);
   result<void> take(const partitions_changed& r, metadata_index index);
+  static result<void> take(const moved_for_load& /*explanation*/, metadata_index /*index*/) { return {}; }
   result<void> take(const producer_ids_allocated& r, metadata_index index);
   result<void> take(const feature_level_raised& r, metadata_index index);
   result<void> take(const term_began& r, metadata_index index);

@@ -147,6 +147,7 @@ void bind_bucket(nb::class_<connection>& type) {
 
 void bind_nodes(nb::class_<connection>& type) {
   type.def("moves", admin_method(&admin::moves))
+      .def("load", admin_method(&admin::load))
       .def("configure_moves",
            [](const connection& c, std::optional<bool> paused, std::optional<uint64_t> bytes_per_second) {
              return call_admin(c, &admin::configure_moves, client::move_settings{paused, bytes_per_second});

@@ -252,7 +252,31 @@ nb::object to_python(const client::removal_info& removal) {
 
 nb::object to_python(const client::move_report& report) {
   return construct("MoveReport", report.moves, report.total, report.removals, report.paused,
-                   report.bytes_per_second, report.settled(), report.balancing);
+                   report.bytes_per_second, report.settled(), report.balancing, report.load_moves);
+}
+
+nb::object to_python(const client::load_move& move) {
+  return construct("LoadMove", move.at, move.from, move.to, move.copies, move.time_ms, move.why);
+}
+
+nb::object to_python(const client::load_info& load) {
+  return construct("Load", load.produced, load.consumed, load.replicated, load.stored_bytes);
+}
+
+nb::object to_python(const client::node_load& node) {
+  return construct("NodeLoad", node.node, node.load, node.free_bytes);
+}
+
+nb::object to_python(const client::topic_load& topic) {
+  return construct("TopicLoad", topic.topic, topic.load);
+}
+
+nb::object to_python(const client::partition_load& partition) {
+  return construct("PartitionLoad", partition.at, partition.leader, partition.load, partition.is_too_heavy);
+}
+
+nb::object to_python(const client::cluster_load& load) {
+  return construct("ClusterLoad", load.nodes, load.topics, load.partitions);
 }
 
 nb::object to_python(const client::bucket_node& node) {

@@ -168,6 +168,10 @@ class Admin:
         """The progress of moves and removals."""
         return await self._result(self._native.moves())
 
+    async def load(self) -> t.ClusterLoad:
+        """The traffic and sizes of the nodes, and of the heaviest topics and partitions."""
+        return await self._result(self._native.load())
+
     async def configure_moves(self, *, paused: bool | None = None, bytes_per_second: int | None = None) -> t.Decision:
         """Pauses or resumes balancing, and limits the copying of each node. None changes nothing."""
         return await self._result(self._native.configure_moves(paused, bytes_per_second))

@@ -64,6 +64,7 @@ class Admin:
     claim_bucket = blocking(aio.Admin.claim_bucket)
     purge_bucket = blocking(aio.Admin.purge_bucket)
     moves = blocking(aio.Admin.moves)
+    load = blocking(aio.Admin.load)
     configure_moves = blocking(aio.Admin.configure_moves)
     move_partition = blocking(aio.Admin.move_partition)
     cancel_move = blocking(aio.Admin.cancel_move)

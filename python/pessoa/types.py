@@ -345,6 +345,16 @@ class Removal:
 
 
 @dataclass(frozen=True)
+class LoadMove:
+    partition: TopicPartition
+    from_node: int
+    to_node: int
+    copies: bool  # the replica moves; otherwise only the leadership
+    time_ms: int
+    why: str
+
+
+@dataclass(frozen=True)
 class MoveReport:
     moves: list[Move]  # at most 1,000
     total: int
@@ -353,6 +363,44 @@ class MoveReport:
     bytes_per_second: int
     settled: bool  # nothing is left to do
     balancing: bool = False  # more moves or changes of leaders are about to be planned
+    load_moves: list[LoadMove] = field(default_factory=list)  # the newest first, finished or not; at most 100
+
+
+@dataclass(frozen=True)
+class Load:
+    """The rates are bytes a second over the nodes' last interval of reports, which is usually 10 s."""
+    produced: int
+    consumed: int
+    replicated: int  # counted both where they are sent and where they are received
+    stored_bytes: int  # on disk: of a partition one replica, otherwise all
+
+
+@dataclass(frozen=True)
+class NodeLoad:
+    node: int
+    load: Load | None  # None: it has no recent report
+    free_bytes: int
+
+
+@dataclass(frozen=True)
+class TopicLoad:
+    topic: str
+    load: Load
+
+
+@dataclass(frozen=True)
+class PartitionLoad:
+    partition: TopicPartition
+    leader: int
+    load: Load
+    is_too_heavy: bool  # it overloads whichever node leads it
+
+
+@dataclass(frozen=True)
+class ClusterLoad:
+    nodes: list[NodeLoad]
+    topics: list[TopicLoad]  # the 200 busiest, the busiest first, and the 200 largest of the others
+    partitions: list[PartitionLoad]  # 100 of each
 
 
 @dataclass(frozen=True)

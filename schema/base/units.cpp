@@ -152,4 +152,20 @@ std::string format_milliseconds(int64_t milliseconds) {
   return in_largest_unit(milliseconds, duration_units);
 }
 
+std::string format_bytes(double bytes) {
+  static constexpr const char* units[] = {"B", "kB", "MB", "GB", "TB"};
+  size_t unit = 0;
+  while (bytes >= 1000 && unit + 1 < std::size(units)) {
+    bytes /= 1000;
+    ++unit;
+  }
+  return format_decimal(bytes, unit == 0 ? 0 : 1) + " " + units[unit];
+}
+
+std::string format_decimal(double number, int decimals) {
+  std::array<char, 400> text{}; // holds the largest double
+  const auto written = std::to_chars(text.begin(), text.end(), number, std::chars_format::fixed, decimals);
+  return {text.begin(), written.ptr};
+}
+
 } // namespace pessoa

@@ -40,5 +40,8 @@ bool has_unit(std::string_view text);
 // In the largest unit that is exact. Both require a value above 0.
 std::string format_size(int64_t bytes);
 std::string format_milliseconds(int64_t milliseconds);
+// Rounded: "12.3 MB"
+std::string format_bytes(double bytes);
+std::string format_decimal(double number, int decimals);
 
 } // namespace pessoa

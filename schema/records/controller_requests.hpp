@@ -3,6 +3,7 @@
 #pragma once
 
 #include "schema/ids.hpp"
+#include "schema/records/load_reports.hpp"
 #include "schema/records/metadata_records.hpp"
 
 #include <map>
@@ -191,7 +192,7 @@ struct remove_nodes_request {
   friend bool operator==(const remove_nodes_request&, const remove_nodes_request&) = default;
 };
 
-// Asks for the controller's own state: `node`, `quorum` and `balancing`.
+// Asks for the controller's own state: `node`, `quorum`, `balancing` and `load_moves`.
 struct describe_controller_request {
   friend bool operator==(const describe_controller_request&, const describe_controller_request&) = default;
 };
@@ -230,6 +231,15 @@ struct publish_columns_request {
   friend bool operator==(const publish_columns_request&, const publish_columns_request&) = default;
 };
 
+// Both need feature level 5.
+struct report_load_request {
+  load_report report; // of one node
+  friend bool operator==(const report_load_request&, const report_load_request&) = default;
+};
+struct describe_load_request {
+  friend bool operator==(const describe_load_request&, const describe_load_request&) = default;
+};
+
 using controller_request =
     std::variant<create_topic_request, alter_topic_request, delete_topic_request, register_node_request,
                  allocate_producer_ids_request, reserve_node_id_request, change_in_sync_request,
@@ -237,7 +247,7 @@ using controller_request =
                  mark_diverged_request, record_loss_request, move_partition_request, configure_moves_request,
                  elect_leader_request, check_stop_request, drain_node_request, remove_nodes_request,
                  describe_controller_request, access_changed, change_hold_request, choose_bucket_request,
-                 adopt_archive_request, publish_columns_request>;
+                 adopt_archive_request, publish_columns_request, report_load_request, describe_load_request>;
 
 // How far a node has stored the metadata log.
 struct quorum_member {
@@ -267,6 +277,8 @@ struct controller_outcome {
   std::vector<std::string> notes = {};     // for the operator, likewise
   quorum_state quorum = {};
   bool balancing = false; // the controller is about to plan moves, or to change preferred leaders
+  load_report load = {};
+  std::vector<moved_for_load> load_moves = {}; // the newest first
   friend bool operator==(const controller_outcome&, const controller_outcome&) = default;
 };
 

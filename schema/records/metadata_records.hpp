@@ -208,6 +208,16 @@ struct partitions_changed {
   friend bool operator==(const partitions_changed&, const partitions_changed&) = default;
 };
 
+// Explains the partition_changed before it, and changes nothing itself. It needs feature level 5.
+struct moved_for_load {
+  partition_key key;
+  node_id from, to;
+  bool copies = false; // the replica moves; otherwise only the leadership
+  timestamp time;      // by the controller's clock
+  std::string why;     // with the figures
+  friend bool operator==(const moved_for_load&, const moved_for_load&) = default;
+};
+
 // Ids below `next` have been handed out, in blocks, to `node`; never again (failures T8).
 struct producer_ids_allocated {
   node_id node;
@@ -340,6 +350,6 @@ using metadata_record =
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
                  moves_configured, topic_restored, access_changed, hold_changed, bucket_chosen,
-                 origins_changed, partition_resumed, columns_published, partitions_changed>;
+                 origins_changed, partition_resumed, columns_published, partitions_changed, moved_for_load>;
 
 } // namespace pessoa

@@ -39,6 +39,7 @@ struct MetadataRecord {
     partitionResumed @27 :PartitionResumed;
     columnsPublished @28 :ColumnsPublished;
     partitionsChanged @29 :PartitionsChanged;
+    movedForLoad @30 :MovedForLoad;
   }
 }
 
@@ -116,6 +117,15 @@ struct PartitionsChanged {
   partitions @2 :List(UInt16);
   deltaIndexes @3 :List(UInt32);   # for each of `partitions`, its place in `deltas`
   deltas @4 :List(PartitionDelta); # each different one once
+}
+struct MovedForLoad {
+  topic @0 :Client.Uuid;
+  partition @1 :Int32;
+  from @2 :Int32;
+  to @3 :Int32;
+  copies @4 :Bool;
+  timeMs @5 :Int64;
+  why @6 :Text;
 }
 struct ProducerIdsAllocated { node @0 :Int32; next @1 :Int64; }
 struct FeatureLevelRaised { level @0 :Int32; }

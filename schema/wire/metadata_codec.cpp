@@ -159,6 +159,16 @@ struct writer {
     b.setPinned(r.pinned);
   }
   void operator()(const partitions_changed& r) { write_partition_deltas(r, out.initPartitionsChanged()); }
+  void operator()(const moved_for_load& r) {
+    auto b = out.initMovedForLoad();
+    write(r.key.topic, b.initTopic());
+    b.setPartition(r.key.index.value());
+    b.setFrom(r.from.value());
+    b.setTo(r.to.value());
+    b.setCopies(r.copies);
+    b.setTimeMs(r.time.value());
+    b.setWhy(to_wire(r.why));
+  }
   void operator()(const topic_replicas_changed& r) {
     auto b = out.initTopicReplicasChanged();
     write(r.topic, b.initTopic());
@@ -418,6 +428,15 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   case MetadataRecord::PARTITIONS_CHANGED: {
     PESSOA_TRY(auto changes, read_partition_deltas(in.getPartitionsChanged()));
     return metadata_record{std::move(changes)};
+  }
+  case MetadataRecord::MOVED_FOR_LOAD: {
+    const auto r = in.getMovedForLoad();
+    return metadata_record{moved_for_load{{read<topic_id>(r.getTopic()), partition_id{r.getPartition()}},
+                                          node_id{r.getFrom()},
+                                          node_id{r.getTo()},
+                                          r.getCopies(),
+                                          timestamp{r.getTimeMs()},
+                                          from_wire(r.getWhy())}};
   }
   case MetadataRecord::PRODUCER_IDS_ALLOCATED: {
     auto r = in.getProducerIdsAllocated();

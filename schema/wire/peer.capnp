@@ -141,6 +141,8 @@ struct AskController {
     recordLeaderLoss @24 :RecordLeaderLoss;
     adoptArchive @25 :AdoptArchive;
     publishColumns @26 :PublishColumns;
+    reportLoad @27 :PeerLoadReport;
+    describeLoad @28 :Void;
   }
 }
 struct CreateTopic {
@@ -223,7 +225,15 @@ struct ControllerAnswered {
   committedEnd @11 :Int64;
   members @12 :List(QuorumMember);
   balancing @13 :Bool;
+  load @14 :PeerLoadReport;
+  loadMoves @15 :List(Data);       # each a MovedForLoad as it lies in the metadata log
 }
+struct TrafficRates { produced @0 :Float64; consumed @1 :Float64; consumedNearby @2 :Float64; replicated @3 :Float64; }
+struct PeerLoadFigures { recent @0 :TrafficRates; average @1 :TrafficRates; storedBytes @2 :UInt64; }
+struct NodeFigures { node @0 :Int32; load @1 :PeerLoadFigures; freeBytes @2 :UInt64; }
+struct TopicFigures { topic @0 :Client.Uuid; load @1 :PeerLoadFigures; }
+struct PartitionFigures { key @0 :PartitionKey; load @1 :PeerLoadFigures; tooHeavy @2 :Bool; }
+struct PeerLoadReport { nodes @0 :List(NodeFigures); topics @1 :List(TopicFigures); partitions @2 :List(PartitionFigures); }
 struct QuorumMember { node @0 :Int32; directory @1 :Client.Uuid; voter @2 :Bool; logEnd @3 :Int64; }
 
 struct ReplicaFetch {

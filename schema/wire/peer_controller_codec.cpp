@@ -8,6 +8,7 @@
 #include "schema/wire/metadata_codec.hpp"
 #include "schema/wire/peer_flat.hpp"
 #include "schema/wire/peer_key_codec.hpp"
+#include "schema/wire/peer_load_codec.hpp"
 
 namespace pessoa::wire {
 
@@ -221,6 +222,8 @@ struct request_writer {
     b.setCancel(cancel);
   }
   void operator()(const describe_controller_request&) { out.setDescribeController(); }
+  void operator()(const report_load_request& r) { write_load_report(r.report, out.initReportLoad()); }
+  void operator()(const describe_load_request& /*request*/) { out.setDescribeLoad(); }
   void operator()(const access_changed& r) { write_access_change(r, out.initChangeAccess()); }
 };
 
@@ -374,6 +377,12 @@ result<controller_request> read_request(AskController::What::Reader in) {
   }
   case what::DESCRIBE_CONTROLLER:
     return controller_request{describe_controller_request{}};
+  case what::REPORT_LOAD: {
+    PESSOA_TRY(auto report, read_load_report(in.getReportLoad()));
+    return controller_request{report_load_request{std::move(report)}};
+  }
+  case what::DESCRIBE_LOAD:
+    return controller_request{describe_load_request{}};
   case what::DELETE_TOPIC: {
     auto r = in.getDeleteTopic();
     return controller_request{
@@ -434,8 +443,8 @@ void write_ask_controller(const peer::ask_controller& m, AskController::Builder 
 
 void write_controller_answered(const peer::controller_answered& m, ControllerAnswered::Builder b) {
   auto& [id, refused, outcome] = m;
-  auto& [index, topic, first_producer, producers, node, partition, obstacles, notes, quorum, balancing] =
-      outcome;
+  auto& [index, topic, first_producer, producers, node, partition, obstacles, notes, quorum, balancing, load,
+         load_moves] = outcome;
   b.setId(id);
   if (refused.code != ec::none) write_error(refused, b.initRefused());
   b.setIndex(index.value());
@@ -447,6 +456,10 @@ void write_controller_answered(const peer::controller_answered& m, ControllerAns
   if (!obstacles.empty()) write(obstacles, b.initObstacles(length(obstacles)));
   if (!notes.empty()) write(notes, b.initNotes(length(notes)));
   b.setBalancing(balancing);
+  if (!load.nodes.empty()) write_load_report(load, b.initLoad());
+  if (!load_moves.empty()) b.initLoadMoves(length(load_moves));
+  for (unsigned i = 0; i < load_moves.size(); ++i)
+    b.getLoadMoves().set(i, as_data(encode_metadata(load_moves[i])));
   b.setTerm(quorum.term.value());
   b.setCommittedEnd(quorum.committed_end.value());
   if (quorum.members.empty()) return;
@@ -481,6 +494,11 @@ result<peer::message> read_controller_answered(ControllerAnswered::Reader in) {
   PESSOA_TRY(m.outcome.obstacles, read_lines(in.getObstacles()));
   PESSOA_TRY(m.outcome.notes, read_lines(in.getNotes()));
   m.outcome.balancing = in.getBalancing();
+  PESSOA_TRY(m.outcome.load, read_load_report(in.getLoad()));
+  if (in.getLoadMoves().size() > listed_max) return out_of_range("the list of moves");
+  for (const auto move : in.getLoadMoves()) {
+    PESSOA_TRY(m.outcome.load_moves.emplace_back(), read_record<moved_for_load>(move));
+  }
   m.outcome.quorum = {leader_epoch{in.getTerm()}, offset{in.getCommittedEnd()}, {}};
   if (in.getMembers().size() > listed_max) return out_of_range("the quorum");
   for (auto member : in.getMembers())

@@ -7,6 +7,7 @@
 #include "simulations/check/expectations.hpp"
 #include "simulations/check/full_disk_check.hpp"
 #include "simulations/check/leader_return_check.hpp"
+#include "simulations/check/load_check.hpp"
 #include "simulations/check/loss_check.hpp"
 #include "simulations/check/progress.hpp"
 #include "simulations/check/recreation_check.hpp"
@@ -47,6 +48,7 @@ const named_list& checkers() {
         {"committed_is_on_each_disk",
          "what is committed survives a power cut on every replica that an election could choose"},
         {"no_work_is_overlooked", "the controller has nothing to decide about partitions that are not due"},
+        {load_check::name, load_check::about},
         {"a_move_begins_an_epoch", "a partition with other replicas has a new epoch"},
         {"a_removal_leaves_enough", "a step that removes a replica leaves min.insync.replicas in sync"},
         {"the_removed_have_no_vote", "a node is removed only when it is no voter"},

@@ -149,6 +149,44 @@ void clients::add_writer(const std::string& name, const std::vector<std::string>
   in.connect([w = writers_.back().get()] { w->start(); });
 }
 
+void clients::add_busy_writer(const std::string& topic, std::function<bool()> pauses) {
+  const auto name = "busy-" + topic;
+  auto& in = add(name);
+  const writer_options options{.topics = {topic},
+                               .pause_mean = 30 * millisecond,
+                               .burst_max = 1,
+                               .is_steady = true,
+                               .pauses = std::move(pauses),
+                               .id_per_mille = 0,
+                               .renew_per_mille = 0};
+  writers_.push_back(std::make_unique<writer>(in, history_, name, options));
+  in.connect([w = writers_.back().get()] { w->start(); });
+}
+
+// With the default `balance-wait`, a swing takes a minute.
+void clients::skew_traffic() {
+  const auto& node = world_.nodes().front();
+  if (what_.hot_topics + what_.swinging_topics == 0 || !node.ready()) return;
+  const auto routes = node.environment()->routes->load();
+  std::map<node_id, std::vector<std::string>> by_leader;
+  for (const auto& name : topics_)
+    if (const auto* topic = routes->find(name)) by_leader[topic->partitions.front().leader].push_back(name);
+  const auto swing = node.settings().balance_wait.count() / 5;
+  int64_t turn = 0;
+  for (auto& [leader, names] : by_leader) {
+    const auto count = what_.swinging_topics > 0 && turn < 2 ? what_.swinging_topics
+                       : turn == 0                           ? what_.hot_topics
+                                                             : 0;
+    const auto pauses = [this, swing, turn] {
+      return what_.swinging_topics > 0 && world_.now() / swing % 2 != turn;
+    };
+    names.resize(std::min(names.size(), static_cast<size_t>(count)));
+    for (const auto& name : names)
+      add_busy_writer(name, pauses);
+    ++turn;
+  }
+}
+
 void clients::add_reader(const std::string& name, const std::vector<std::string>& topics,
                          uint32_t begin_per_mille) {
   auto& in = add(name);
@@ -213,6 +251,7 @@ void clients::work() {
     add_writer("writer" + std::to_string(i), topics_, true);
   for (int32_t i = 1; i <= what_.plain_writers; ++i)
     add_writer("plain" + std::to_string(i), topics_, false);
+  skew_traffic();
   // Of its own: what waits for a topic that is not there holds the memory of what could be sent.
   if (!churning_.empty())
     add_writer("churner", churning_, true, {{"max.block.ms", "5000"}, {"delivery.timeout.ms", "10000"}});

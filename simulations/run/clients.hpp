@@ -82,6 +82,8 @@ private:
   void add_reader(const std::string& name, const std::vector<std::string>& topics,
                   uint32_t begin_per_mille = 0);
   void add_time_searcher(const std::string& name);
+  void add_busy_writer(const std::string& topic, std::function<bool()> pauses);
+  void skew_traffic();
   void add_administrator();
   void add_group();
 

@@ -6,6 +6,7 @@
 #include "simulations/check/cluster_checks.hpp"
 #include "simulations/check/expectations.hpp"
 #include "simulations/check/full_disk_check.hpp"
+#include "simulations/check/load_check.hpp"
 #include "simulations/check/node_checks.hpp"
 #include "simulations/check/progress.hpp"
 #include "simulations/check/recreation_check.hpp"
@@ -100,6 +101,7 @@ private:
   std::map<const node_place*, full_disk_check> full_disk_checks_;
   std::optional<reserve_check> reserve_;
   std::optional<bucket_checks> bucket_;
+  std::optional<load_check> load_;
   recreation_check recreation_{world_};
   operations_watch operations_{world_};
   std::set<std::string> workloads_; // that took effect
@@ -206,6 +208,7 @@ void run::upgrade_later() {
 
 void run::work() {
   load_began_ = world_.now();
+  if (what_.hot_topics + what_.swinging_topics > 0) load_.emplace(world_, what_, history_);
   clients_.work();
   upgrade_later();
   auto span = what_.seconds * second;

@@ -24,7 +24,7 @@ error wrong(std::string_view file, const toml::source_region& at, const std::str
           "scenario " + std::string{file} + ", line " + std::to_string(at.begin.line) + ": " + what};
 }
 
-constexpr int64_t nodes_max = 7, seconds_max = 3600;
+constexpr int64_t nodes_max = 30, seconds_max = 3600;
 
 struct number {
   std::string_view key;
@@ -189,10 +189,12 @@ result<void> read_expectations(std::string_view file, const toml::node& value, e
   auto count = [](std::string_view key, std::optional<uint64_t>& field) {
     return number{key, 0, INT32_MAX, [&field](int64_t x) { field = static_cast<uint64_t>(x); }};
   };
-  PESSOA_CHECK(read_numbers(file, value,
-                            {count("acknowledged_min", into.acknowledged_min),
-                             count("failed_max", into.failed_max), count("doubled_max", into.doubled_max)},
-                            {"write_pause_max", "recovery_within"}));
+  PESSOA_CHECK(
+      read_numbers(file, value,
+                   {count("acknowledged_min", into.acknowledged_min), count("failed_max", into.failed_max),
+                    count("doubled_max", into.doubled_max), count("load_moves_max", into.load_moves_max),
+                    count("busiest_percent_max", into.busiest_percent_max)},
+                   {"write_pause_max", "recovery_within"}));
   for (auto [key, field] : {std::pair{"write_pause_max", &into.write_pause_max},
                             std::pair{"recovery_within", &into.recovery_within}}) {
     auto* given = value.as_table()->get(key);
@@ -299,6 +301,8 @@ const std::vector<client_count>& client_counts() {
       {"resizers", &scenario::resizers, 1},
       {"removers", &scenario::removers, 1},
       {"column_publishers", &scenario::column_publishers, 1},
+      {"hot_topics", &scenario::hot_topics, 100},
+      {"swinging_topics", &scenario::swinging_topics, 100},
       {"administrators", &scenario::administrators, 1},
       {"churning_topics", &scenario::churning_topics, 100},
       {"readers", &scenario::readers, 100},

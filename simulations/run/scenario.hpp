@@ -31,6 +31,9 @@ struct expectations {
   std::optional<uint64_t> acknowledged_min, failed_max, doubled_max; // records
   // After the faults every client makes progress within this time, and no full disk has needed a restart.
   std::optional<world_time> recovery_within;
+  std::optional<uint64_t> load_moves_max;
+  // Of the mean traffic, on the busiest node in the last quarter of the load. Nothing may move for load in that quarter.
+  std::optional<uint64_t> busiest_percent_max;
 };
 
 // Of one seed.
@@ -56,7 +59,9 @@ struct scenario {
   // Of the administrators: change what a batch may weigh, and remove records, again and again.
   int32_t resizers = 0, removers = 0;
   int32_t column_publishers = 0; // rival publishers of the first topic's description
-  int32_t operators = 0;         // moves partitions, drains nodes and changes replication factors
+  // Topics of one leader that get a busy writer each. Swinging, as many of another leader take turns with them.
+  int32_t hot_topics = 0, swinging_topics = 0;
+  int32_t operators = 0; // moves partitions, drains nodes and changes replication factors
   int32_t kafka_writers = 0, kafka_readers = 0; // clients that speak Kafka's protocol
   int32_t kafka_short_writers = 0;              // they take a new producer id after each acknowledgement
   int32_t time_searchers = 0;                   // ask for the offsets of times that readers have seen

@@ -39,9 +39,11 @@ void writer::start_producer() {
 
 void writer::begin() {
   if (stopped_) return;
-  process_.after(around(process_.of().random().workload, options_.pause_mean), [this] {
+  const auto pause =
+      options_.is_steady ? options_.pause_mean : around(process_.of().random().workload, options_.pause_mean);
+  process_.after(pause, [this] {
     renew();
-    if (producer_) burst();
+    if (producer_ && !(options_.pauses && options_.pauses())) burst();
     begin();
   });
 }
@@ -81,7 +83,8 @@ void writer::send_one() {
   auto& random = process_.of().random().workload;
   auto& topic = options_.topics[random.below(options_.topics.size())];
   auto name = name_ + "-" + std::to_string(next_++) + "-";
-  name.append(static_cast<size_t>(between(random, 0, options_.padding_max)),
+  name.append(static_cast<size_t>(options_.is_steady ? options_.padding_max / 2
+                                                     : between(random, 0, options_.padding_max)),
               static_cast<char>('a' + next_ % 26));
   client::record_ref record;
   record.value = name;

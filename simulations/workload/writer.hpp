@@ -14,7 +14,9 @@ struct writer_options {
   int64_t burst_max = 3;                    // records
   int64_t padding_max = 400;                // bytes
   bool idempotent = true;
-  uint32_t id_per_mille = 20; // of the bursts: asks for a producer id, as one more producer would
+  bool is_steady = false;       // one record after each `pause_mean`, with the mean padding
+  std::function<bool()> pauses; // may be empty
+  uint32_t id_per_mille = 20;   // of the bursts: asks for a producer id, as one more producer would
   // of the bursts before which nothing is open: another producer takes over, with an id of its own
   uint32_t renew_per_mille = 60;
 };

@@ -14,7 +14,7 @@ from tier import is_short_tier
 
 PAGES = ["overview", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/consumers", "topics/orders/settings",
          "groups", "groups/billing", "queues", "queues/mail", "query", "transactions", "streams", "connectors", "failover", "actors",
-         "mirrors", "moves", "bucket", "access", "schemas"]
+         "mirrors", "load", "moves", "bucket", "access", "schemas"]
 
 
 class EmptyPage(http.server.BaseHTTPRequestHandler):

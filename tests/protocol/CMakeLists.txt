@@ -36,6 +36,7 @@ pessoa_test(protocol
     metadata_random_test.cpp
     metadata_summary_test.cpp
     mixed_group_test.cpp
+    load_balance_test.cpp
     move_rules_test.cpp
     node_liveness_test.cpp
     node_names_test.cpp

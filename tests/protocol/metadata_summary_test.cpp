@@ -93,7 +93,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(30)) {
+    switch (draw(31)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
@@ -157,6 +157,8 @@ struct any_records : metadata_fixture {
       return columns_published{known_topic(), {"query", "", std::string(draw(3), 'x')}};
     case 28:
       return partitions_changed{{{{known_topic(), partition_id{small(2)}}, {-1, true, draw(4), draw(2)}}}};
+    case 29:
+      return moved_for_load{{known_topic(), partition_id{0}}, node, any_node()};
     default:
       return any_change();
     }

@@ -84,6 +84,7 @@ std::vector<metadata_record> one_of_each() {
       partitions_changed{{{{topic, partition_id{0}}, {1, true, 1, 2, 4, 8}},
                           {{topic, partition_id{9'999}}, {}},
                           {{topic_id{id()}, partition_id{3}}, {63, false, uint64_t{1} << 63U}}}},
+      moved_for_load{{topic, partition_id{3}}, node_id{1}, node_id{2}, true, timestamp{77}, "node 1 is busy"},
   };
 }
 

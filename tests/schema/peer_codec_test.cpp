@@ -19,6 +19,11 @@ const member_life member{node_id{3}, incarnation{44}};
 
 bytes some_batches(size_t count) { return bytes::take(std::vector<uint8_t>(count, 0xab)); }
 
+load_report some_load(const partition_key& of) {
+  const load_figures load{{1, 2, 3, 4}, {5.5, 6, 7, 8}, 9};
+  return {{{node_id{2}, load, 10}}, {{of.topic, load}}, {{of, load, true}}};
+}
+
 // Every request, in the order of the variant, with no field at its default.
 std::vector<controller_request> one_of_each_request() {
   node_registered registration{
@@ -70,6 +75,8 @@ std::vector<controller_request> one_of_each_request() {
       choose_bucket_request{archive_id{{1}}, "s3://events/prod", archive_id{{2}}, true},
       adopt_archive_request{archive_id{{1}}, 3, true},
       publish_columns_request{key.topic, {"query totals", "User:app", "{}"}, true},
+      report_load_request{some_load(key)},
+      describe_load_request{},
   };
 }
 
@@ -145,7 +152,9 @@ std::vector<peer::message> one_of_each_message() {
            {"an obstacle"},
            {"a note"},
            {leader_epoch{3}, offset{71}, {{node_id{1}, directory_id{topic.raw()}, true, offset{70}}}},
-           true}},
+           true,
+           some_load(key),
+           {{key, node_id{1}, node_id{2}, true, timestamp{77}, "node 1 is busy"}}}},
       peer::replica_fetch{key, leader_epoch{9}, incarnation{44}, offset{1000}, leader_epoch{8}, offset{900},
                           4096, offset{5}, true, 17, 1 << 22, offset{600}, true},
       peer::replica_data{key, leader_epoch{9}, incarnation{44}, offset{1000}, some_batches(5000),

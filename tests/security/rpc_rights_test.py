@@ -31,7 +31,7 @@ ROWS = {
               "securityStatus": "describe C", "quotas": "describe-configs C",
               **dict.fromkeys(("createQueue", "alterQueue"), "alter-configs G"), "describeQueue": "describe G",
               **dict.fromkeys(("openQueue", "seekQueue", "restoreQueue"), "read G, read T"), "deleteQueue": "delete G, read T",
-              **dict.fromkeys(("health", "events", "actors", "replicaStatuses", "moves", "canStop", "access", "checkAccess"), "describe C"),
+              **dict.fromkeys(("health", "events", "actors", "replicaStatuses", "moves", "load", "canStop", "access", "checkAccess"), "describe C"),
               **dict.fromkeys(("acknowledgeRecovery", "movePartition", "configureMoves", "electLeader", "drainNode", "removeNodes",
                                "finishRestore", "changeAccess", "exportAccess", "changeHold", "pauseCommits", "resumeCommits",
                                "listArchives", "readCatalog", "readArchivedPartitions", "readArchivedGroups", "adoptArchive",

@@ -107,6 +107,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     view_check.cpp
     schema/schema_trust.cpp
     status.cpp
+    top.cpp
   LINK pessoa_cli_apply pessoa_cli_backup pessoa_cli_mirror pessoa_cli_reports pessoa_cli_schemas pessoa_cli_dev pessoa_cli_kubernetes
        pessoa_cli_status pessoa_client_worker pessoa_connect_status pessoa_node)
 

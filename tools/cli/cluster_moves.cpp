@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <span>
 
 namespace pessoa::cli {
 
@@ -32,6 +33,15 @@ std::string progress_bar(const client::move_info& move) {
   return joined("[", bar, "] ", percent, "%");
 }
 
+std::string load_moves_text(const std::vector<client::load_move>& moves, size_t rows_max) {
+  if (moves.empty() || rows_max == 0) return "";
+  table rows{{"moved for load", "partition", "what", ">from", ">to", "why"}};
+  for (const auto& move : std::span{moves}.first(std::min(moves.size(), rows_max)))
+    rows.row({format_time(timestamp{move.time_ms}), joined(move.at.topic, "[", move.at.partition, "]"),
+              move.copies ? "replica" : "leader", joined(move.from), joined(move.to), move.why});
+  return rows.text() + "\n";
+}
+
 std::string moves_text(const client::move_report& report, size_t rows_max) {
   auto bytes = [](int64_t count) {
     return count < 0 ? std::string{"?"} : format_bytes(static_cast<double>(count));
@@ -47,7 +57,7 @@ std::string moves_text(const client::move_report& report, size_t rows_max) {
               join(move.target, ","), move.reason, bytes(move.bytes_copied), bytes(move.bytes_left),
               progress_bar(move)});
   }
-  auto out = shown > 0 ? rows.text() : "";
+  auto out = load_moves_text(report.load_moves, rows_max - shown) + (shown > 0 ? rows.text() : "");
   if (shown < report.total) out += joined("and ", report.total - shown, " more\n");
   for (const auto& removal : report.removals)
     out += joined("node ", removal.node, " is being removed, and has ", removal.replicas, " replicas",

@@ -1,5 +1,7 @@
 // The findings about the nodes and the bucket.
+#include "pessoa/admin.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/units.hpp"
 #include "services/common/reports/bucket_json.hpp"
 #include "tools/status/connection_race.hpp"
 #include "tools/status/examination.hpp"
@@ -38,6 +40,26 @@ std::vector<std::string> reasons_in(const client::cluster_info& info) {
     if (node.state != "up" && (node.voter || node.replicas > 0))
       out.push_back(joined("node ", node.id, " is ", node.state));
   return out;
+}
+
+// These are warnings, so a cluster that cannot tell, such as one below feature level 5, has no finding.
+void add_heavy_partitions(const examination& exam, part_findings& out) {
+  const auto load = client::admin{exam.cluster}.load();
+  if (!load) return;
+  for (const auto& each : load->partitions) {
+    if (!each.is_too_heavy) continue;
+    const auto rate = [](uint64_t bytes) { return format_bytes(static_cast<double>(bytes)) + "/s"; };
+    auto& finding = out.findings.emplace_back(exam.finding(
+        status_severity::warning, status_part::cluster,
+        joined(each.at.topic, "[", each.at.partition, "] overloads whichever node leads it: ",
+               rate(each.load.produced), " are produced, and ", rate(each.load.consumed), " consumed"),
+        {"sql", joined("SELECT _key, count(*) AS records FROM changes(\"", each.at.topic,
+                       "\") WHERE _partition = ", each.at.partition,
+                       " AND _time > now() - interval '1 minute' GROUP BY 1 ORDER BY 2 DESC LIMIT 10")}));
+    finding.name = each.at.topic;
+    finding.remedy =
+        "if a few keys have most records, split those keys; otherwise add partitions to the topic";
+  }
 }
 
 } // namespace
@@ -80,6 +102,7 @@ part_findings examine_cluster(const examination& exam) {
     add(status_severity::failed, reason, health->nodes_down.empty() ? show_health : show_nodes);
   for (const auto& note : health->notes)
     add(status_severity::warning, note, show_health);
+  if (health->reasons.empty() && silent.empty()) add_heavy_partitions(exam, out);
   return out;
 }
 

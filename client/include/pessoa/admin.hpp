@@ -163,15 +163,50 @@ struct removal_info {
   uint32_t replicas = 0; // that it still has
   std::string waits_for; // empty: only for its moves
 };
+struct load_move {
+  topic_partition at;
+  int32_t from = -1, to = -1;
+  bool copies = false; // the replica moves; otherwise only the leadership
+  int64_t time_ms = 0;
+  std::string why;
+};
 struct move_report {
   std::vector<move_info> moves; // running ones first; at most 1,000
   uint32_t total = 0;
   std::vector<removal_info> removals;
   bool paused = false;
   uint64_t bytes_per_second = 0;
-  bool balancing = false; // more moves or changes of leaders are about to be planned
+  bool balancing = false;                 // more moves or changes of leaders are about to be planned
+  std::vector<load_move> load_moves = {}; // the newest first, finished or not; at most 100
 
   [[nodiscard]] bool settled() const { return total == 0 && removals.empty() && !balancing; }
+};
+
+// The rates are bytes a second over the nodes' last interval of reports, which is usually 10 s.
+struct load_info {
+  uint64_t produced = 0, consumed = 0;
+  uint64_t replicated = 0;   // counted both where they are sent and where they are received
+  uint64_t stored_bytes = 0; // on disk: of a partition one replica, otherwise all
+};
+struct node_load {
+  int32_t node = -1;
+  std::optional<load_info> load; // none: it has no recent report
+  uint64_t free_bytes = 0;
+};
+struct topic_load {
+  std::string topic;
+  load_info load;
+};
+struct partition_load {
+  topic_partition at;
+  int32_t leader = -1;
+  load_info load;
+  bool is_too_heavy = false; // it overloads whichever node leads it
+};
+struct cluster_load {
+  std::vector<node_load> nodes;
+  std::vector<topic_load> topics; // the 200 busiest, the busiest first, and the 200 largest of the others
+  std::vector<partition_load> partitions; // 100 of each
 };
 
 struct move_settings {
@@ -240,6 +275,7 @@ public:
 
   // -- moves and nodes. Error of all: unsupported_version, while a node runs an earlier release ---
   result<move_report> moves() const;
+  result<cluster_load> load() const;
   result<decision> configure_moves(const move_settings& settings) const;
   // Begins the move, and replaces an earlier one. The first node becomes the preferred leader, and the partition is
   // pinned at the end. Errors: unknown_topic, unknown_partition, invalid_replica_assignment.

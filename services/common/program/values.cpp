@@ -98,16 +98,6 @@ std::string format_time(timestamp t) {
                      time.subseconds().count());
 }
 
-std::string format_bytes(double bytes) {
-  static constexpr const char* units[] = {"B", "kB", "MB", "GB", "TB"};
-  size_t unit = 0;
-  while (bytes >= 1000 && unit + 1 < std::size(units)) {
-    bytes /= 1000;
-    ++unit;
-  }
-  return unit == 0 ? fmt::format("{:.0f} B", bytes) : fmt::format("{:.1f} {}", bytes, units[unit]);
-}
-
 std::string format_count(uint64_t count) {
   auto text = std::to_string(count);
   for (auto at = static_cast<int64_t>(text.size()) - 3; at > 0; at -= 3)

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "schema/base/result.hpp"
+#include "schema/base/units.hpp"
 #include "schema/ids.hpp"
 
 #include <chrono>
@@ -32,7 +33,6 @@ result<timestamp> parse_time(std::string_view text, timestamp now);
 result<std::pair<std::string, std::string>> parse_pair(std::string_view text, std::string_view what);
 
 std::string format_time(timestamp t);     // 2026-11-20T10:43:00.123Z
-std::string format_bytes(double bytes);   // "12.3 MB"
 std::string format_count(uint64_t count); // "1,234,567"
 
 // Texts or numbers in one text.

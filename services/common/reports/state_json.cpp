@@ -70,7 +70,7 @@ json event_as_json(const client::node_event& e) {
 json moves_as_json(const client::move_report& report) {
   auto bytes = [](int64_t count) { return count < 0 ? json{} : json(count); };
   auto text = [](const std::string& words) { return words.empty() ? json{} : json(words); };
-  json moves = json::array(), removals = json::array();
+  json moves = json::array(), removals = json::array(), load_moves = json::array();
   for (const auto& move : report.moves)
     moves.push_back({{"topic", move.at.topic},
                      {"partition", move.at.partition},
@@ -83,9 +83,41 @@ json moves_as_json(const client::move_report& report) {
   for (const auto& removal : report.removals)
     removals.push_back(
         {{"node", removal.node}, {"replicas", removal.replicas}, {"waitsFor", text(removal.waits_for)}});
+  for (const auto& move : report.load_moves)
+    load_moves.push_back({{"topic", move.at.topic},
+                          {"partition", move.at.partition},
+                          {"from", move.from},
+                          {"to", move.to},
+                          {"copies", move.copies},
+                          {"time", move.time_ms},
+                          {"why", move.why}});
   return {
       {"settled", report.settled()}, {"paused", report.paused}, {"bytesPerSecond", report.bytes_per_second},
-      {"total", report.total},       {"moves", moves},          {"removals", removals}};
+      {"total", report.total},       {"moves", moves},          {"removals", removals},
+      {"loadMoves", load_moves}};
+}
+
+json load_as_json(const client::cluster_load& load) {
+  const auto figures = [](const client::load_info& of) -> json {
+    return {{"produced", of.produced},
+            {"consumed", of.consumed},
+            {"replicated", of.replicated},
+            {"storedBytes", of.stored_bytes}};
+  };
+  json nodes = json::array(), topics = json::array(), partitions = json::array();
+  for (const auto& each : load.nodes)
+    nodes.push_back({{"node", each.node},
+                     {"load", each.load ? figures(*each.load) : json{}},
+                     {"freeBytes", each.load ? json(each.free_bytes) : json{}}});
+  for (const auto& each : load.topics)
+    topics.push_back({{"topic", each.topic}, {"load", figures(each.load)}});
+  for (const auto& each : load.partitions)
+    partitions.push_back({{"topic", each.at.topic},
+                          {"partition", each.at.partition},
+                          {"leader", each.leader},
+                          {"load", figures(each.load)},
+                          {"tooHeavy", each.is_too_heavy}});
+  return {{"nodes", nodes}, {"topics", topics}, {"partitions", partitions}};
 }
 
 size_t replicas_of(const client::topic_info& topic) {

@@ -12,6 +12,7 @@ json health_as_json(const client::cluster_health& h);
 json actor_as_json(int32_t node, const client::actor_info& actor);
 json event_as_json(const client::node_event& e);
 json moves_as_json(const client::move_report& report);
+json load_as_json(const client::cluster_load& load);
 
 // How many copies each partition has now; more may be wanted than there are nodes.
 size_t replicas_of(const client::topic_info& topic);

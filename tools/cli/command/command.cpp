@@ -5,6 +5,7 @@
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/schema/schema.hpp"
 #include "tools/cli/status.hpp"
+#include "tools/cli/top.hpp"
 #include "tools/kubernetes/kubernetes.hpp"
 
 #include <algorithm>
@@ -17,6 +18,7 @@ void add_commands(command root, invocation& inv) {
   add_start(root, inv);
   add_dev(root, inv);
   add_status(root, inv);
+  add_top(root, inv);
   add_topic(root, inv);
   add_produce(root, inv);
   add_consume(root, inv);

@@ -1,4 +1,4 @@
-// cluster, health, moves, bucket, actors, events and throughput.
+// cluster, health, moves, load, bucket, actors, events and throughput.
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "services/common/program/values.hpp"
@@ -179,6 +179,7 @@ void add_cluster_routes(route_table& routes) {
   routes.push_back(
       {"GET", "health", [](const call& c) { return report(c.admin().health(), health_as_json); }});
   routes.push_back({"GET", "moves", [](const call& c) { return report(c.admin().moves(), moves_as_json); }});
+  routes.push_back({"GET", "load", [](const call& c) { return report(c.admin().load(), load_as_json); }});
   routes.push_back({"GET", "bucket", show_bucket, {"topic"}});
   routes.push_back({"GET", "actors", list_actors, {"node", "limit"}});
   routes.push_back({"GET", "events", list_events, {"node", "cursor"}});

@@ -8,6 +8,7 @@ import {connectorsPage, streamsPage, transactionsPage} from './applications.js';
 import {bucketPage, bucketTopicPage} from './bucket.js';
 import {failoverPage} from './failover.js';
 import {groupPage, groupsPage} from './groups.js';
+import {loadPage} from './load.js';
 import {mirrorPage, mirrorsPage} from './mirrors.js';
 import {movesPage} from './moves.js';
 import {overviewPage} from './overview.js';
@@ -30,6 +31,7 @@ const SECTIONS = {
   mirrors: {title: 'Mirrors', page: mirrorsPage, detail: mirrorPage},
   failover: {title: 'Failover', page: failoverPage, group: 'Cluster'},
   actors: {title: 'Supervision tree', page: actorsPage},
+  load: {title: 'Load', page: loadPage},
   moves: {title: 'Moves', page: movesPage},
   bucket: {title: 'Bucket', page: bucketPage, detail: bucketTopicPage},
   access: {title: 'Access', page: accessPage},

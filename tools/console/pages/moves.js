@@ -1,7 +1,7 @@
 // Replicas that move between nodes.
 import {get, path} from './api.js';
 import {h} from './dom.js';
-import {bytes, count, plural, sum} from './format.js';
+import {bytes, count, dateTime, plural, sum} from './format.js';
 import {badge, card, commandLine, empty, heading, link, live, notice, stat, stats, table} from './widgets.js';
 
 const progress = move => move.waitsFor ? h('span.muted', `waits for ${move.waitsFor}`)
@@ -16,10 +16,17 @@ const moveTable = moves => table({
   '>Left': [move => bytes(move.bytesLeft), move => move.bytesLeft],
 }, moves);
 
+const loadMoveTable = moves => table({
+  'Time': [move => dateTime(move.time), move => move.time],
+  'Partition': move => link(path`topics/${move.topic}/partitions`, `${move.topic}/${move.partition}`),
+  'What': move => `${move.copies ? 'replica' : 'leader'} ${move.from} → ${move.to}`,
+  'Why': move => move.why,
+}, moves);
+
 export const movesPage = ({signal}) => [
   heading('Moves', 'Replicas that are copied to balance, repair or shrink the cluster'),
   live(signal, async () => {
-    const {moves, removals, total, paused, settled, bytesPerSecond} = await get('moves', {}, signal);
+    const {moves, removals, total, paused, settled, bytesPerSecond, loadMoves} = await get('moves', {}, signal);
     return [
       stats(stat('Moves', count(total), `${count(moves.filter(move => !move.waitsFor).length)} running`),
         stat('Left to copy', bytes(sum(moves.map(move => move.bytesLeft))), total > moves.length ? `of the first ${count(moves.length)}` : 'estimated'),
@@ -28,5 +35,6 @@ export const movesPage = ({signal}) => [
       removals.map(({node, replicas, waitsFor}) =>
         notice('warn', `Node ${node} is being removed`, `It has ${plural(replicas, 'replica')} left${waitsFor ? `, and waits for ${waitsFor}` : ''}.`)),
       card(null, null, moves.length ? moveTable(moves) : empty('moves', 'Nothing is moving', 'Replicas move when a node joins, leaves or is lost.')),
+      loadMoves.length ? card('Moved for load', null, loadMoveTable(loadMoves)) : null,
       commandLine('pessoa cluster moves -w')];
   }, 1000)];

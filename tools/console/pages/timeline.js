@@ -20,6 +20,7 @@ const KINDS = {
   registered: ['registered', 'plain'],
   unfenced: ['unfenced', 'plain'],
   in_sync: ['in sync', 'good'],
+  moved_for_load: ['moved for load', 'info'],
 };
 export const kindOf = event => KINDS[event.kind] ?? [event.kind, 'plain'];
 export const isTrouble = event => kindOf(event)[1] === 'bad';

@@ -14,6 +14,7 @@ const ICONS = {
   mirrors: 'M12 3v18M8 7v10H3zM16 7v10h5z',
   failover: 'M13 3L5 14h6l-1 7 8-11h-6z',
   actors: 'M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4',
+  load: 'M5 20v-7M12 20V4M19 20V9',
   moves: 'M4 8h15M15 4l4 4-4 4M20 16H5M9 12l-4 4 4 4',
   bucket: 'M4 6c0-4 16-4 16 0s-16 4-16 0zM4 6l2 13c1 2.5 11 2.5 12 0l2-13',
   access: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4',

@@ -1,0 +1,47 @@
+// The traffic and sizes of nodes, topics and partitions.
+import {get, path} from './api.js';
+import {bytes} from './format.js';
+import {badge, card, commandLine, heading, link, live, notice, table} from './widgets.js';
+
+const rate = number => number == null ? bytes(number) : `${bytes(number)}/s`;
+const column = (format, valueOf) => [row => format(valueOf(row)), valueOf];
+const PRODUCED = column(rate, row => row.load?.produced), CONSUMED = column(rate, row => row.load?.consumed);
+const STORED = column(bytes, row => row.load?.storedBytes);
+
+const nodeTable = nodes => table({
+  'Node': row => row.node,
+  '>Produced': PRODUCED,
+  '>Consumed': CONSUMED,
+  '>Replicated': column(rate, row => row.load?.replicated),
+  '>Total': column(rate, ({load}) => load && load.produced + load.consumed + load.replicated),
+  '>Stored': STORED,
+  '>Free': column(bytes, row => row.freeBytes),
+}, nodes);
+
+const topicTable = topics => table({
+  'Topic': [row => link(path`topics/${row.topic}`, row.topic), row => row.topic],
+  '>Produced': PRODUCED,
+  '>Consumed': CONSUMED,
+  '>Stored': STORED,
+}, topics);
+
+const partitionTable = partitions => table({
+  'Partition': [row => [link(path`topics/${row.topic}/partitions`, `${row.topic}/${row.partition}`), row.tooHeavy ? [' ', badge('too heavy')] : null],
+    row => row.topic],
+  '>Leader': row => row.leader < 0 ? '–' : row.leader,
+  '>Produced': PRODUCED,
+  '>Consumed': CONSUMED,
+  '>Stored': STORED,
+}, partitions);
+
+export const loadPage = ({signal}) => [
+  heading('Load', 'Traffic and sizes, as the nodes have last reported them'),
+  live(signal, async () => {
+    const {nodes, topics, partitions} = await get('load', {}, signal);
+    return [
+      nodes.filter(row => !row.load).map(({node}) => notice('warn', `Node ${node} has no recent report`, 'The sums lack its part.')),
+      card('Nodes', null, nodeTable(nodes)),
+      topics.length ? card('Heaviest topics', null, topicTable(topics)) : null,
+      partitions.length ? card('Heaviest partitions', null, partitionTable(partitions)) : null,
+      commandLine('pessoa top -w')];
+  }, 2000)];
