@@ -2,6 +2,7 @@
 pessoa_library(pessoa_node_settings
   SOURCES
     settings/listener_urls.cpp
+    settings/node_size.cpp
     settings/settings.cpp
     settings/settings_file.cpp
     settings/settings_values.cpp
@@ -89,6 +90,7 @@ pessoa_library(pessoa_node_peer
   SOURCES
     peer/address_search.cpp
     peer/credit_ledger.cpp
+    peer/delivery_gate.cpp
     peer/form_cluster.cpp
     peer/frame.cpp
     peer/frame_stream.cpp
@@ -101,6 +103,8 @@ pessoa_library(pessoa_node_peer
     peer/outgoing_lane.cpp
     peer/peer_links.cpp
     peer/peer_metrics.cpp
+    peer/remote_incoming_lane.cpp
+    peer/remote_outgoing_lane.cpp
   LINK pessoa_node_io pessoa_protocol)
 
 find_package(spdlog REQUIRED)

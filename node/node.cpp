@@ -136,7 +136,7 @@ ec run_node(const node_settings& settings) {
   seams.net = net.get();
   seams.log = log.get();
   seams.boot = machine_boot();
-  seams.memory_bytes = usable_memory_bytes();
+  seams.machine = {usable_cpus(), usable_memory_bytes()};
   seams.make_pool = make_thread_pool;
   seams.make_async_writer = make_async_writer;
   seams.make_store = [&log](const node_settings& given) {

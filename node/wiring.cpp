@@ -28,7 +28,6 @@
 #include "node/rpc/rpc_listener.hpp"
 #include "persistence/lost_journal.hpp"
 #include "protocol/metadata/node_rules.hpp"
-#include "schema/seams/process_posix.hpp"
 
 #include <caf/send.hpp>
 
@@ -38,7 +37,6 @@ namespace pessoa::node {
 
 namespace {
 
-constexpr size_t commit_threads = 8;      // they wait for the disk, side by side
 constexpr size_t messages_per_turn = 300; // CAF's default is unlimited: a busy actor would keep its worker
 
 persistence::log_settings log_settings_of(const node_settings& settings) {
@@ -66,7 +64,7 @@ bool removes(const actors::metadata_log& log, node_id node) {
 } // namespace
 
 running_node::running_node(const node_settings& settings, node_seams seams)
-    : settings_(settings), seams_(std::move(seams)) {}
+    : settings_(settings), seams_(std::move(seams)), size_(size_of(settings_, seams_.machine)) {}
 
 running_node::~running_node() {
   env_.direct.close();
@@ -88,6 +86,8 @@ running_node::~running_node() {
   peers_.reset();
   if (journal_writer_) journal_writer_->close();
   peer_loop_.reset();
+  data_loops_.clear();
+  journal_loop_.reset();
   // Actors that were not stopped do not end by themselves: do not wait for them.
   if (system_ && !stopped_) system_->await_actors_before_shutdown(false);
   system_.reset();
@@ -118,8 +118,8 @@ result<void> running_node::open() {
   if (seams_.warns_if_open) warn_if_exposed();
   while (process_ == 0)
     process_ = seams_.random->next();
-  read_pool_ = seams_.make_pool(settings_.io_threads, "pessoa-read");
-  commit_pool_ = seams_.make_pool(commit_threads, "pessoa-commit");
+  read_pool_ = seams_.make_pool(size_.read_threads, "pessoa-read");
+  commit_pool_ = seams_.make_pool(size_.commit_threads, "pessoa-commit");
   make_actor_system();
   if (directory_->is_fresh()) return {}; // join() goes on
   PESSOA_CHECK(open_stores());
@@ -176,9 +176,11 @@ result<void> running_node::open_stores() {
   set_aside_ = std::make_unique<persistence::set_aside_store>(*seams_.disk, directory_->path());
   PESSOA_CHECK(set_aside_->load());
 
-  // On the loop of the links, so that a follower syncs and confirms a batch without waking another thread.
+  // A small node uses the loop of the links, so that a follower syncs and confirms a batch without waking
+  // another thread.
   if (settings_.async_journal && seams_.make_async_writer)
-    journal_writer_ = seams_.make_async_writer(*peer_loop_, directory_->path(), *seams_.log);
+    journal_writer_ = seams_.make_async_writer(journal_loop_ ? *journal_loop_ : *peer_loop_,
+                                               directory_->path(), *seams_.log);
   persistence::commit_settings commit;
   commit.writer = journal_writer_.get();
   commit.reserve_bytes = settings_.disk_reserve_bytes;
@@ -220,7 +222,7 @@ result<void> running_node::open_stores() {
   env_.scrub_interval = settings_.scrub_interval;
   env_.scrub_bytes_per_second = settings_.scrub_bytes_per_second;
   env_.logs = log_settings_of(settings_);
-  const auto page_cache_bytes = settings_.page_cache_bytes.value_or(seams_.memory_bytes / 2);
+  const auto page_cache_bytes = settings_.page_cache_bytes.value_or(seams_.machine.memory_bytes / 2);
   if (page_cache_bytes > 0)
     page_cache_ = std::make_unique<persistence::page_cache>(
         [disk = seams_.disk](const std::string& path, auto bytes) {
@@ -357,8 +359,8 @@ result<void> running_node::free_deleted() {
 
 result<void> running_node::bind() {
   // Separate, so that consumers can read while producers wait for memory.
-  budget_ = byte_budget::make(settings_.memory_budget_bytes);
-  replies_ = byte_budget::make(std::max<size_t>(settings_.memory_budget_bytes / 2, connection_bytes_budget));
+  budget_ = byte_budget::make(size_.memory_budget_bytes);
+  replies_ = byte_budget::make(std::max<size_t>(size_.memory_budget_bytes / 2, connection_bytes_budget));
   PESSOA_CHECK(bind_rpc());
   PESSOA_CHECK(bind_kafka());
   if (settings_.http_listen) {
@@ -366,12 +368,13 @@ result<void> running_node::bind() {
     http_address_ = http_socket_->address();
   }
   PESSOA_CHECK(bind_peers());
-  auto count = settings_.network_threads;
-  if (count == 0) count = std::max(1u, usable_cpus() / 2);
-  for (uint32_t i = 0; i < count; ++i)
+  for (uint32_t i = 0; i < size_.network_loops; ++i)
     loops_.push_back(seams_.net->make_loop("pessoa-net-" + std::to_string(i)));
   if (http_socket_) http_loop_ = seams_.net->make_loop("pessoa-http");
   peer_loop_ = seams_.net->make_loop("pessoa-peer");
+  for (uint32_t i = 0; i < size_.data_loops; ++i)
+    data_loops_.push_back(seams_.net->make_loop("pessoa-data-" + std::to_string(i)));
+  if (!data_loops_.empty()) journal_loop_ = seams_.net->make_loop("pessoa-journal");
   return {};
 }
 
@@ -427,8 +430,7 @@ std::string running_node::ready_line() const {
 void running_node::make_actor_system() {
   actor_config_.set("scheduler.policy", caf::atom("sharing"));
   actor_config_.set("scheduler.max-throughput", messages_per_turn);
-  auto workers = settings_.workers != 0 ? settings_.workers : usable_cpus();
-  actor_config_.set("scheduler.max-threads", static_cast<size_t>(workers));
+  actor_config_.set("scheduler.max-threads", static_cast<size_t>(size_.workers));
   if (seams_.configure_actors) seams_.configure_actors(actor_config_);
   system_ = std::make_unique<caf::actor_system>(actor_config_);
   if (seams_.direct_delivery) env_.direct.open(seams_.ran_directly);
@@ -511,6 +513,8 @@ void running_node::link_peers(bool lacks_addresses) {
   setup.lacks_addresses = lacks_addresses;
   setup.socket = std::move(peer_socket_);
   setup.loop = peer_loop_;
+  for (const auto& loop : data_loops_)
+    setup.data_loops.push_back(loop.get());
   auto& identity = directory_->identity();
   setup.self = {identity.cluster, identity.node, identity.directory, process_, peer_advertised_};
   if (seams_.feature_level < feature_level_3) setup.self.version_max = 3;

@@ -14,7 +14,7 @@
 #include "node/metrics/storage_metrics.hpp"
 #include "node/security/node_security.hpp"
 #include "node/services.hpp"
-#include "node/settings/settings.hpp"
+#include "node/settings/node_size.hpp"
 #include "node/stream/byte_budget.hpp"
 #include "node/stream/listener_security.hpp"
 #include "persistence/commit/async_writer.hpp"
@@ -56,8 +56,8 @@ struct node_seams {
   persistence::storage_env* disk = nullptr;
   network* net = nullptr;
   log_sink* log = nullptr;
-  std::string boot;                   // of the machine: another text each time it starts; empty: unknown
-  uint64_t memory_bytes = 512u << 20; // that the node can use; 0: unknown
+  std::string boot; // of the machine: another text each time it starts; empty: unknown
+  machine_size machine;
   std::function<std::unique_ptr<thread_pool>(size_t threads, std::string name)> make_pool;
   // For the journal in `directory`. It may be empty, or return null.
   std::function<std::unique_ptr<persistence::async_writer>(io_loop& loop, const std::string& directory,
@@ -175,6 +175,7 @@ private:
 
   node_settings settings_;
   node_seams seams_;
+  const node_size size_;
   instant began_{};           // open() did
   uint64_t read_before_ = 0;  // bytes, by the process, until then
   recovery_figures recovery_; // known when every log is open
@@ -208,6 +209,8 @@ private:
   uint64_t process_ = 0;                                   // drawn: this life, for the other nodes
   std::vector<std::shared_ptr<io_loop>> loops_;
   std::shared_ptr<io_loop> http_loop_, peer_loop_;
+  std::shared_ptr<io_loop> journal_loop_; // null: the peer loop does its work
+  std::vector<std::shared_ptr<io_loop>> data_loops_;
   caf::actor_system_config actor_config_;
   std::unique_ptr<caf::actor_system> system_;
   std::unique_ptr<peer_links> peers_;

@@ -22,6 +22,17 @@ frame_stream::frame_stream(kj::Own<kj::AsyncIoStream> stream, peer::lane lane, c
     : stream_(kj::mv(stream)), lane_(lane), limits_(limits), traffic_(traffic),
       buffer_(kj::heapArray<kj::byte>(buffer_bytes)) {}
 
+frame_stream::frame_stream(released_stream from, peer::lane lane, const peer_limits& limits,
+                           peer_traffic& traffic)
+    : frame_stream(kj::mv(from.stream), lane, limits, traffic) {
+  std::ranges::copy(from.unread, buffer_.begin());
+  buffer_end_ = from.unread.size();
+}
+
+released_stream frame_stream::release() {
+  return {kj::mv(stream_), {buffer_.begin() + buffer_begin_, buffer_.begin() + buffer_end_}};
+}
+
 frame_stream::~frame_stream() noexcept {
   traffic_.queued_bytes.fetch_sub(queued_, std::memory_order_relaxed);
 }
@@ -48,7 +59,7 @@ kj::Promise<error> frame_stream::read_on() {
       take_from_buffer();
       if (had_ < head_->body_bytes()) return read_body();
     }
-    if (auto bad = end_frame(); bad.code != ec::none) return bad;
+    if (auto bad = end_frame(); bad.code != ec::none || stops_reading_) return bad;
   }
 }
 

@@ -28,6 +28,12 @@ struct peer_frame {
   std::shared_ptr<void> charge; // keeps the frame's memory
 };
 
+// A connection on its way to another loop.
+struct released_stream {
+  kj::Own<kj::AsyncIoStream> stream;
+  std::vector<uint8_t> unread; // received behind the last frame that was taken
+};
+
 // The system's reason for a broken stream: "Broken pipe".
 error stream_error(const kj::Exception& e);
 
@@ -44,6 +50,8 @@ public:
   // `limits` and `traffic` must outlive it.
   frame_stream(kj::Own<kj::AsyncIoStream> stream, peer::lane lane, const peer_limits& limits,
                peer_traffic& traffic);
+  // Goes on where another one has stopped. Requires: the stream has entered this loop.
+  frame_stream(released_stream from, peer::lane lane, const peer_limits& limits, peer_traffic& traffic);
   ~frame_stream() noexcept;
   KJ_DISALLOW_COPY(frame_stream);
 
@@ -60,6 +68,10 @@ public:
   void set_window(uint64_t bytes); // what the other side takes at a time; 0 before
   void released(uint64_t so_far);  // by the other side, since the beginning
   void finish();                   // no more messages
+  // Inside `take`: read() then ends with ec::none.
+  void stop_reading() { stops_reading_ = true; }
+  // Requires: read() was stopped, and write() has ended.
+  released_stream release();
 
   void set_lane(peer::lane lane) { lane_ = lane; }              // once the handshake has said it
   [[nodiscard]] size_t queued_bytes() const { return queued_; } // messages, written in part or not at all
@@ -111,7 +123,7 @@ private:
   kj::Own<kj::PromiseFulfiller<void>> written_;      // set while write() runs
   uint64_t window_ = 0, sent_ = 0, released_ = 0;
   size_t queued_ = 0;
-  bool finishing_ = false, flush_due_ = false;
+  bool finishing_ = false, flush_due_ = false, stops_reading_ = false;
   foreign_protocol foreign_ = foreign_protocol::unknown;
   kj::TaskSet writes_{*this}; // last: they go first
 };

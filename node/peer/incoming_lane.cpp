@@ -2,6 +2,7 @@
 
 #include "node/rpc/rpc_abort.hpp"
 #include "node/stream/linger.hpp"
+#include "schema/seams/loop_bound_stream.hpp"
 
 namespace pessoa::node {
 
@@ -20,10 +21,18 @@ incoming_lane::incoming_lane(stream_arrival arrival, std::shared_ptr<doorkeeper*
       door_(std::move(door)), limits_(limits),
       frames_(kj::mv(arrival.accepted.stream), peer::lane::control, limits, traffic) {}
 
+incoming_lane::incoming_lane(io_loop& loop, released_stream stream, const peer_limits& limits,
+                             peer_traffic& traffic, incoming_owner& owner, uint64_t window)
+    : loop_(loop), id_(0), limits_(limits), frames_(std::move(stream), peer::lane::data, limits, traffic),
+      owner_(&owner), lane_(peer::lane::data), greeted_(true) {
+  open_ledger(window);
+}
+
 incoming_lane::~incoming_lane() noexcept(false) {
   if (ledger_) ledger_->close();
+  remote_.reset();
   if (owner_ != nullptr && !ended_) owner_->ended(*this, {ec::disconnected, "the connection was dropped"});
-  if (*door_ != nullptr) (*door_)->gone(*this);
+  if (door() != nullptr) door()->gone(*this);
 }
 
 kj::Promise<void> incoming_lane::run() {
@@ -38,7 +47,9 @@ kj::Promise<void> incoming_lane::run() {
     return ledger_ ? ledger_->charge(bytes, std::move(memory)) : nullptr;
   };
   reading_ = frames_.read(std::move(to))
-                 .then([this](error why) { end(std::move(why)); })
+                 .then([this](error why) {
+                   if (why.code != ec::none) end(std::move(why));
+                 })
                  .eagerlyEvaluate([this](kj::Exception&& e) { broken(e); });
   return end_.promise.then([this] { return finish(); });
 }
@@ -60,13 +71,41 @@ void incoming_lane::wait(duration patience) {
 // -- decisions of the doorkeeper ---
 
 void incoming_lane::accept(incoming_owner& owner, const wire::link_hello& hello,
-                           const wire::link_welcome& welcome) {
+                           const wire::link_welcome& welcome, std::unique_ptr<remote_incoming_lane> remote) {
   owner_ = &owner;
   lane_ = hello.lane;
   frames_.set_lane(lane_);
-  ledger_ = credit_ledger::make(loop_, welcome.window / credit_steps,
-                                [this](uint64_t released) { frames_.push(wire::link_credit{released}); });
   frames_.push(welcome);
+  remote_ = std::move(remote);
+  if (!remote_) return open_ledger(welcome.window);
+  frames_.stop_reading();
+  frames_.finish();
+  writing_ = writing_.then([this, window = welcome.window] { return hand_over(window); })
+                 .eagerlyEvaluate([this](kj::Exception&& e) { broken(e); });
+}
+
+void incoming_lane::open_ledger(uint64_t window) {
+  ledger_ = credit_ledger::make(loop_, window / credit_steps,
+                                [this](uint64_t released) { frames_.push(wire::link_credit{released}); });
+}
+
+// Ends when the connection has.
+kj::Promise<void> incoming_lane::hand_over(uint64_t window) {
+  if (peer_gone_) return kj::READY_NOW;
+  return leave_loop(frames_.stream()).then([this, window] {
+    auto finished = kj::newPromiseAndFulfiller<void>();
+    remote_finished_ = kj::mv(finished.fulfiller);
+    remote_->start(frames_.release(), window,
+                   {[this](const error& why) { end(why); }, [this] { remote_finished_->fulfill(); }});
+    return kj::mv(finished.promise);
+  });
+}
+
+void incoming_lane::refuse(const error& why) {
+  if (remote_)
+    remote_->dismiss(why);
+  else if (greeted_ && !peer_gone_)
+    frames_.push(wire::link_refused{why});
 }
 
 void incoming_lane::answer_join(const wire::link_signal& answer) {
@@ -79,7 +118,7 @@ void incoming_lane::answer_join(const wire::link_signal& answer) {
 void incoming_lane::dismiss(const error& why) {
   if (std::exchange(ended_, true)) return;
   owner_ = nullptr;
-  if (greeted_) frames_.push(wire::link_refused{why});
+  refuse(why);
   end_.fulfiller->fulfill();
 }
 
@@ -91,7 +130,7 @@ void incoming_lane::close(error reason) {
 // -- what comes ---
 
 error incoming_lane::take(peer_frame frame) {
-  if (ended_ || *door_ == nullptr) return {ec::shutting_down, "this connection has ended"};
+  if (ended_ || (door_ && *door_ == nullptr)) return {ec::shutting_down, "this connection has ended"};
   if (frame.head.what == frame_head::kind::signal) {
     auto signal = wire::decode_signal(frame.message);
     return signal ? take_signal(*signal) : signal.error();
@@ -113,7 +152,7 @@ error incoming_lane::take_signal(const wire::link_signal& signal) {
     auto* hello = std::get_if<wire::link_hello>(&signal);
     if (hello == nullptr) return {ec::malformed_message, "the first message is not a handshake"};
     greeted_ = true;
-    (*door_)->greet(*this, *hello);
+    door()->greet(*this, *hello);
     return {};
   }
   if (auto* heartbeat = std::get_if<wire::link_heartbeat>(&signal)) {
@@ -129,11 +168,11 @@ void incoming_lane::end(error why) {
   if (std::exchange(ended_, true)) return;
   peer_gone_ = peer_gone_ || why.code == ec::disconnected;
   if (why.code == ec::wrong_protocol) spoken_ = frames_.foreign();
+  refuse(why);
   if (owner_ != nullptr)
     std::exchange(owner_, nullptr)->ended(*this, why);
-  else if (*door_ != nullptr && why.code != ec::disconnected)
-    (*door_)->turned_away(peer_, why);
-  if (greeted_ && !peer_gone_) frames_.push(wire::link_refused{why});
+  else if (door() != nullptr && why.code != ec::disconnected)
+    door()->turned_away(peer_, why);
   end_.fulfiller->fulfill();
 }
 
@@ -142,6 +181,7 @@ kj::Promise<void> incoming_lane::finish() {
   deadline_ = nullptr;
   if (ledger_) ledger_->close();
   if (peer_gone_) return kj::READY_NOW;
+  if (remote_) return writing_.exclusiveJoin(loop_.timer().afterDelay(to_kj(2 * farewell)));
   frames_.finish();
   return writing_.then([this] { return last_words(); })
       .then([this] { frames_.stream().shutdownWrite(); })

@@ -1,11 +1,12 @@
 // A connection from another node: first the handshake, then messages. Answers signs of life at once, and
 // grants credit as messages are released.
 //
-// Lives on one loop, in the listener's list.
+// Lives on one loop, in the listener's list. A data connection may go on on a data loop, as another object of this class.
 #pragma once
 
 #include "node/peer/credit_ledger.hpp"
 #include "node/peer/frame_stream.hpp"
+#include "node/peer/remote_incoming_lane.hpp"
 #include "node/stream/stream_listener.hpp"
 
 namespace pessoa::node {
@@ -37,9 +38,14 @@ public:
   // `door` is where the doorkeeper is found as long as there is one.
   incoming_lane(stream_arrival arrival, std::shared_ptr<doorkeeper*> door, const peer_limits& limits,
                 peer_traffic& traffic);
+  // A data connection that was accepted on another loop.
+  incoming_lane(io_loop& loop, released_stream stream, const peer_limits& limits, peer_traffic& traffic,
+                incoming_owner& owner, uint64_t window);
   ~incoming_lane() noexcept(false) override;
 
-  void accept(incoming_owner& owner, const wire::link_hello& hello, const wire::link_welcome& welcome);
+  // With `remote` the connection goes on there, and the owner hears only of its end. That requires a call inside greet().
+  void accept(incoming_owner& owner, const wire::link_hello& hello, const wire::link_welcome& welcome,
+              std::unique_ptr<remote_incoming_lane> remote);
   void answer_join(const wire::link_signal& answer); // link_joined or link_empty
   // Sends the reason as a refusal, and ends. The owner is not told.
   void dismiss(const error& why);
@@ -53,9 +59,14 @@ public:
   [[nodiscard]] uint64_t id() const { return id_; }
   [[nodiscard]] const std::string& peer() const { return peer_; }
   [[nodiscard]] peer::lane lane() const { return lane_; }
+  [[nodiscard]] remote_incoming_lane* remote() const { return remote_.get(); }
 
 private:
   void wait(duration patience);
+  [[nodiscard]] doorkeeper* door() const { return door_ ? *door_ : nullptr; }
+  void open_ledger(uint64_t window);
+  kj::Promise<void> hand_over(uint64_t window);
+  void refuse(const error& why);
   error take(peer_frame frame);
   error take_signal(const wire::link_signal& signal);
   void end(error why);
@@ -67,11 +78,13 @@ private:
   const uint64_t id_;
   const std::string peer_;
   const std::unique_ptr<connection_caps::slot> slot_;
-  const std::shared_ptr<doorkeeper*> door_;
+  const std::shared_ptr<doorkeeper*> door_; // null on a data loop
   const peer_limits& limits_;
   frame_stream frames_;
   std::shared_ptr<credit_ledger> ledger_; // from acceptance on
   incoming_owner* owner_ = nullptr;
+  std::unique_ptr<remote_incoming_lane> remote_;
+  kj::Own<kj::PromiseFulfiller<void>> remote_finished_;
   peer::lane lane_ = peer::lane::control;
   bool greeted_ = false, ended_ = false, peer_gone_ = false;
   foreign_protocol spoken_ = foreign_protocol::unknown;

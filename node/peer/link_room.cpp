@@ -57,7 +57,7 @@ link_room::link_room(const peer_links_setup& setup, std::shared_ptr<link_shared>
                                        hooks_,
                                        [this] { return known(); },
                                        [this](const wire::peer_addresses& told) { learn(told); },
-                                       [this](std::unique_ptr<outgoing_lane> lane) {
+                                       [this](std::unique_ptr<outgoing_connection> lane) {
                                          if (buried_.empty())
                                            post_([](link_room& room) { room.buried_.clear(); });
                                          buried_.push_back(std::move(lane));
@@ -91,9 +91,16 @@ void link_room::listen(std::shared_ptr<listening_socket> socket) {
 
 // -- the other nodes ---
 
+io_loop* link_room::next_data_loop() {
+  const auto& loops = setup_.data_loops;
+  return loops.empty() ? nullptr : loops[placed_++ % loops.size()];
+}
+
 node_link& link_room::link_to(node_id node) {
   auto& link = links_[node];
-  if (!link) link = std::make_unique<node_link>(context_, node);
+  if (!link)
+    link = std::make_unique<node_link>(context_, node,
+                                       data_placement{shared_, next_data_loop(), next_data_loop()});
   shared_->known = links_.size();
   return *link;
 }

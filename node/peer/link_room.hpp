@@ -4,19 +4,9 @@
 #include "node/peer/address_search.hpp"
 #include "node/peer/node_link.hpp"
 
-#include <atomic>
 #include <set>
 
 namespace pessoa::node {
-
-// Outlives every connection.
-struct link_shared {
-  peer_limits limits;
-  peer_traffic traffic;
-  std::atomic<uint64_t> renewals{0}, refused{0}, dropped{0};
-  std::atomic<size_t> known{0}, up{0};
-  doorkeeper* door = nullptr; // on the loop; null when the room has gone
-};
 
 // Makes an incoming_lane of each connection, whose handshake goes to `shared->door`.
 std::shared_ptr<stream_protocol> make_peer_protocol(std::shared_ptr<link_shared> shared);
@@ -44,6 +34,7 @@ public:
 
 private:
   node_link& link_to(node_id node);
+  io_loop* next_data_loop();
   void join(incoming_lane& who);
   void answer_join(uint64_t who, const result<node_id>& id);
   void refuse(incoming_lane& who, const error& why);
@@ -58,7 +49,8 @@ private:
   const post_function post_;
   link_context context_;
   address_search search_;
-  std::vector<std::unique_ptr<outgoing_lane>> buried_;
+  std::vector<std::unique_ptr<outgoing_connection>> buried_;
+  size_t placed_ = 0; // data connections that were given a loop
 
   std::map<node_id, std::unique_ptr<node_link>> links_;
   std::map<node_id, std::string> registered_;  // what metadata said last

@@ -21,9 +21,10 @@ kj::Duration to_kj(duration d) { return d.count() * kj::NANOSECONDS; }
 
 } // namespace
 
-node_link::node_link(const link_context& context, node_id id)
-    : context_(context), id_(id), liveness_(context.limits.liveness, context.time.now()),
-      beat_at_(context.time.now()), whole_since_(beat_at_) {}
+node_link::node_link(const link_context& context, node_id id, data_placement placement)
+    : context_(context), id_(id), placement_(std::move(placement)),
+      liveness_(context.limits.liveness, context.time.now()), beat_at_(context.time.now()),
+      whole_since_(beat_at_) {}
 
 node_link::~node_link() noexcept {
   for (auto& lane : out_)
@@ -84,13 +85,28 @@ void node_link::dial() {
   hello.known = context_.known();
   for (size_t i = 0; i < lanes; ++i) {
     hello.lane = static_cast<peer::lane>(i);
-    outgoing_lane::callbacks to;
-    to.ready = [this](const wire::link_welcome& welcome) { out_ready(welcome); };
-    to.heard = [this] { liveness_.heard(); };
-    to.ended = [this](outgoing_lane::ending how, const error& why) { out_ended(how, why); };
-    out_[i] = std::make_unique<outgoing_lane>(context_.loop, context_.limits, context_.traffic, *address,
-                                              hello, std::move(to));
+    dial_lane(*address, hello);
   }
+}
+
+void node_link::dial_lane(const host_port& address, const wire::link_hello& hello) {
+  const auto slot = static_cast<size_t>(hello.lane);
+  const auto ready = [this](const wire::link_welcome& welcome) { out_ready(welcome); };
+  const auto ended = [this](outgoing_lane::ending how, const error& why) { out_ended(how, why); };
+  if (slot == data && placement_.outgoing != nullptr) {
+    auto lane = std::make_unique<remote_outgoing_lane>(
+        context_.loop, *placement_.outgoing, placement_.shared, address, hello,
+        remote_outgoing_lane::callbacks{ready, ended,
+                                        [this](const send_failure& failure) { not_sent(failure); }});
+    remote_out_ = lane.get();
+    out_[slot] = std::move(lane);
+    return;
+  }
+  auto lane =
+      std::make_unique<outgoing_lane>(context_.loop, context_.limits, context_.traffic, address, hello,
+                                      outgoing_lane::callbacks{ready, [this] { liveness_.heard(); }, ended});
+  local_out_[slot] = lane.get();
+  out_[slot] = std::move(lane);
 }
 
 void node_link::out_ready(const wire::link_welcome& welcome) {
@@ -124,6 +140,8 @@ void node_link::out_ended(outgoing_lane::ending how, const error& why) {
 }
 
 void node_link::drop_out() {
+  local_out_ = {};
+  remote_out_ = nullptr;
   for (auto& lane : out_) {
     if (!lane) continue;
     lane->abandon();
@@ -171,7 +189,11 @@ void node_link::arrived(incoming_lane& lane, const wire::link_hello& hello, wire
   }
   // Connections of ours that are older have ended, which it may not have seen yet.
   welcome.generation = out_[0] ? generation_ : generation_ + 1;
-  lane.accept(*this, hello, welcome);
+  std::unique_ptr<remote_incoming_lane> remote;
+  if (slot == data && placement_.incoming != nullptr)
+    remote = std::make_unique<remote_incoming_lane>(context_.loop, *placement_.incoming, placement_.shared,
+                                                    context_.hooks.word);
+  lane.accept(*this, hello, welcome, std::move(remote));
   liveness_.heard();
   complete();
 }
@@ -213,6 +235,7 @@ void node_link::complete() {
   for (auto& lane : out_)
     if (caller_.generation < lane->welcome()->generation) return;
   whole_ = true;
+  if (remote_out_ != nullptr) remote_out_->publish();
   whole_since_ = context_.time.now();
   warned_.clear();
   if (context_.hooks.located) context_.hooks.located(id_, caller_.address, best_address());
@@ -227,6 +250,7 @@ void node_link::complete() {
   }
   for (auto& word : std::exchange(held_, {}))
     hand_on(std::move(word));
+  if (auto* remote = remote_in()) remote->start_delivery(identity());
 }
 
 // Closes all four connections and connects again.
@@ -246,6 +270,7 @@ void node_link::node_ended(const std::string& why) {
 }
 
 void node_link::tell(const protocol::liveness_change& change) {
+  if (auto* remote = remote_in(); remote != nullptr && !change.up) remote->stop_delivery();
   if (!change.up) context_.log.warn("peer", name() + " is down: " + change.why);
   auto& lane = out_[control];
   auto version = lane && lane->welcome() ? lane->welcome()->version : link_version_min;
@@ -257,7 +282,15 @@ void node_link::warn_once(const std::string& line) {
   if (std::exchange(warned_, line) != line) context_.log.warn("peer", line);
 }
 
+void node_link::collect_heard() {
+  if (auto* remote = remote_in(); remote != nullptr && remote->take_heard()) liveness_.heard();
+  if (remote_out_ == nullptr || !remote_out_->take_heard()) return;
+  remote_out_->silence = duration{0};
+  liveness_.heard();
+}
+
 void node_link::beat(instant now) {
+  collect_heard();
   auto passed = std::min<duration>(now - beat_at_, context_.limits.liveness.heartbeat * 3 / 2);
   beat_at_ = now;
   // Any message shows that the node is there, so it is asked only after a whole beat without one.
@@ -278,7 +311,7 @@ void node_link::beat(instant now) {
     if (lane->silence >= (is_control && heard_elsewhere ? limits.liveness.lease : limits.data_silence_max))
       return renew("one of the connections to it was silent");
     if (is_control ? silent || lane->silence >= probe_after : heartbeats_ % beats_per_proof == 0)
-      lane->push(wire::link_heartbeat{heartbeats_});
+      lane->send_heartbeat(heartbeats_);
   }
 }
 
@@ -291,26 +324,24 @@ void node_link::leave() {
 
 void node_link::send(const peer::message& what) {
   if (!whole_) return context_.dropped();
-  auto lane = static_cast<size_t>(peer::lane_of(what));
-  auto parts = wire::encode_peer(what);
-  auto size = parts.message.size() + parts.batches.size();
-  if (size > context_.limits.message_bytes_max[lane]) {
-    context_.dropped();
-    return context_.log.fail("peer", "a message of " + std::to_string(size) + " bytes to " + name()
-                                         + " exceeds the size limit: it is not sent");
-  }
-  auto waiting = out_[lane]->queued_bytes(); // without this one, which may be larger than the limit
-  out_[lane]->push(std::move(parts));
-  if (waiting > context_.limits.queue_bytes_max[lane]) {
-    context_.dropped();
-    renew(std::to_string(waiting) + " bytes were queued for it, above the limit");
-  }
+  if (const auto failure = local_out_[static_cast<size_t>(peer::lane_of(what))]->send(what))
+    not_sent(*failure);
+}
+
+void node_link::not_sent(const send_failure& failure) {
+  context_.dropped();
+  const auto count = std::to_string(failure.bytes);
+  if (failure.is_too_large)
+    context_.log.fail("peer", "a message of " + count + " bytes to " + name()
+                                  + " exceeds the size limit: it is not sent");
+  else
+    renew(count + " bytes were queued for it, above the limit");
 }
 
 void node_link::flush() {
   if (!whole_) return;
-  for (auto& lane : out_)
-    lane->flush();
+  for (auto* lane : local_out_)
+    if (lane != nullptr) lane->flush();
 }
 
 void node_link::took(incoming_lane&, peer::message what, std::shared_ptr<void> charge) {
@@ -322,13 +353,13 @@ void node_link::took(incoming_lane&, peer::message what, std::shared_ptr<void> c
 }
 
 void node_link::hand_on(held_word word) {
-  struct charged {
-    actors::peer_word word;
-    std::shared_ptr<void> charge;
-  };
-  auto held = std::make_shared<charged>(
-      charged{{{id_, liveness_.life().process, generation_}, std::move(word.what)}, std::move(word.charge)});
-  context_.hooks.word({held, &held->word});
+  context_.hooks.word(make_word(identity(), std::move(word.what), std::move(word.charge)));
 }
+
+remote_incoming_lane* node_link::remote_in() const {
+  return in_[data] != nullptr ? in_[data]->remote() : nullptr;
+}
+
+actors::peer_identity node_link::identity() const { return {id_, liveness_.life().process, generation_}; }
 
 } // namespace pessoa::node

@@ -79,6 +79,17 @@ error outgoing_lane::take_first(wire::link_signal& signal) {
   return {ec::malformed_message, "the handshake was answered by something else"};
 }
 
+std::optional<send_failure> outgoing_lane::send(const peer::message& what) {
+  const auto lane = static_cast<size_t>(hello_.lane);
+  auto parts = wire::encode_peer(what);
+  const auto size = parts.message.size() + parts.batches.size();
+  if (size > limits_.message_bytes_max[lane]) return send_failure{true, size};
+  const auto waiting = frames_->queued_bytes(); // without this one, which may be larger than the limit
+  frames_->push(std::move(parts));
+  if (waiting > limits_.queue_bytes_max[lane]) return send_failure{false, waiting};
+  return std::nullopt;
+}
+
 void outgoing_lane::end(ending how, error why) {
   if (std::exchange(ended_, true)) return;
   if (why.code == ec::wrong_protocol) how = ending::rejected;

@@ -8,7 +8,25 @@
 
 namespace pessoa::node {
 
-class outgoing_lane {
+// As its link sees it, on whichever loop it runs.
+class outgoing_connection {
+public:
+  virtual ~outgoing_connection() = default;
+  [[nodiscard]] virtual const std::optional<wire::link_welcome>& welcome() const = 0; // when ready
+  virtual void send_heartbeat(uint64_t number) = 0;                                   // requires: ready
+  // From now on no callback is called.
+  virtual void abandon() = 0;
+
+  // How long this connection has been silent, counted by its owner.
+  duration silence{0};
+};
+
+struct send_failure {
+  bool is_too_large = false; // the message; otherwise the queue has overflowed, and the link must be renewed
+  size_t bytes = 0;          // of the one or the other
+};
+
+class outgoing_lane final : public outgoing_connection {
 public:
   enum class ending {
     refused,     // no listener at the address
@@ -24,18 +42,15 @@ public:
 
   outgoing_lane(io_loop& loop, const peer_limits& limits, peer_traffic& traffic, const host_port& address,
                 wire::link_hello hello, callbacks to);
+  ~outgoing_lane() noexcept override {}
   KJ_DISALLOW_COPY(outgoing_lane);
 
-  void push(wire::peer_parts message) { frames_->push(std::move(message)); } // requires: ready
-  void push(const wire::link_signal& signal) { frames_->push(signal); }      // requires: ready
+  [[nodiscard]] std::optional<send_failure> send(const peer::message& what); // requires: ready
   void flush() { frames_->flush(); }                                         // requires: ready
-  // From now on no callback is called.
-  void abandon() { ended_ = true; }
 
-  [[nodiscard]] const std::optional<wire::link_welcome>& welcome() const { return welcome_; } // when ready
-  [[nodiscard]] size_t queued_bytes() const { return frames_ ? frames_->queued_bytes() : 0; }
-  // How long this connection has been silent, counted by its owner.
-  duration silence{0};
+  [[nodiscard]] const std::optional<wire::link_welcome>& welcome() const override { return welcome_; }
+  void send_heartbeat(uint64_t number) override { frames_->push(wire::link_heartbeat{number}); }
+  void abandon() override { ended_ = true; }
 
 private:
   kj::Promise<error> greet(kj::Own<kj::AsyncIoStream> stream);

@@ -56,6 +56,8 @@ public:
   }
 
   void send(node_id to, peer::message what) {
+    if (!setup_.data_loops.empty() && peer::lane_of(what) == peer::lane::data)
+      return send_on_data_loop(*shared_, to, std::move(what));
     {
       std::lock_guard guard{mutex_};
       waiting_.emplace_back(to, std::move(what));

@@ -6,7 +6,8 @@
 // both sides make all of them anew, and everything outstanding is lost. Messages of a new generation are
 // passed on only after `changed` has reported it.
 //
-// Everything happens on one loop, which should be its own: a node that is busy with clients must not look dead.
+// It runs on one loop, which should be its own: a node that is busy with clients must not look dead. The data
+// connections can run on further loops.
 #pragma once
 
 #include "actors/peers.hpp"
@@ -44,6 +45,7 @@ struct peer_links_setup {
   peer_limits limits;
   std::vector<host_port> join_list = {}; // dialled while a node is missing
   bool lacks_addresses = false;          // other nodes exist, and the metadata on this disk names none
+  std::vector<io_loop*> data_loops = {}; // for the data connections; they outlive `loop`
 };
 
 // The answer to a directory that joins the cluster.
@@ -57,7 +59,7 @@ struct cluster_entry {
 // Called on the loop; quick.
 struct peer_links_hooks {
   // A message has come. Its batches are slices of the received memory, which counts against the sender's
-  // window: copy what is kept for long.
+  // window: copy what is kept for long. The data loops call this too, side by side.
   std::function<void(std::shared_ptr<actors::peer_word>)> word;
   // A node is up, up again over a new generation of its link, or down. `process` is 0 when it was never reached.
   std::function<void(const actors::peer_changed&)> changed;

@@ -125,10 +125,14 @@ result<void> set_tls_names(node_settings& s, std::string_view text) {
   if (s.tls_names.size() > names_max) return error{ec::invalid_argument, "more than 100 names"};
   return {};
 }
-result<void> set_page_cache(node_settings& s, std::string_view text) {
-  s.page_cache_bytes.reset();
-  if (text == "auto") return {};
-  return set_bytes<&node_settings::page_cache_bytes, 0, 1ull << 40>(s, text);
+template <auto Member, uint64_t Min, uint64_t Max>
+result<void> set_bytes_or_auto(node_settings& s, std::string_view text) {
+  (s.*Member).reset();
+  return text == "auto" ? result<void>{} : set_bytes<Member, Min, Max>(s, text);
+}
+result<void> set_io_threads(node_settings& s, std::string_view text) {
+  s.io_threads.reset();
+  return text == "auto" ? result<void>{} : set_count<&node_settings::io_threads, 1, 64>(s, text);
 }
 result<void> set_bucket(node_settings& s, std::string_view text) {
   if (!text.empty()) PESSOA_CHECK(parse_bucket_address(text));
@@ -263,24 +267,29 @@ const std::vector<row>& rows() {
       {{"transaction-timeout-max", "duration", "1s to 7d", "1h",
         "The longest timeout that a transactional producer may ask for.", "1m", "7d"},
        set_duration<&s::transaction_timeout_max, 1'000, 7 * day_ms>},
-      {{"memory-budget", "bytes", "32MiB to 1TiB", "256MiB",
-        "Memory for requests in flight; when it is used up, the node stops reading from clients.", "32MiB",
-        "4GiB"},
-       set_bytes<&s::memory_budget_bytes, 32ull << 20, 1ull << 40>},
+      {{"memory-budget", "bytes", "32MiB to 1TiB, or auto", "auto",
+        "Memory for requests in flight; when it is used up, the node stops reading from clients. auto: "
+        "256MiB, "
+        "less below 1GiB of memory, and up to 4GiB on large machines.",
+        "32MiB", "4GiB"},
+       set_bytes_or_auto<&s::memory_budget_bytes, 32ull << 20, 1ull << 40>},
       {{"disk-reserve", "bytes", "0 to 1TiB", "256MiB", "Free disk space below which writes are refused.",
         "0", "1GiB"},
        set_bytes<&s::disk_reserve_bytes, 0, 1ull << 40>},
-      // The defaults of these three depend on the machine, so simulated nodes draw other values.
-      {{"workers", "count", "0 to 256", "0",
-        "Threads that run actors; 0 is one per CPU that the node may use, by its affinity and its cgroup's "
-        "quota.",
-        "1", "8"},
+      // The defaults of these four depend on the machine, so simulated nodes draw other values.
+      {{"cpus", "count", "0 to 256", "0",
+        "The CPUs for which the node sizes its threads; 0 is those that it may use, by its affinity and its "
+        "cgroup's quota.",
+        "1", "16"},
+       set_count<&s::cpus, 0, 256>},
+      {{"workers", "count", "0 to 256", "0", "Threads that run actors; 0 is one per CPU.", "1", "8"},
        set_count<&s::workers, 0, 256>},
-      {{"network-threads", "count", "0 to 64", "0",
-        "Threads that serve connections; 0 is one per two CPUs that the node may use.", "1", "4"},
+      {{"network-threads", "count", "0 to 64", "0", "Threads that serve connections; 0 is one per two CPUs.",
+        "1", "4"},
        set_count<&s::network_threads, 0, 64>},
-      {{"io-threads", "count", "1 to 64", "4", "Threads that may block on the disk.", "1", "16"},
-       set_count<&s::io_threads, 1, 64>},
+      {{"io-threads", "count", "1 to 64, or auto", "auto",
+        "Threads that read from the disk. auto: one per two CPUs, from 4 to 32.", "1", "16"},
+       set_io_threads},
       // -- connections ---
       {{"connections-max", "count", "8 to 1000000", "10000",
         "Connections of one listener; further ones are refused.", "24", "1000000"},
@@ -371,7 +380,7 @@ const std::vector<row>& rows() {
         "Records that stay in the kernel's page cache; older ones are read from the disk. auto: half the "
         "memory of the machine or cgroup. 0: the kernel decides.",
         "1", "1TiB"},
-       set_page_cache},
+       set_bytes_or_auto<&s::page_cache_bytes, 0, 1ull << 40>},
       {{"cold-read-share", "count", "1 to 100", "100",
         "Percent of the time in which consumers that read from disk may do so while the node writes.", "1",
         "100"},

@@ -62,12 +62,13 @@ struct node_settings {
   uint32_t offsets_partitions = 8; // of the topic that holds consumer groups, when the first group begins
   duration offsets_retention = std::chrono::hours{24 * 7}; // Kafka's offsets.retention.minutes
   duration group_session = std::chrono::seconds{45};       // Kafka's group.consumer.session.timeout.ms
-  uint64_t memory_budget_bytes =
-      256ull << 20; // for bytes in flight: requests, replies, batches on their way to disk
+  // For bytes in flight: requests, replies, batches on their way to disk. nullopt: see node_size.hpp
+  std::optional<uint64_t> memory_budget_bytes;
   uint64_t disk_reserve_bytes = 256ull << 20; // below this much free space writes are refused
+  uint32_t cpus = 0;                          // 0: those that the process may use
   uint32_t workers = 0;                       // threads that run actors; 0: one per core
   uint32_t network_threads = 0;               // 0: one per two cores, at least one
-  uint32_t io_threads = 4;                    // threads that may block on the disk
+  std::optional<uint32_t> io_threads;         // threads that may block on the disk
 
   // -- security ---
   std::string secret_file;

@@ -21,7 +21,7 @@ constexpr double exchange_gain_min =
     0.01;                           // a report names every partition that has so much of its node's load
 constexpr size_t exchanges_max = 8; // in one proposal
 
-// What passes from one node to another. Two steps of the same shape cancel out in the counts.
+// The roles that pass from one node to another. Two steps of the same shape cancel out in the counts.
 struct step_shape {
   bool copies = false; // a replica
   bool leads = false;  // the first place in the list
@@ -138,7 +138,7 @@ private:
     }
   }
 
-  // What the step takes from one node, and gives to the other.
+  // The load that the step takes from one node, and gives to the other.
   [[nodiscard]] double moved_load(const load_step& step, load_kind kind) const {
     const auto found = weights_.find(step.key);
     if (found == weights_.end()) return 0;

@@ -1,5 +1,8 @@
 #include "schema/seams/tcp_stream_posix.hpp"
 
+#include "schema/seams/io_loop_events_posix.hpp"
+#include "schema/seams/loop_bound_stream.hpp"
+
 #include <kj/debug.h>
 
 #include <algorithm>
@@ -15,13 +18,19 @@ namespace pessoa {
 
 namespace {
 
-class tcp_stream final : public kj::AsyncIoStream {
+class tcp_stream final : public loop_bound_stream {
 public:
   using piece = kj::ArrayPtr<const kj::byte>;
 
-  tcp_stream(kj::UnixEventPort& port, kj::AutoCloseFd socket)
-      : socket_(kj::mv(socket)),
-        observer_(port, socket_.get(), kj::UnixEventPort::FdObserver::OBSERVE_READ_WRITE) {}
+  tcp_stream(kj::UnixEventPort& port, kj::AutoCloseFd socket) : socket_(kj::mv(socket)) { observe(port); }
+
+  kj::Promise<void> leave_loop() override {
+    readable_.reset();
+    disconnected_.reset();
+    observer_ = nullptr;
+    return kj::READY_NOW;
+  }
+  void enter_loop(io_loop& loop) override { observe(event_port_of(loop)); }
 
   kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override {
     if (max_bytes <= header_bytes_max && read_ahead_ == nullptr)
@@ -39,7 +48,7 @@ public:
   kj::Promise<void> write(kj::ArrayPtr<const piece> pieces) override { return send(nullptr, pieces); }
 
   kj::Promise<void> whenWriteDisconnected() override {
-    if (!disconnected_) disconnected_ = observer_.whenWriteDisconnected().fork();
+    if (!disconnected_) disconnected_ = observer_->whenWriteDisconnected().fork();
     return disconnected_->addBranch();
   }
   void shutdownWrite() override { shut_down(SHUT_WR); }
@@ -54,6 +63,11 @@ private:
   static kj::Exception failure(const char* call, int number) {
     return {kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
             kj::str(call, ": ", std::strerror(number))};
+  }
+
+  void observe(kj::UnixEventPort& port) {
+    observer_ = kj::heap<kj::UnixEventPort::FdObserver>(port, socket_.get(),
+                                                        kj::UnixEventPort::FdObserver::OBSERVE_READ_WRITE);
   }
 
   void shut_down(int direction) {
@@ -71,7 +85,7 @@ private:
       if (count > 0)
         filled += static_cast<size_t>(count);
       else if (errno == EAGAIN)
-        readable_ = observer_.whenBecomesReadable();
+        readable_ = observer_->whenBecomesReadable();
       else if (errno != EINTR)
         return failure("::recvmsg()", errno);
     }
@@ -90,8 +104,8 @@ private:
     const auto delivered = std::min(count, into.size());
     unread_ = read_ahead_.slice(0, count - delivered);
     // A short read has emptied the socket. But an end that was reported together with the data brings no further event.
-    if (count < into.size() + read_ahead_.size() && !observer_.atEndHint().orDefault(true))
-      readable_ = observer_.whenBecomesReadable();
+    if (count < into.size() + read_ahead_.size() && !observer_->atEndHint().orDefault(true))
+      readable_ = observer_->whenBecomesReadable();
     return static_cast<ssize_t>(delivered);
   }
 
@@ -106,7 +120,7 @@ private:
       first = first.slice(sent, first.size());
       const auto count = send_some(first, rest);
       if (count < 0 && errno == EAGAIN)
-        return observer_.whenBecomesWritable().then([this, first, rest] { return send(first, rest); });
+        return observer_->whenBecomesWritable().then([this, first, rest] { return send(first, rest); });
       if (count < 0 && errno != EINTR) return failure("::sendmsg()", errno);
       sent = count < 0 ? 0 : static_cast<size_t>(count);
     }
@@ -125,7 +139,7 @@ private:
   }
 
   kj::AutoCloseFd socket_;
-  kj::UnixEventPort::FdObserver observer_;
+  kj::Own<kj::UnixEventPort::FdObserver> observer_;
   // Set as soon as the socket is empty, because the observer forgets an event that nobody waits for.
   std::optional<kj::Promise<void>> readable_;
   std::optional<kj::ForkedPromise<void>> disconnected_;

@@ -277,6 +277,13 @@ void tls_stream::shutdownWrite() {
   if (!is_sending_) inner_->shutdownWrite();
 }
 
+kj::Promise<void> tls_stream::leave_loop() {
+  return when_sent().then([this] {
+    sender_ = nullptr;
+    return stream_wrapper::leave_loop();
+  });
+}
+
 void tls_stream::send() {
   if (is_sending_ || unsent_.empty() || broken_ != nullptr) return;
   is_sending_ = true;

@@ -1,6 +1,7 @@
 // OpenSSL over a KJ stream. Small pieces are gathered into records of 16 KiB; buffers exist only while they are needed.
 #pragma once
 
+#include "schema/seams/loop_bound_stream.hpp"
 #include "schema/seams/transport_security.hpp"
 #include "schema/tls/openssl_objects.hpp"
 
@@ -9,12 +10,14 @@
 namespace pessoa::tls {
 
 // Passes everything on but reading and writing.
-class stream_wrapper : public kj::AsyncIoStream {
+class stream_wrapper : public loop_bound_stream {
 public:
   explicit stream_wrapper(kj::Own<kj::AsyncIoStream> inner) : inner_(kj::mv(inner)) {}
 
   kj::Promise<void> whenWriteDisconnected() override { return inner_->whenWriteDisconnected(); }
   void abortRead() override { inner_->abortRead(); }
+  kj::Promise<void> leave_loop() override { return pessoa::leave_loop(*inner_); }
+  void enter_loop(io_loop& loop) override { pessoa::enter_loop(*inner_, loop); }
 
 protected:
   kj::Own<kj::AsyncIoStream> inner_;
@@ -36,6 +39,7 @@ public:
   kj::Promise<void> write(const void* buffer, size_t size) override;
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override;
   void shutdownWrite() override;
+  kj::Promise<void> leave_loop() override;
 
   // For the verification callback: notes the subject of a certificate that was not accepted.
   static int note_verdict(int accepted, X509_STORE_CTX* verification);

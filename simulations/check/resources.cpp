@@ -2,6 +2,7 @@
 
 #include "actors/controller/controller_state.hpp"
 #include "actors/routing.hpp"
+#include "node/settings/node_size.hpp"
 #include "schema/internal_topics.hpp"
 #include "simulations/world/quick_cast.hpp"
 
@@ -52,7 +53,8 @@ void resources::look() {
     return world_.fail(bounded, std::to_string(waiting) + " messages wait for one actor");
   if (life->timers() > timers_max)
     return world_.fail(bounded, std::to_string(life->timers()) + " timers are set");
-  auto files_max = other_files_max + files_per_log_max * replicas() + node_.settings().io_threads;
+  auto files_max =
+      other_files_max + files_per_log_max * replicas() + node::size_of(node_.settings(), {}).read_threads;
   if (auto& files = node_.disk().open_files(); files.size() > files_max)
     world_.fail(bounded, std::to_string(files.size()) + " files are open, with " + std::to_string(replicas())
                              + " logs: " + named(files));

@@ -1,5 +1,6 @@
 #include "simulations/check/survival.hpp"
 
+#include "node/settings/node_size.hpp"
 #include "schema/limits.hpp"
 
 #include <algorithm>
@@ -45,7 +46,7 @@ void survival::weigh() {
   auto grown = allocated_bytes() - began_with_;
   int64_t bound = 0;
   for (auto& node : world_.nodes()) {
-    auto budget = node.settings().memory_budget_bytes;
+    auto budget = pessoa::node::size_of(node.settings(), {}).memory_budget_bytes;
     auto budgets = budget + std::max<uint64_t>(budget / 2, connection_bytes_budget);
     bound += static_cast<int64_t>(budgets) + strangers_bytes + margin_bytes;
     grown -= static_cast<int64_t>(node.disk().bytes_used());

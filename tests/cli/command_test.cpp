@@ -164,7 +164,7 @@ TEST_CASE("cli: start prints its settings as a file that it takes, and refuses t
   auto printed = run({"start", "--new", "--print-config"}, {{"PESSOA_RACK", "b4"}});
   CHECK(printed.status == 0);
   CHECK_THAT(printed.out,
-             Contains("\nnew = true\n") && Contains("\nrack = \"b4\"\n") && Contains("\n#io-threads = 4\n"));
+             Contains("\nnew = true\n") && Contains("\nrack = \"b4\"\n") && Contains("\n#workers = 0\n"));
   auto file = at.path + "/pessoa.toml";
   std::ofstream{file} << printed.out;
   auto incomplete = run({"start", "--config", file, "--print-config"});

@@ -1,5 +1,6 @@
 pessoa_test(node_settings
   SOURCES
+    node_size_test.cpp
     settings_test.cpp
   LINK pessoa_node_settings)
 pessoa_test(node
@@ -36,6 +37,7 @@ pessoa_test(node_rpc CAF
 # Links between nodes, in virtual time and over sockets.
 pessoa_test(node_peer CAF
   SOURCES
+    delivery_gate_test.cpp
     peer_join_test.cpp
     peer_links_test.cpp
     peer_random_test.cpp

@@ -126,7 +126,8 @@ public:
     [[nodiscard]] uint16_t port() const { return parse_host_port(self.address)->port; }
   };
 
-  explicit peer_world(uint64_t seed = 5) : random(seed) {}
+  explicit peer_world(uint64_t seed = 5, bool has_data_loops = false)
+      : random(seed), has_data_loops_(has_data_loops) {}
   ~peer_world() {
     while (!members_.empty())
       kill(members_.front());
@@ -140,8 +141,10 @@ public:
     m.self = {o.cluster.value_or(cluster), o.node, o.directory.value_or(directory_of(o.node)),
               random.next() | 1, socket->address()};
     m.loop = std::make_shared<frail_loop>(net.make_loop("peer"));
-    m.links = std::make_unique<peer_links>(
-        peer_links_setup{std::move(socket), m.loop, m.self, &time, &random, &m.log, o.limits});
+    peer_links_setup setup{std::move(socket), m.loop, m.self, &time, &random, &m.log, o.limits};
+    if (has_data_loops_)
+      setup.data_loops = {m.loop.get()}; // the same one, so that faults reach its connections
+    m.links = std::make_unique<peer_links>(std::move(setup));
     peer_links_hooks hooks;
     hooks.word = [&m](std::shared_ptr<actors::peer_word> word) {
       m.events.emplace_back(word);
@@ -200,6 +203,7 @@ public:
   test::one_thread_network net;
 
 private:
+  const bool has_data_loops_;
   std::list<member> members_;
 };
 

@@ -25,10 +25,13 @@ peer::message data(size_t count, int64_t from = 0) {
   return peer::replica_message{out};
 }
 
+bool with_and_without_data_loops() { return GENERATE(false, true); }
+
 // Two nodes, of which the first knows the second's address.
 struct pair_of_nodes : peer_world {
   explicit pair_of_nodes(peer_limits limits = {})
-      : a(add({one, {}, {}, 0, limits, {}})), b(add({two, {}, {}, 0, limits, {}})) {
+      : peer_world(5, with_and_without_data_loops()), a(add({one, {}, {}, 0, limits, {}})),
+        b(add({two, {}, {}, 0, limits, {}})) {
     a.links->set_address(two, b.self.address);
   }
   bool both_up() {

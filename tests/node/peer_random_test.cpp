@@ -49,7 +49,7 @@ TEST_CASE("peer links: over any faults a generation is whole or over, and quiet 
   uint64_t base = 1;
   for (uint64_t seed = base; seed < base + 60; ++seed) {
     INFO("seed " << seed);
-    peer_world w{seed};
+    peer_world w{seed, seed % 2 == 0};
     std::vector<peer_world::member*> all;
     std::map<std::pair<int, node_id>, listener> heard;
     std::map<std::pair<int, node_id>, int64_t> next[2];

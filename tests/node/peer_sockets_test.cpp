@@ -29,23 +29,28 @@ struct shared_state {
 };
 
 struct real_node {
-  real_node(shared_state& state, network& net, pessoa::clock& time, random_source& random, int32_t id)
+  real_node(shared_state& state, network& net, pessoa::clock& time, random_source& random, int32_t id,
+            size_t data_loop_count)
       : state(state), loop(net.make_loop("peer")) {
     auto socket = *net.listen("127.0.0.1", 0);
     self = {cluster_id{{1}}, node_id{id}, directory_id{{static_cast<uint8_t>(id)}}, random.next() | 1,
             socket->address()};
-    links = std::make_unique<peer_links>(
-        peer_links_setup{std::move(socket), loop, self, &time, &random, &log, {}});
+    peer_links_setup setup{std::move(socket), loop, self, &time, &random, &log, {}};
+    for (size_t i = 0; i < data_loop_count; ++i)
+      setup.data_loops.push_back(data_loops.emplace_back(net.make_loop("data")).get());
+    links = std::make_unique<peer_links>(std::move(setup));
     peer_links_hooks hooks;
     hooks.changed = [this](const actors::peer_changed& change) {
       std::lock_guard guard{this->state.mutex};
       up[change.peer.node] = change.up;
+      generations[change.peer.node] = change.up ? change.peer.generation : 0;
       this->state.changed.notify_all();
     };
     hooks.word = [this](std::shared_ptr<actors::peer_word> word) {
       auto& got = std::get<peer::replica_data>(std::get<peer::replica_message>(word->what));
       std::lock_guard guard{this->state.mutex};
       in_order = in_order && got.from.value() == next++;
+      stale_words += word->from.generation != generations[word->from.node] ? 1 : 0;
       bytes_got += got.batches.size();
       this->state.changed.notify_all();
     };
@@ -63,6 +68,7 @@ struct real_node {
   }
 
   shared_state& state;
+  std::vector<std::shared_ptr<io_loop>> data_loops;
   std::shared_ptr<io_loop> loop;
   silent_log log;
   peer_self self;
@@ -71,6 +77,8 @@ struct real_node {
   int64_t next = 0;
   bool in_order = true;
   size_t bytes_got = 0;
+  std::map<node_id, uint64_t> generations; // 0: down
+  size_t stale_words = 0;
 };
 
 } // namespace
@@ -80,8 +88,9 @@ TEST_CASE("peer sockets: three nodes find each other, and 256 MiB arrive in orde
   auto time = make_system_clock();
   auto random = make_system_random();
   shared_state state;
-  real_node a{state, *net, *time, *random, 1}, b{state, *net, *time, *random, 2},
-      c{state, *net, *time, *random, 3};
+  const size_t data_loops = GENERATE(0, 2);
+  real_node a{state, *net, *time, *random, 1, data_loops}, b{state, *net, *time, *random, 2, 2 - data_loops},
+      c{state, *net, *time, *random, 3, data_loops};
   b.links->set_address(node_id{1}, a.self.address);
   c.links->set_address(node_id{1}, a.self.address);
   REQUIRE(state.wait([&] {
@@ -103,4 +112,25 @@ TEST_CASE("peer sockets: three nodes find each other, and 256 MiB arrive in orde
   REQUIRE(state.wait([&] { return b.bytes_got == count * size; }));
   CHECK(b.in_order);
   CHECK(a.links->now().renewals == 0);
+}
+
+TEST_CASE("peer sockets: a data loop delivers nothing after its generation has ended", "[peer]") {
+  const auto net = make_system_network();
+  const auto time = make_system_clock();
+  const auto random = make_system_random();
+  shared_state state;
+  real_node receiver{state, *net, *time, *random, 1, 2};
+  for (int life = 0; life < 20; ++life) {
+    real_node sender{state, *net, *time, *random, 2, 2};
+    sender.links->set_address(node_id{1}, receiver.self.address);
+    REQUIRE(state.wait([&] { return sender.up[node_id{1}] && receiver.up[node_id{2}]; }));
+    int64_t before = 0;
+    REQUIRE(state.wait([&] { return (before = receiver.next) >= 0; }));
+    for (int i = 0; i < 5'000; ++i)
+      sender.links->send(node_id{1}, peer::replica_message{peer::replica_data{}});
+    REQUIRE(state.wait([&] { return receiver.next > before; }));
+  }
+  REQUIRE(state.wait([&] { return !receiver.up[node_id{2}]; }));
+  const std::lock_guard guard{state.mutex};
+  CHECK(receiver.stale_words == 0);
 }

@@ -47,7 +47,7 @@ TEST_CASE("settings: the defaults are those of the contract", "[node][settings]"
   CHECK(to_string(*s.http_listen) == "127.0.0.1:18882");
   CHECK(to_string(*s.kafka_listen) == "127.0.0.1:9092");
   CHECK_FALSE(s.auto_create);
-  CHECK(s.memory_budget_bytes == 256ull << 20);
+  CHECK_FALSE(s.memory_budget_bytes);
   CHECK(loaded.origin["listen"] == "default");
 }
 
@@ -110,7 +110,7 @@ TEST_CASE("settings: a flag wins over the environment, the environment over the 
   auto loaded = load_settings(sources).value();
   CHECK(to_string(loaded.settings.listen) == "10.0.0.3:3");
   CHECK(loaded.settings.rack == "environment");
-  CHECK(loaded.settings.io_threads == 7);
+  CHECK(loaded.settings.io_threads == 7U);
   CHECK(loaded.settings.auto_create);
   CHECK(loaded.origin["listen"] == "--listen");
   CHECK(loaded.origin["rack"] == "PESSOA_RACK");

@@ -79,6 +79,21 @@ class Start(World):
         self.assertEqual(confined, threads("one", "--workers", "1", "--network-threads", "1"))
         self.assertEqual(len(threads("more", "--workers", "2", "--network-threads", "2")), len(confined) + 2)
 
+    def test_a_cluster_of_large_and_small_nodes_replicates(self):
+        first = self.start(self.path("first"), "--cpus", "8")
+        nodes = [first, *(self.start(self.path(f"with-{cpus}"), "--join", first.at["peer"], "--cpus", cpus, new=False) for cpus in "23")]
+        for node, data_loops in zip(nodes, (4, 0, 2)):
+            names = [task.read_text().strip() for task in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/comm")]
+            self.assertEqual(sum(name.startswith("pessoa-data") for name in names), data_loops)
+            self.assertEqual("pessoa-journal" in names, data_loops > 0)
+        self.ok("cluster", "health", "-e")
+        self.ok("topic", "create", "t", "-p", "6", "-r", "3")
+        lines = [b"%d" % number for number in range(1000)]
+        self.ok("produce", "t", stdin=b"\n".join(lines))
+        self.assertCountEqual(self.ok("consume", "t", "-e").out.split(), lines)
+        for node in nodes:
+            self.assertEqual(node.end(), 0)
+
     def test_a_directory_in_use_is_refused_untouched(self):
         self.start().until(lambda: os.path.exists(self.path("data", "ballast")))
         before = sorted(os.listdir(self.path("data")))
