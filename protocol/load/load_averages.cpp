@@ -49,11 +49,12 @@ private:
   uint64_t named_size_min_ = 0; // an idle partition that is no larger will not be named
 };
 
+constexpr double faded_rate = 0.5; // bytes a second
+
 } // namespace
 
 load_report load_averages::make_report(node_figures node, std::span<const replica_sample> samples,
                                        duration elapsed, const load_settings& settings) {
-  constexpr double faded_rate = 0.5; // bytes a second
   const auto seconds = std::chrono::duration<double>{elapsed}.count();
   const auto kept = std::exp(-seconds / std::chrono::duration<double>{settings.average_span()}.count());
   for (auto& [key, average] : averages_)

@@ -167,7 +167,7 @@ struct writer {
     b.setTo(r.to.value());
     b.setCopies(r.copies);
     b.setTimeMs(r.time.value());
-    b.setWhy(to_wire(r.why));
+    b.setWhy(text(r.why));
   }
   void operator()(const topic_replicas_changed& r) {
     auto b = out.initTopicReplicasChanged();
@@ -436,7 +436,7 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
                                           node_id{r.getTo()},
                                           r.getCopies(),
                                           timestamp{r.getTimeMs()},
-                                          from_wire(r.getWhy())}};
+                                          to_text(r.getWhy())}};
   }
   case MetadataRecord::PRODUCER_IDS_ALLOCATED: {
     auto r = in.getProducerIdsAllocated();

@@ -45,11 +45,14 @@ std::optional<int64_t> process_loop::next_timer() {
 }
 
 void process_loop::drop(const void* of) {
-  std::deque<task> theirs;
-  for (auto& waiting : posted_)
-    if (waiting.of == of) theirs.push_back(std::move(waiting));
-  std::erase_if(posted_, [of](const task& t) { return t.of == of; });
-  enter([&] { theirs.clear(); });
+  const auto is_theirs = [of](const task& t) { return t.of == of; };
+  do { // destructors may post
+    std::deque<task> theirs;
+    for (auto& waiting : posted_)
+      if (waiting.of == of) theirs.push_back(std::move(waiting));
+    std::erase_if(posted_, is_theirs);
+    enter([&] { theirs.clear(); });
+  } while (std::ranges::any_of(posted_, is_theirs));
 }
 
 void process_loop::drop_all() {

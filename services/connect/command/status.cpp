@@ -2,6 +2,7 @@
 #include "services/connect/command/status.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/units.hpp"
 #include "services/common/program/json.hpp"
 #include "services/common/program/table.hpp"
 #include "services/common/program/values.hpp"
@@ -110,7 +111,7 @@ std::string rows_as_text(const std::vector<task_row>& rows) {
     const auto bytes = status.gauges.find("lag_bytes");
     tasks.row({task, status.state,
                lag                            ? cli::count_as_text(lag->records, lag->is_exact)
-               : bytes != status.gauges.end() ? cli::format_bytes(static_cast<double>(bytes->second))
+               : bytes != status.gauges.end() ? format_bytes(static_cast<double>(bytes->second))
                                               : "-",
                owner != nullptr ? owner->id : "-", owner != nullptr ? owner->host : "-"});
     for (const auto& [name, value] : status.gauges)

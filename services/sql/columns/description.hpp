@@ -46,8 +46,12 @@ struct data_type {
   bool is_hex = false;                   // bytes: "\x0a" in place of base64
   std::string name = {};                 // enumeration, other: the writer's name for it, for people
   std::vector<std::string> labels = {};  // enumeration, in ascending order
-  std::vector<described_column> parts =
-      {}; // record: its fields; list and map: one without a name, for the elements
+  // record: its fields; list and map: one without a name, for the elements
+#ifdef __clang__ // it needs the complete type for an initializer, and g++ warns without one
+  std::vector<described_column> parts;
+#else
+  std::vector<described_column> parts = {};
+#endif
 
   friend bool operator==(const data_type& left, const data_type& right);
 };

@@ -157,7 +157,7 @@ private:
     if (part.of != unit::fraction && part.of != unit::rounded_fraction)
       return set(part.of == unit::hour_of_12 ? unit::hour : part.of, number, part);
     const bool counts_ms = part.of == unit::fraction && part.width == 3;
-    for (; bytes < (counts_ms ? 3 : 6); ++bytes)
+    for (auto digits = bytes; digits < (counts_ms ? 3 : 6); ++digits)
       number *= 10;
     if (part.of == unit::rounded_fraction) fraction_digits_ = part.width;
     // MS adds to the others, so it has a place of its own.

@@ -120,7 +120,7 @@ std::string advise_time_format(std::string_view text, bool wants_clock) {
   if (text.size() > date_bytes_max) return {};
   const auto lower = lower_case(text);
   const date_words date{lower};
-  const auto& [first, second, third] = date.words;
+  const auto &first = date.words[0], &second = date.words[1], &third = date.words[2];
   if (third.empty() || lower.find_first_of(date_digits) == lower.npos || standard_date(date)) return {};
   const auto clock = wants_clock ? clock_pattern(date.rest) : std::string{};
   const auto call = [&](std::string_view front, std::string_view middle) {

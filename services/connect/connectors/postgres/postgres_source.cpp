@@ -3,6 +3,7 @@
 // An interrupted snapshot keeps the slot and streams from its beginning, with a new snapshot of each table: a new slot would miss
 // deletions.
 #include "schema/base/joined.hpp"
+#include "schema/base/units.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/program/values.hpp"
@@ -44,7 +45,7 @@ public:
         "slot " + slot_
         + (at->slot && !at->needs_new_slot
                ? " retains "
-                     + cli::format_bytes(static_cast<double>(at->slot.value_or(slot_state{}).retained_bytes))
+                     + format_bytes(static_cast<double>(at->slot.value_or(slot_state{}).retained_bytes))
                : " will be created, with a snapshot"));
     for (const auto& table : at->tables.all()) {
       out.topics.push_back(table.topic);
