@@ -334,14 +334,16 @@ const std::vector<row>& rows() {
        set_balance},
       {{"balance-wait", "duration", "3s to 1d", "5m",
         "Time for which a node is a fifth above the mean load before partitions move. Nodes report their "
-        "load 30 "
-        "times as often, and what has moved stays 12 times as long."},
+        "load 30 times as often, and what has moved stays 12 times as long.",
+        "2m", "1d"},
        set_duration<&s::balance_wait, 3 * second_ms, day_ms>},
       {{"balance-traffic-min", "bytes", "1 to 1TiB", "10MiB",
-        "Bytes a second, in and out, by which a node must exceed the mean before partitions move."},
+        "Bytes a second, in and out, by which a node must exceed the mean before partitions move.", "1",
+        "1TiB"},
        set_byte_rate<&s::balance_traffic_min, 1, 1ull << 40>},
       {{"balance-size-min", "bytes", "1 to 1TiB", "1GiB",
-        "Bytes on disk by which a node must exceed the mean share of a disk before replicas move."},
+        "Bytes on disk by which a node must exceed the mean share of a disk before replicas move.", "1",
+        "1TiB"},
        set_bytes<&s::balance_size_min, 1, 1ull << 40>},
       // -- logs ---
       {{"upkeep-interval", "duration", "10ms to 1d", "30s",

@@ -282,6 +282,7 @@ private:
           const auto received = level.level(to, moved);
           const std::pair rank{std::max(level.level(node_, -moved), received), received};
           if (rank >= best_rank || overloads_other_kind(exchange)) continue;
+          if (!view_.may_overload && level.is_too_much(to, level.load(to) + moved)) continue;
           best = exchange;
           best_rank = rank;
         }

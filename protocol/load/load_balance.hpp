@@ -17,6 +17,8 @@ struct load_view {
   std::set<std::pair<partition_key, node_id>> held; // that node keeps its part in that partition
   load_settings settings;
   timestamp wall;
+  // The last resort: a node that receives too much cannot pass it on while it is held.
+  bool may_overload = false;
 };
 
 // One proposal, with a moved_for_load for each change. Empty unless it lowers the highest level among the nodes that it concerns

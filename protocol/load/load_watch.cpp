@@ -84,6 +84,13 @@ metadata_records load_watch::balance(const metadata_image& image, const std::set
   load_view view{complete_reports(image, linked, now), unreliable, {}, settings_, wall};
   for (const auto& move : moves_)
     if (is_held(move, wall, settings_)) view.held.emplace(move.key, move.to);
+  auto out = relieve_worst(image, view);
+  if (!out.empty()) return out;
+  view.may_overload = true;
+  return relieve_worst(image, view);
+}
+
+metadata_records load_watch::relieve_worst(const metadata_image& image, const load_view& view) const {
   for (const auto kind : load_kinds) {
     load_levels levels{kind, settings_};
     std::vector<node_id> overloaded;

@@ -46,6 +46,7 @@ private:
   [[nodiscard]] report_map complete_reports(const metadata_image& image, const std::set<node_id>& linked,
                                             instant now) const;
   [[nodiscard]] bool has_lasted(load_kind kind, node_id node) const;
+  [[nodiscard]] metadata_records relieve_worst(const metadata_image& image, const load_view& view) const;
   void mark_too_heavy(const metadata_image& image, load_report& all) const;
 
   load_settings settings_;

@@ -95,6 +95,8 @@ const named_list& probes() {
       {"out_of_order_refused", "a batch was refused for its sequence"},
       {"overloaded", "a batch was refused because too many bytes waited"},
       {"replica_balanced", "balancing gave a partition a target"},
+      {"replica_moved_for_load", "a replica left an overloaded node, or came in exchange"},
+      {"leader_moved_for_load", "a leadership left an overloaded node, or came in exchange"},
       {"replica_only_removed", "a step of a move removed a replica, and added none"},
       {"witness_refuted",
        "a replica's high watermark showed that an eligible one had lost committed records"},

@@ -68,6 +68,18 @@ class Keys(ResultWorld):
         self.assertNotIn("warning", self.catch_up(self.sink()))
         self.assertEqual(self.table(), ["2|1"])
 
+    def test_another_key_gets_its_enum_and_records_of_the_former_one_are_named(self):
+        self.describe([ID, TOTAL], BY_ID)
+        self.put(({"id": 1}, {"id": 1, "total": 1}))
+        self.catch_up(self.sink(create=True))
+        self.describe([enum("low", "high"), TOTAL], [{"name": "priority", "column": "priority"}])
+        self.put(({"id": 1}, None), *(({"priority": each}, {"priority": each, "total": 1}) for each in ("high", "low")))
+        said = self.check_finds(self.sink(create=True), "former key, first .*pessoa topic delete r --yes").err.decode()
+        self.follow_advice(said)
+        self.assertEqual(self.sql("SELECT typtype FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attname = 'priority' LIMIT 1"),
+                         ["e"])
+        self.is_blocked(self.sink(create=True), "skipping such records can keep deleted rows.*pessoa topic delete r --yes")
+
     def test_a_tombstone_finds_the_row_of_a_window_by_its_end(self):
         self.sql("CREATE TABLE r (window_end timestamptz PRIMARY KEY, total numeric)")
         self.describe([{"name": "window_end", "type": "timestamp", "nullable": False}, TOTAL],

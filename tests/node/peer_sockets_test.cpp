@@ -49,7 +49,7 @@ struct real_node {
     hooks.word = [this](std::shared_ptr<actors::peer_word> word) {
       auto& got = std::get<peer::replica_data>(std::get<peer::replica_message>(word->what));
       std::lock_guard guard{this->state.mutex};
-      in_order = in_order && got.from.value() == next++;
+      in_order = got.from.value() == next++ && in_order;
       stale_words += word->from.generation != generations[word->from.node] ? 1 : 0;
       bytes_got += got.batches.size();
       this->state.changed.notify_all();

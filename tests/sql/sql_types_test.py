@@ -121,6 +121,19 @@ class Ending(Types):
         self.gives("SELECT coalesce(old, new) AS p FROM {t} WHERE coalesce(new, old) > 'low' GROUP BY 1 ORDER BY 1",
                    "medium high", guessed="medium")
 
+    def test_a_former_name_that_older_records_have_is_not_read_silently(self):
+        self.stream("s", [{"amount": 18}, {"total": 100}])
+        self.table("t", [("a", {"amount": 1, "net": 1}), ("a", {"total": 1, "Net": 1})])
+        for topic in "s", "t":
+            self.describe(topic, total=INTEGER, Net=INTEGER)
+        cells, said = self.answer("SELECT sum(amount) FROM s")
+        self.assertEqual(cells, "18")
+        remedy = re.search(r"amount is no column of topic s.*write (coalesce.*?\))", said)[1]
+        self.gives(f"SELECT sum({remedy.replace('NEW_NAME', 'total')}) FROM s", "118")
+        self.assertIn("amount is no column of topic t", self.answer("SELECT sum(amount) FROM t")[1])
+        self.assertNotEqual(self.run_command("sql", "SELECT sum(net) FROM t").status, 0)
+        self.await_log(self.insert("INSERT INTO out SELECT sum(amount) AS n FROM t"), "amount is no column of topic t")
+
     def test_nested_columns_and_members_of_the_key(self):
         self.table("t", [(json.dumps({"p": p}), {"p": p, "inner": {"p": p}, "all": [p]}) for p in ("high", "low", "medium")])
         Path(self.path("t.json")).write_text(json.dumps({

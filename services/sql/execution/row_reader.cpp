@@ -112,10 +112,11 @@ std::string describe(const std::string& topic, record_origin of) {
 
 row_reader::row_reader(const plan& of, size_t source, part_decoder decode, content_finder find_content)
     : source_(of.sources[source]), index_(source), wording_(of.wording), decode_(std::move(decode)),
-      found_(source_.fields.size()), refuses_repeats_(!source_.is_table && !of.only_lists),
-      empty_cells_(source_, find_content), spellings_(of, source, std::move(find_content)),
-      order_(of, source), misfits_(of, source), similar_(source_.fields.size()),
-      hidden_members_(source_.hidden_members), versions_(make_version_watch(of, source_)) {
+      found_(source_.fields.size()), was_absent_(source_.fields.size()),
+      refuses_repeats_(!source_.is_table && !of.only_lists), empty_cells_(source_, find_content),
+      spellings_(of, source, std::move(find_content)), order_(of, source), misfits_(of, source),
+      similar_(source_.fields.size()), hidden_members_(source_.hidden_members),
+      versions_(make_version_watch(of, source_)) {
   for (const auto& name : hidden_members_)
     in_value_.add({path_step{name}}, std::nullopt);
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
@@ -126,6 +127,9 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
       (each.from == field::origin::member ? in_value_ : in_key_).add(each.path, slot);
       if (each.use.is_read_as_json) json_slots_.push_back(slot);
       found_[slot] = has_default(source_, each);
+      if (is_undescribed(source_, each) && !each.is_guess && !each.is_tested_for_null
+          && !each.has_alternative)
+        undescribed_slots_.push_back(slot);
       if (auto meant = find_meant_path(source_, each))
         similar_[slot] = spell_member(each.from, std::move(*meant));
     } else {
@@ -151,6 +155,8 @@ void row_reader::read_unchanged(const client::received& record, source_row& out)
     out.columns[slot] = metadata_of(record, parts, source_.fields[slot]);
   for (const auto slot : json_slots_)
     note_json_text(slot, out.columns[slot]);
+  for (const auto slot : undescribed_slots_)
+    if (is_null(out.columns[slot])) was_absent_[slot] = true;
   if (++records_ == 1 && !in_value_.empty()) first_value_ = *parts.value;
   if (records_ == sampled_records) found_in_sample_ = found_;
 }
@@ -209,11 +215,28 @@ bool row_reader::is_absence_expected(size_t slot) const {
   return absent.is_guess;
 }
 
+bool row_reader::is_former_column(size_t slot) const { return found_[slot] && was_absent_[slot]; }
+
+void row_reader::warn_of_former_columns(std::vector<std::string>& out) {
+  std::erase_if(undescribed_slots_, [&](size_t slot) {
+    if (!is_former_column(slot)) return false;
+    const auto& name = source_.fields[slot].name;
+    const auto new_name = similar_[slot].empty() ? "NEW_NAME" : similar_[slot];
+    out.push_back(joined(
+        name, " is no column of topic ", source_.topic,
+        ", and only some of its records have it, so it is NULL in the others; if it was renamed, write ",
+        source_.is_table ? new_name : joined("coalesce(", new_name, ", ", name, ")"),
+        " (pessoa topic columns ", source_.topic, " lists them)"));
+    return true;
+  });
+}
+
 std::vector<misspelling> row_reader::misspellings() const {
   std::vector<misspelling> out;
   for (size_t slot = 0; slot < found_.size(); ++slot)
     if (const auto& each = source_.fields[slot];
-        !found_[slot] && !similar_[slot].empty() && !is_absence_expected(slot))
+        is_former_column(slot) ? source_.is_table && find_meant_path(source_, each).has_value()
+                               : !found_[slot] && !similar_[slot].empty() && !is_absence_expected(slot))
       out.push_back({slot, spell_member(each.from, each.path), similar_[slot],
                      find_meant_path(source_, each).has_value()});
   return out;
@@ -221,6 +244,7 @@ std::vector<misspelling> row_reader::misspellings() const {
 
 std::vector<std::string> row_reader::take_warnings(bool at_end) {
   auto out = empty_cells_.take_warnings();
+  warn_of_former_columns(out);
   if (auto warning = std::exchange(version_warning_, std::nullopt)) out.push_back(std::move(*warning));
   if (auto warning = misfits_.take_warning(at_end)) out.push_back(std::move(*warning));
   for (auto& each : spellings_.take_warnings(at_end))

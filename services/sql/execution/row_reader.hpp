@@ -71,6 +71,9 @@ private:
   void note_similar_names(field::origin part, std::string_view text);
   void note_json_text(size_t slot, const value& cell);
   [[nodiscard]] bool is_absence_expected(size_t slot) const;
+  // Only some records have it, and the description does not: it may have been renamed.
+  [[nodiscard]] bool is_former_column(size_t slot) const;
+  void warn_of_former_columns(std::vector<std::string>& out);
 
   const source_plan& source_;
   size_t index_;
@@ -81,6 +84,8 @@ private:
   std::vector<size_t> metadata_slots_;
   std::vector<size_t> json_slots_; // of the members before an arrow
   std::vector<bool> found_, found_in_sample_;
+  std::vector<size_t> undescribed_slots_; // without a warning so far
+  std::vector<bool> was_absent_;          // by slot, for those
   size_t records_ = 0;
   std::string first_value_; // for the names that it has
   bool has_warned_ = false;

@@ -59,6 +59,12 @@ const described_column* find_similar_column(const std::vector<described_column>&
   return found != columns.end() ? &*found : nullptr;
 }
 
+bool is_undescribed(const source_plan& source, const field& member) {
+  return source.uses_description && !source.description->is_open && member.from == field::origin::member
+         && !member.is_star() && !member.path.empty()
+         && find_column(*source.description, {member.path.front()}) == nullptr;
+}
+
 std::optional<member_path> find_meant_path(const source_plan& source, const field& member) {
   if (!source.uses_description || source.description->is_open || member.from != field::origin::member
       || member.is_star() || member.described != nullptr)

@@ -16,6 +16,8 @@ bool has_default(const source_plan& source, const field& member);
 // The first whose name `name` could be a slip for; null if there is none.
 const described_column* find_similar_column(const std::vector<described_column>& columns,
                                             const std::string& name);
+// Whether a closed description lacks the column that the field is, or is a part of.
+bool is_undescribed(const source_plan& source, const field& member);
 // The similar member of a closed description that lacks the field.
 std::optional<member_path> find_meant_path(const source_plan& source, const field& member);
 // If so, neither name is a slip for the other.

@@ -25,8 +25,9 @@ struct field {
   std::string name; // for messages
   empty_text empty_is = empty_text::text;
   bool is_tested_for_null = false;
-  bool is_guess = true; // only the planner has named it, so it may well be absent
-  member_use use = {};  // left empty under the first rules
+  bool has_alternative = false; // in coalesce()
+  bool is_guess = true;         // only the planner has named it, so it may well be absent
+  member_use use = {};          // left empty under the first rules
   // Within the source's description, also under rules that do not compute by it. Null if that has no such column.
   const described_column* described = nullptr;
 

@@ -159,6 +159,8 @@ row_scope::row_scope(const statement& resolved, const plan_options& options, pla
     if (node.reads_record() && !node.is_guess) field_at(node).is_guess = false;
     if (is_null_test(node))
       visit_ingredients(node, [&](const syntax& tested) { field_at(tested).is_tested_for_null = true; });
+    if (node.of == syntax::kind::call && node.name == "coalesce")
+      visit_ingredients(node, [&](const syntax& each) { field_at(each).has_alternative = true; });
   });
   for_each_node(resolved, [&](const syntax& node) {
     if (const auto named = column_behind_arrows(node)) watch_name(*named, out.sources[named->source]);

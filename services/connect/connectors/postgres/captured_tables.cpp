@@ -188,11 +188,11 @@ std::vector<error> captured_tables::update(const catalogue& seen) {
       continue;
     }
     if (!facts.shape.has_key_of(table->shape) && !table->need.is_requested) {
-      problems.push_back(
-          blocked(joined("the primary key of ", facts.quoted_name(), " has changed, so the keys in topic ",
-                         facts.topic, " no longer fit"),
-                  joined("undo that, or run ", command_for(connector_, *table),
-                         "; if sinks copy the topic, first delete it and empty their copies")));
+      problems.push_back(blocked(joined("the primary key of ", facts.quoted_name(),
+                                        " has changed, so the keys in topic ", facts.topic, " no longer fit"),
+                                 joined("undo that, or run ", command_for(connector_, *table),
+                                        "; if sinks or continuous queries read the topic, first delete it, "
+                                        "empty the copies, and start the queries over")));
       continue;
     }
     if (!facts.shape.has_key_of(table->shape))

@@ -232,6 +232,14 @@ private:
     return joined("CREATE UNIQUE INDEX ON ", table_.name, " ((true))");
   }
 
+  void add_key_column(const row_layout::column& wanted) {
+    std::vector<table_change> changes;
+    const auto type = plan_type(wanted, changes);
+    changes.push_back(add_column(wanted.name, type));
+    for (const auto& each : changes)
+      misfits_.report.statements.push_back(each.statement);
+  }
+
   // Drops the keys of the kinds that a sink creates, and adds the described one.
   void replace_key() {
     auto& statements = misfits_.report.statements;
@@ -245,8 +253,7 @@ private:
     for (const auto& name : layout_.key_columns()) {
       const auto& wanted = *layout_.find(name);
       const auto* found = table_.column_named(name);
-      if (found == nullptr && (rules_.creates || !wanted.is_in_values))
-        statements.push_back(add_column(name, wanted.type).statement);
+      if (found == nullptr && (rules_.creates || !wanted.is_in_values)) add_key_column(wanted);
       if (found != nullptr && found->type == "json") statements.push_back(retype(name, "jsonb"));
       if (found != nullptr && found->is_not_null && wanted.is_nullable && takes_null_)
         statements.push_back(allow_null(*found));
@@ -266,7 +273,10 @@ private:
 
   [[nodiscard]] std::string advice_for_other_key() const {
     if (topic_.shares_table) return "give each topic a table of its own: put {topic} into table";
-    return topic_.refill.empty() ? "" : refill_after_statements();
+    if (topic_.refill.empty()) return "";
+    if (table_.unique_keys.empty()) return refill_after_statements();
+    return joined("if the topic still has records with a former key, first ", advise_new_topic(topic_.name),
+                  "; ", refill_after_statements());
   }
 
   // The rows may be several versions of one, or lack a column of the new key. So they are written again.
@@ -306,7 +316,8 @@ private:
     misfits_.report.problems.push_back(
         blocked(joined("topic ", topic_.name, " is compacted, but its description names no key, so ",
                        table_.name, " would get each version of a row"),
-                "give the table a primary key with the columns that identify a row"));
+                "give the table a primary key with the columns that identify a row; one of type json needs "
+                "the type jsonb for that"));
   }
 
   // -- the table ---

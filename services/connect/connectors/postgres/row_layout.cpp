@@ -33,6 +33,12 @@ std::optional<std::string> later_time(std::string_view json, int64_t later_ms) {
 
 } // namespace
 
+std::string advise_new_topic(const std::string& topic) {
+  return joined(
+      "let its writer start over (a query: pessoa streams reset NAME --yes), and run pessoa topic delete ",
+      topic, " --yes");
+}
+
 bool is_usable_name(std::string_view name) {
   return !name.empty() && name.size() <= identifier_bytes_max && name.find_first_of("\t\n") == name.npos
          && cli::printable_text(name) == name;

@@ -6,6 +6,9 @@
 
 namespace pessoa::connect {
 
+// The remedy for records with a key that the description no longer has.
+std::string advise_new_topic(const std::string& topic);
+
 struct row_layout {
   struct column {
     std::string name;

@@ -343,6 +343,13 @@ result<row_writer::parsed_row> row_writer::parse(const client::received& record)
   return out;
 }
 
+std::string row_writer::note_on_former_key(const client::received& record) const {
+  if (!table_.follows_described_key || !record.key || layout_->key_as_columns(*record.key)) return {};
+  return ". Its key is not the described one. If that has changed, skipping such records can keep deleted "
+         "rows; instead "
+         + advise_new_topic(std::string{record.topic});
+}
+
 // A statement ends where the operation, the fields or the places of NULL in the key change, or a key repeats.
 std::vector<row_writer::statement> row_writer::statements_for(const std::vector<client::received>& records,
                                                               std::span<const size_t> chosen,
@@ -352,7 +359,7 @@ std::vector<row_writer::statement> row_writer::statements_for(const std::vector<
   for (const auto i : chosen) {
     auto row = parse(records[i]);
     if (!row) {
-      refused.push_back({i, row.error().message});
+      refused.push_back({i, row.error().message + note_on_former_key(records[i])});
       continue;
     }
     if (out.empty() || row->deletes != out.back().deletes || row->fields != out.back().fields

@@ -86,6 +86,7 @@ private:
 
   result<parsed_row> parse(const client::received& record);
   [[nodiscard]] result<std::string> row_object(const client::received& record) const;
+  [[nodiscard]] std::string note_on_former_key(const client::received& record) const;
   result<void> identify(parsed_row& row, const std::vector<std::string_view>& values) const;
   [[nodiscard]] result<std::string> key_object(const client::received& tombstone) const;
   [[nodiscard]] result<std::string> with_hex_bytes(std::string object) const;
