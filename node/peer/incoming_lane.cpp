@@ -2,7 +2,7 @@
 
 #include "node/rpc/rpc_abort.hpp"
 #include "node/stream/linger.hpp"
-#include "schema/seams/loop_bound_stream.hpp"
+#include "schema/seams/io_loop_bound_stream.hpp"
 
 namespace pessoa::node {
 

@@ -1,7 +1,7 @@
 #include "node/peer/remote_incoming_lane.hpp"
 
 #include "node/peer/incoming_lane.hpp"
-#include "schema/seams/loop_bound_stream.hpp"
+#include "schema/seams/io_loop_bound_stream.hpp"
 
 namespace pessoa::node {
 

@@ -1,7 +1,7 @@
 #include "schema/seams/tcp_stream_posix.hpp"
 
+#include "schema/seams/io_loop_bound_stream.hpp"
 #include "schema/seams/io_loop_events_posix.hpp"
-#include "schema/seams/loop_bound_stream.hpp"
 
 #include <kj/debug.h>
 

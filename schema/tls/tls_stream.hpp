@@ -1,7 +1,7 @@
 // OpenSSL over a KJ stream. Small pieces are gathered into records of 16 KiB; buffers exist only while they are needed.
 #pragma once
 
-#include "schema/seams/loop_bound_stream.hpp"
+#include "schema/seams/io_loop_bound_stream.hpp"
 #include "schema/seams/transport_security.hpp"
 #include "schema/tls/openssl_objects.hpp"
 

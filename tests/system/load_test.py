@@ -90,12 +90,14 @@ class Top(LoadWorld):
         def steady_report():
             found = self.report("top")
             busy = next((each["load"] for each in found["topics"] if each["topic"] == "busy"), None)
-            return busy and 80_000 < busy["produced"] < 130_000 and sum(each["load"]["produced"] > 0 for each in found["topics"]) == 1 and found
+            written = sum(each["load"]["produced"] > 0 for each in found["topics"])
+            return busy and 80_000 < busy["produced"] < 130_000 and written == 1 and found
 
         found = self.until(steady_report, "the rate of the busy topic is reported")
         sizes = {each["topic"]: each["load"]["storedBytes"] for each in found["partitions"]}
         self.assertAlmostEqual(sizes["large"] / 20e6, 1, delta=0.05)
-        self.assertAlmostEqual(next(each for each in found["topics"] if each["topic"] == "large")["load"]["storedBytes"] / 60e6, 1, delta=0.05)
+        large, = (each for each in found["topics"] if each["topic"] == "large")
+        self.assertAlmostEqual(large["load"]["storedBytes"] / 60e6, 1, delta=0.05)
         self.assertEqual([each["load"]["produced"] > 0 for each in found["nodes"]].count(True), 1)
         self.assertRegex(self.ok("top", "--by-size").out.decode(), r"\ntopic .*\nlarge .*\nbusy ")
         self.assertAlmostEqual(self.nodes[0].metric(r'pessoa_topic_stored_bytes\{topic="large"\}') / 20e6, 1, delta=0.05)
@@ -132,7 +134,8 @@ class Balance(LoadWorld):
         Writer(self, {"Shop.clicks": 200})
 
         def warnings():
-            return [each for each in json.loads(self.run_command("status", "--output", "json").out)["findings"] if each["severity"] == "warning"]
+            findings = json.loads(self.run_command("status", "--output", "json").out)["findings"]
+            return [each for each in findings if each["severity"] == "warning"]
 
         finding, = self.until(warnings, "the status warns", 2 * PATIENCE)
         self.assertRegex(finding["message"], r"Shop.clicks\[0\] overloads whichever node leads it")
