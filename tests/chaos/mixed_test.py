@@ -139,6 +139,7 @@ def main() -> int:
     parser.add_argument("--journal", choices=journal_modes.MODES,
                         help="give the nodes disks with ext4, on which they write their journals in this way; by default the disks are "
                              "in memory, where the asynchronous journal is off")
+    parser.add_argument("--cpus", type=int, default=0, help="give the nodes the threads of a machine with so many")
     options = parser.parse_args()
     if obstacle := (options.journal and small_disks.why_no_ext4()) or network.enter("net"):
         print(f"chaos: mixed: skipped: {obstacle}")
@@ -153,7 +154,7 @@ def main() -> int:
         root = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="pessoa-mixed-")))
         os.environ.update(HOME=str(root), TMPDIR=str(root), XDG_CONFIG_HOME=str(root / "config"))
         try:
-            world = World(root, nodes, cleanup, options.sites, options.bucket, options.journal)
+            world = World(root, nodes, cleanup, options.sites, options.bucket, options.journal, options.cpus)
             faults = [fault for fault in all_faults if fault.__name__ not in options.without]
             if options.sites:
                 faults += [cut_site] * 3

@@ -83,8 +83,9 @@ class Client:
 
 
 class World:
-    def __init__(self, root: Path, nodes: int, cleanup: ExitStack, has_sites: bool, has_bucket: bool, journal_mode: str | None) -> None:
-        self.root, self.has_bucket, self.journal_mode = root, has_bucket, journal_mode
+    def __init__(self, root: Path, nodes: int, cleanup: ExitStack, has_sites: bool, has_bucket: bool, journal_mode: str | None,
+                 cpus: int) -> None:
+        self.root, self.has_bucket, self.journal_mode, self.cpus = root, has_bucket, journal_mode, cpus
         self.store = root / "store"  # around the bucket, which a starting node would otherwise create anew in an outage
         self.store.mkdir()
         self.cleanup, self.environment = cleanup, environment()
@@ -111,7 +112,8 @@ class World:
 
     def node_flags(self, bucket: str) -> list[str]:
         uploads = ("--bucket", str(self.store / bucket), "--bucket-interval", "500ms") if self.has_bucket else ()
-        return [*NODE_FLAGS, *self.login, *uploads, *(journal_modes.node_flags(self.journal_mode) if self.journal_mode else ())]
+        journal = journal_modes.node_flags(self.journal_mode) if self.journal_mode else ()
+        return [*NODE_FLAGS, *self.login, *uploads, *journal, "--cpus", str(self.cpus)]
 
     def start_cluster(self) -> None:
         self.cluster = Cluster(str(self.root), self.places, [*self.node_flags("bucket"), *self.site_flags])
