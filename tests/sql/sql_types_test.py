@@ -81,6 +81,11 @@ class Ending(Types):
         self.gives("SELECT greatest(p, 'medium') FROM {t} WHERE id < 3", "high medium", guessed="medium medium")
         self.gives("SELECT id FROM {t} WHERE p IN ('low', 'high') AND p LIKE '%h'", "1")
 
+    def test_a_constant_beside_a_time_takes_its_type(self):
+        self.twins("t", [(None, None, None)], at={"type": "timestamp", "zone": True}, local=LOCAL_TIME, day="date")
+        self.gives("SELECT coalesce(at, '2026-07-05 10:00'), coalesce(local, '2026-07-05'), coalesce(day, '2026-07-05 10:00') FROM t",
+                   "2026-07-05T09:00:00Z,2026-07-05,2026-07-05", "--time-zone", "Europe/Lisbon")
+
     def test_empty_text_can_be_a_label(self):
         self.twins("t", [(1, "low"), (2, ""), (3, "high")], id=INTEGER, p=enum("low", "", "high"))
         self.gives("SELECT id FROM {t} WHERE p >= ''", "2 3", guessed="1 2 3")

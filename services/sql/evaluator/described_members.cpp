@@ -310,6 +310,18 @@ expression without_padding(expression of) {
   return of;
 }
 
+void fit_time_constants(expressions& alternatives, const time_zone& zone) {
+  auto others = alternatives;
+  std::erase_if(others, [](const expression& each) { return each.of == type::literal; });
+  const auto common = common_description(others, false);
+  if (!common || family_of(*common) != type_family::calendar) return;
+  for (auto& each : alternatives) {
+    if (each.of != type::literal || fits(each.evaluate({}), *common)) continue;
+    if (auto text = cell_type{common, zone}.spell_time_constant(to_text(each.evaluate({}))))
+      each.evaluate = [cell = value{std::move(*text)}](const row&) { return cell; };
+  }
+}
+
 std::shared_ptr<const data_type> common_description(const expressions& alternatives, bool ordered) {
   if (auto mixed = find_mixed_enum(alternatives, ordered)) return mixed;
   const auto first = std::ranges::find(alternatives, type::member, &expression::of);

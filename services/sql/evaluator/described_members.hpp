@@ -50,6 +50,9 @@ expression with_time_type(expression of, const expression_compiler& compiler);
 // Padded text without its last spaces, as it is once PostgreSQL has converted it to text.
 expression without_padding(expression of);
 
+// Gives the string constants among the alternatives the type of the dates or timestamps beside them, as PostgreSQL does.
+void fit_time_constants(expressions& alternatives, const time_zone& zone);
+
 // The type of a choice among the alternatives; null unless all are NULL, described alike, or constants of that type.
 // A string that is no label makes text of an enum, unless the alternatives are `ordered`. An enum beside fields of other
 // types gives a type that decides only their order.

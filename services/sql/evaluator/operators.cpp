@@ -295,6 +295,7 @@ type unify(expressions& alternatives, const expression_compiler& compiler) {
 // An expression that passes on one of the alternatives, which have one type. It lacks only its function.
 expression choice_among(expressions& alternatives, const expression_compiler& compiler,
                         bool ordered = false) {
+  fit_time_constants(alternatives, compiler.zone());
   expression out{.described = common_description(alternatives, ordered),
                  .integer_bits = integer_bits_of(alternatives)};
   out.of = unify(alternatives, compiler);

@@ -2,6 +2,7 @@
 
 #include "services/sql/planner/names.hpp"
 #include "services/sql/planner/row_scope.hpp"
+#include "services/sql/values/cell_type.hpp"
 
 #include <algorithm>
 
@@ -151,6 +152,9 @@ private:
     if (compiled.of != type::member) return computed_type(compiled.of);
     std::vector<const syntax*> choices;
     add_choices(node, choices);
+    // Its constants may have been given another spelling.
+    if (choices.size() > 1 && compiled.described && family_of(*compiled.described) == type_family::calendar)
+      return {.kind = compiled.described->kind, .has_zone = compiled.described->has_zone};
     std::optional<data_type> out;
     for (const auto* each : choices) {
       if (each->of == syntax::kind::string || each->of == syntax::kind::null) continue;

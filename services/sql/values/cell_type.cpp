@@ -282,6 +282,16 @@ std::optional<value> cell_type::read_constant(const std::string& text) const {
   return truth ? std::optional<value>{*truth} : std::nullopt;
 }
 
+std::optional<std::string> cell_type::spell_time_constant(const std::string& text) const {
+  const auto key = read_time_constant(text);
+  const auto* time = key ? std::get_if<time_value>(&*key) : nullptr;
+  if (time == nullptr || time->micros < time_micros_min || time->micros > time_micros_max)
+    return std::nullopt;
+  auto out = format_rfc3339(time->micros);
+  if (!type_->has_zone) out.resize(type_->kind == data_kind::date ? out.find('T') : out.size() - 1);
+  return out;
+}
+
 value cell_type::sort_key(const value& cell) const {
   auto key = read(cell);
   return key ? std::move(*key) : sql::sort_key(cell, zone_);

@@ -40,6 +40,8 @@ public:
   [[nodiscard]] std::optional<value> read(const value& cell) const;
   // The same for a string constant, which has the further spellings that PostgreSQL reads.
   [[nodiscard]] std::optional<value> read_constant(const std::string& text) const;
+  // Such a constant as a cell of a date or a timestamp is spelt. None if it is no finite time.
+  [[nodiscard]] std::optional<std::string> spell_time_constant(const std::string& text) const;
 
   [[nodiscard]] value sort_key(const value& cell) const;
   // The cell with its normal spelling, for append_group_key() and append_join_key().
