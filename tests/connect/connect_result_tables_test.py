@@ -142,6 +142,7 @@ class Keys(ResultWorld):
         self.assertEqual(self.table(), ["other|2", "r|2"])
         self.assertIn("put {topic} into table", said)
         self.assertNotIn("TRUNCATE", said)
+        self.ok("connect", "reset", self.config(self.sink()), "copy", "--yes")
         self.check_finds(self.sink(topics=["r", "other"], table="both", create=True), "would meet in .*both")
         self.ok("connect", "reset", self.config(self.sink()), "copy", "--yes")
         self.assertNotIn("warning", self.catch_up(self.sink(topics=["r", "other"], table="own_{topic}", create=True)))
@@ -195,7 +196,7 @@ class WithoutCreate(ResultWorld):
         self.sql("CREATE TABLE r (id int, total numeric)")
         self.describe([ID, TOTAL], BY_ID)
         self.put(*(({"id": 1}, {"id": 1, "total": total}) for total in (1, 2)))
-        select = re.search(r'keep every version, only set select = "(.*?)"', self.catch_up(self.sink()))[1]
+        select = re.search(r"keep every version, only set select = '(.*?)'", self.catch_up(self.sink()))[1]
         self.put(({"id": 1}, {"id": 1, "total": 3}), ({"id": 1}, None))
         self.assertNotIn("warning", self.catch_up(self.sink(select=select)))
         self.assertEqual(self.table(), ["1|1", "1|2", "1|3"])
@@ -435,7 +436,7 @@ class Queries(ResultWorld):
             return told
 
         self.until(is_told, "the sink blocks")
-        self.sql(re.search(r"TRUNCATE [^']*", told[0])[0])
+        self.sql(re.search(r"TRUNCATE [^'\\]*", told[0])[0])
 
     def test_ordinary_results_fit_the_tables_that_the_sink_creates(self):
         same = {"renamed": "SELECT id AS order_id, amount FROM {}", "total": "SELECT sum(amount) AS total FROM {}",

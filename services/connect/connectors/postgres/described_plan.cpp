@@ -284,12 +284,12 @@ private:
     const auto wanted =
         layout_.key->empty() ? "has only one row" : "has the key " + column_list(layout_.key_columns());
     misfits_.report.problems.push_back(blocked(
-        joined(
-            "topic ", topic_.name, ' ', wanted, ", but ", table_.name, ' ', present_key(),
-            ", so it can keep a row that the topic has replaced or deleted",
-            table_.unique_keys.empty()
-                ? R"-( (if it is to keep every version, only set select = "*, NULL AS _key FROM changes(topic)"))-"
-                : ""),
+        joined("topic ", topic_.name, ' ', wanted, ", but ", table_.name, ' ', present_key(),
+               ", so it can keep a row that the topic has replaced or deleted",
+               table_.unique_keys.empty() ? joined(
+                   " (if it is to keep every version, only set select = '*, NULL AS _key FROM changes(\"",
+                   topic_.name, "\")')")
+                                          : ""),
         advice_for_other_key()));
     if (topic_.shares_table) return; // under this topic's key, the rows of different topics would meet
     empty_table_first();
