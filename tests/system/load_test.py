@@ -13,8 +13,8 @@ from tier import long_test
 from world import PATIENCE, World
 
 VALUE = b"x" * 1000
-TRAFFIC = ("pessoa_bytes_in_total", "pessoa_bytes_out_total", r'pessoa_peer_bytes_total\{direction="sent"\}',
-           r'pessoa_peer_bytes_total\{direction="received"\}')
+TRAFFIC = ("pessoa_bytes_in_total", "pessoa_bytes_out_total", r'pessoa_peer_bytes_total\{direction="out"\}',
+           r'pessoa_peer_bytes_total\{direction="in"\}')
 
 
 class Writer(threading.Thread):
