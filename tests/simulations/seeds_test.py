@@ -58,6 +58,7 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "opening_without_a_sweep", "changed_join_keys_dropped", "joined_tables_not_awaited", "changed_statement_not_reread",
                   "reread_ends_early", "missed_deletions_not_reread", "empty_group_keeps_result", "addition_before_retraction",
                   "load_moves_at_once", "overload_by_the_average", "load_ignores_the_counts", "slight_load_moves",
+                  "replicas_stay_under_load", "delta_without_a_new_epoch",
                   "sole_stale_replica_leads", "forgotten_producer_ids_reused", "voter_without_journal_votes", "lost_journal_not_stale"]
 
 
