@@ -34,6 +34,7 @@ class ReleasedPipeline(CaptureWorld, secured_world.SecuredWorld):
         self.random = random.Random(1)
         self.sql("""CREATE TYPE priority AS ENUM ('low', 'medium', 'high');
                     CREATE TABLE orders (id int PRIMARY KEY, land text, amount numeric(8, 2), priority priority);
+                    ALTER TABLE orders REPLICA IDENTITY FULL;
                     CREATE TABLE totals (land text PRIMARY KEY, n bigint, total numeric, top text)""")
 
     def user_with_rights(self, name, prefix, reads, writes):
@@ -88,7 +89,7 @@ class ReleasedPipeline(CaptureWorld, secured_world.SecuredWorld):
         self.assertEqual([self.publisher_of("shop.orders"), self.publisher_of("totals")], ["connector shop", "query sql-totals"])
         for worker in running.values():
             self.assertNotIn("lacks the right", worker.log())
-        self.assertEqual(self.ok("sql", 'SELECT max(priority) FROM "shop.orders"', "-f", "csv").out.split()[-1], b"high")
+        self.assertEqual(self.ok("sql", 'SELECT max(priority) FROM "shop.orders"', "--output", "csv").out.split()[-1], b"high")
 
         self.sql("DROP VIEW expected; ALTER TABLE orders RENAME amount TO net")
         self.until(lambda: "amount" in running["totals"].log().partition("warning")[2], "the query warns")
