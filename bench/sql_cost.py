@@ -16,12 +16,10 @@ QUERIES = {
                       "total=value->>'cents'"],
                      ["--grace", "0s", "INSERT INTO {} SELECT shop, window_start, window_end, sum(cents) AS total FROM orders "
                                        "GROUP BY shop, tumble(at, '1 minute')"])}
-# A build that cannot aggregate a table gets the second source instead.
 TABLE_QUERIES = {
-    "join of tables": ("SELECT o.id, o.cents, s.land FROM {} o JOIN shops s ON s.name = o.shop", "latest(orders)", "latest(orders)"),
-    "sum of a table": ("SELECT shop, count(*) AS n, sum(cents) AS total FROM {} GROUP BY 1", "latest(orders)", "orders"),
-    "sum of a join": ("SELECT s.land, sum(o.cents) AS total FROM {} o JOIN shops s ON s.name = o.shop GROUP BY 1", "latest(orders)",
-                      "orders")}
+    "join of tables": "SELECT o.id, o.cents, s.land FROM latest(orders) o JOIN shops s ON s.name = o.shop",
+    "sum of a table": "SELECT shop, count(*) AS n, sum(cents) AS total FROM latest(orders) GROUP BY 1",
+    "sum of a join": "SELECT s.land, sum(o.cents) AS total FROM latest(orders) o JOIN shops s ON s.name = o.shop GROUP BY 1"}
 OVERSIZED = ["SELECT * FROM orders", "SELECT * FROM latest(orders) LIMIT 1", "SELECT id FROM orders ORDER BY note",
              "SELECT id, max(note) FROM orders GROUP BY 1", "SELECT count(DISTINCT _value) FROM orders", "SELECT DISTINCT * FROM orders",
              "SELECT count(*) FROM orders GROUP BY id, session(at, '1 s')",
@@ -77,13 +75,13 @@ def compare_builds(world: World, options: argparse.Namespace, results: dict[str,
     world.ok("topic", "create", "shops", "-c", "cleanup.policy=compact")
     shops = "".join(json.dumps({"name": f"shop-{i}", "land": f"land-{i % 10}"}) + "\n" for i in range(SHOPS))
     world.ok("produce", "shops", "--key-field", "name", stdin=shops.encode())
-    cases = {name: (sql, sql, results[name]) for name, (_, sql) in QUERIES.items()}
-    for name, (select, ours, theirs) in TABLE_QUERIES.items():
-        cases[name] = (["INSERT INTO {} " + select.format(ours)], ["INSERT INTO {} " + select.format(theirs)], options.records)
-    for name, (our_words, their_words, count) in cases.items():
+    cases = {name: (sql, results[name]) for name, (_, sql) in QUERIES.items()}
+    for name, select in TABLE_QUERIES.items():
+        cases[name] = (["INSERT INTO {} " + select], options.records)
+    for name, (words, count) in cases.items():
         rates: tuple[list[float], list[float]] = [], []
         for _ in range(options.rounds):
-            for each, program, words in zip(rates, (BINARY, options.builds), (our_words, their_words)):
+            for each, program in zip(rates, (BINARY, options.builds)):
                 target = f"out{time.monotonic_ns()}"
                 each.append(options.records / cpu_seconds(world, [program, "sql", *(word.format(target) for word in words)], target, count))
         our_rate, their_rate = (statistics.median(each) for each in rates)
