@@ -35,6 +35,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     broker/broker.cpp
     broker/broker_losses.cpp
     broker/broker_queues.cpp
+    broker/broker_roles.cpp
     broker/broker_state.cpp
     broker/broker_storage.cpp
     broker/restored_log.cpp
@@ -55,12 +56,14 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     gateway/gateway.cpp
     group/group_coordinator.cpp
     group/group_coordinator_state.cpp
+    index/replica_index.cpp
     leader/archiver_link.cpp
     leader/consumer_read.cpp
     leader/failed_read.cpp
     leader/leader.cpp
     leader/leader_bucket.cpp
     leader/leader_followers.cpp
+    leader/leader_index.cpp
     leader/leader_state.cpp
     leader/leader_state_invariants.cpp
     leader/leader_transactions.cpp

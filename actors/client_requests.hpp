@@ -15,6 +15,11 @@
 
 namespace pessoa::actors {
 
+struct append_condition {
+  std::string key;             // of all records
+  offset expected = no_offset; // its newest record; no_offset: it is absent
+};
+
 struct produce_command {
   batch_facts facts; // of validate_batch, done where the bytes came in
   // Exactly facts.header.size() bytes, ours to stamp until it is handed to the log.
@@ -32,6 +37,8 @@ struct produce_command {
   uint64_t connection = 0;             // likewise
   peer::write_origin origin = {};      // likewise
   bool dead_letters = false;           // likewise
+  std::shared_ptr<const append_condition> condition = nullptr;
+  std::optional<std::vector<uint64_t>> key_hashes = {}; // the partition's own; nullopt: not known
 };
 
 struct fetched {
@@ -139,6 +146,13 @@ struct status_query {
   bool confirmed = false;          // the high watermark is -1 unless the followers confirm the leader
   bool with_producers = false;
   bool with_cut = false; // requires `confirmed`
+};
+
+// Those about keys are linearizable. Errors also: overloaded, at the deadline.
+struct index_query {
+  index_request what;
+  instant deadline;
+  responder_ptr<index_answer> reply;
 };
 
 struct delete_records_command {

@@ -4,6 +4,7 @@
 
 #include "actors/direct_delivery.hpp"
 #include "actors/follower_read_budget.hpp"
+#include "actors/index/stray_due_times.hpp"
 #include "actors/leader_offsets.hpp"
 #include "actors/load_meters.hpp"
 #include "actors/replica/damage_watch.hpp"
@@ -32,8 +33,9 @@
 #include <vector>
 
 namespace pessoa::persistence {
+class index_store;
 class set_aside_store;
-}
+} // namespace pessoa::persistence
 
 namespace pessoa::actors {
 
@@ -96,10 +98,24 @@ struct actor_counters : counter_list {
   counter queue_lost{*this, queue_records, queue_records_about, {{"event", "lost"}}};
   counter queue_dead{*this, queue_records, queue_records_about, {{"event", "dead"}}};
   counter queue_expired{*this, queue_records, queue_records_about, {{"event", "expired"}}};
+  counter queue_deferred{*this, queue_records, queue_records_about, {{"event", "deferred"}}};
+  counter queue_discarded{*this, queue_records, queue_records_about, {{"event", "discarded"}}};
+  counter index_records{*this, "pessoa_index_records_total",
+                        "Records that this node has read for its indexes."};
+  counter indexes_rebuilt{*this, "pessoa_indexes_rebuilt_total",
+                          "Indexes that were damaged or did not match their log, and were rebuilt from it."};
+  counter index_lookups{*this, "pessoa_index_lookups_total",
+                        "Keys that were looked up, and pages of histories."};
+  counter index_timeouts{*this, "pessoa_index_timeouts_total",
+                         "Requests that failed because an index was behind."};
+  counter conditions_met{*this, conditions, conditions_about, {{"result", "met"}}};
+  counter conditions_failed{*this, conditions, conditions_about, {{"result", "failed"}}};
 
 private:
   static constexpr const char* queue_records = "pessoa_queue_records_total";
   static constexpr const char* queue_records_about = "Records of queues, by what happened to them.";
+  static constexpr const char* conditions = "pessoa_conditional_appends_total";
+  static constexpr const char* conditions_about = "Conditional appends, by whether their condition held.";
   static constexpr const char* errors = "pessoa_request_errors_total";
   static constexpr const char* errors_about = "Requests that a partition answered with an error.";
 };
@@ -107,7 +123,9 @@ private:
 struct environment {
   const clock* time = nullptr;
   random_source* random = nullptr;
-  thread_pool* reads = nullptr; // fetches, queries, opening, upkeep
+  thread_pool* reads = nullptr;                // fetches, queries, opening, upkeep
+  thread_pool* index_pool = nullptr;           // apart, so that no read waits for an index
+  persistence::index_store* indexes = nullptr; // these two are null in tests without one
   persistence::commit_service* commits = nullptr;
   persistence::storage_env* disk = nullptr;
   persistence::set_aside_store* set_aside = nullptr; // null in tests without a data directory
@@ -138,7 +156,8 @@ struct environment {
   uint64_t disk_reserve_bytes = 0;             // free space that compaction leaves alone
   uint64_t metadata_snapshot_bytes = 4u << 20; // of the metadata log that a start may have to read
 
-  size_t opens_in_parallel = 8; // logs being recovered at a time
+  size_t opens_in_parallel = 8;   // logs being recovered at a time
+  size_t roles_in_parallel = 256; // replicas that change their role at a time
   duration scrub_interval = std::chrono::hours{24};
   uint64_t scrub_bytes_per_second = 32u << 20;
   duration upkeep_interval = std::chrono::seconds{30};
@@ -164,6 +183,7 @@ struct environment {
   protocol::transaction_settings transactions;
   transaction_watch open_transactions;
   mutable damage_watch damage;
+  stray_due_times stray_due;
   upkeep_schedule upkeeps;
   std::shared_ptr<node_queues> queues;         // actors/queue/node_queues.hpp; null in tests without queues
   std::shared_ptr<node_bucket> bucket;         // actors/archive/node_bucket.hpp; null without --bucket

@@ -24,6 +24,8 @@ using retire_atom = caf::atom_constant<caf::atom("retire")>; // the epoch is ove
 using upkeep_atom = caf::atom_constant<caf::atom("upkeep")>; // retention, idle files, producers: now and then
 using compact_atom = caf::atom_constant<caf::atom("compact")>; // INTERNAL: compaction goes on after a pause
 using fold_atom = caf::atom_constant<caf::atom("fold")>; // INTERNAL: committed records are due for the table
+using index_atom =
+    caf::atom_constant<caf::atom("index")>; // INTERNAL: committed records are due for the index
 using log_used_atom = caf::atom_constant<caf::atom("log_used")>; // files of the log may be open
 using scrub_atom = caf::atom_constant<caf::atom("scrub")>;   // INTERNAL: the next log is due for the scrub
 using disk_atom = caf::atom_constant<caf::atom("disk")>;     // free space may have changed
@@ -31,6 +33,7 @@ using poll_atom = caf::atom_constant<caf::atom("poll")>;     // INTERNAL: look a
 using routes_atom = caf::atom_constant<caf::atom("routes")>; // leaders, links or coordinators have changed
 using make_room_atom = caf::atom_constant<caf::atom("make_room")>; // the disk fills up: upload and evict now
 using leaving_atom = caf::atom_constant<caf::atom("leaving")>;     // the node is about to stop
+using roles_atom = caf::atom_constant<caf::atom("roles")>;         // INTERNAL: the next roles may be assigned
 using rebalance_atom = caf::atom_constant<caf::atom("rebalance")>; // the group of a member rebalances
 
 /// The PEER: stands for one process of another node while that is reachable. Controller and broker monitor it.
@@ -91,6 +94,7 @@ using leader_actor = caf::typed_actor<
   // Where an epoch ended.
   caf::reacts_to<ptr<epoch_query>>,
   caf::reacts_to<ptr<status_query>>,
+  caf::reacts_to<ptr<index_query>>,
   // Raises the log start; answered with the new one.
   caf::reacts_to<ptr<delete_records_command>>,
   caf::reacts_to<ptr<settings_change>>,
@@ -121,6 +125,7 @@ using leader_actor = caf::typed_actor<
   caf::reacts_to<ptr<follower_read>>,
   caf::reacts_to<ptr<paced_fetch>>,
   caf::reacts_to<ptr<proposal_answered>>,
+  caf::reacts_to<ptr<index_answered>>,
   caf::reacts_to<tick_atom>>;
 
 /// The ARCHIVER: copies the committed records of one partition to the bucket, reads them back, and deletes them there. It
@@ -154,8 +159,9 @@ using replica_actor = caf::typed_actor<
   // As for the leader, from consumers in this node's rack; not_leader unless it follows and is in sync.
   caf::reacts_to<ptr<fetch_command>>,
   caf::reacts_to<ptr<fetch_abandoned>>,
-  // The links of this node have changed.
+  // The links of this node have changed; with their state, for a leader that has to hear of its role first.
   caf::reacts_to<routes_atom>,
+  caf::reacts_to<ptr<links_changed>>,
   // Answered when the whole log has been read.
   caf::reacts_to<ptr<verify_command>>,
   // Reads the table of a coordinator's log.
@@ -175,6 +181,7 @@ using replica_actor = caf::typed_actor<
   caf::reacts_to<ptr<table_job_done>>,
   caf::reacts_to<ptr<paced_fetch>>,
   caf::reacts_to<fold_atom>,
+  caf::reacts_to<index_atom>,
   caf::reacts_to<ptr<replica_closed>>,
   caf::reacts_to<tick_atom>>;
 
@@ -194,6 +201,8 @@ using broker_actor = caf::typed_actor<
   caf::reacts_to<make_room_atom>,
   // A link to another node stands. A lost node is the `down` of its peer actor.
   caf::reacts_to<ptr<peer_linked>>,
+  // A request waits for a replica that may not have its role yet.
+  caf::reacts_to<ptr<replica_wanted>>,
   // Passed on to the queue's dispatcher, which is started if need be.
   caf::reacts_to<ptr<worker_command>>,
   caf::reacts_to<ptr<loss_acceptance>>,
@@ -207,6 +216,7 @@ using broker_actor = caf::typed_actor<
   caf::reacts_to<ptr<replica_rebuilt>>,
   caf::reacts_to<ptr<leftovers_found>>,
   caf::reacts_to<ptr<failure_reported>>,
+  caf::reacts_to<roles_atom>,
   caf::reacts_to<scrub_atom>,
   caf::reacts_to<poll_atom>,
   caf::reacts_to<upkeep_atom>,

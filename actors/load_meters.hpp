@@ -14,6 +14,7 @@ namespace pessoa::actors {
 struct replica_meter {
   std::atomic<uint64_t> produced{0}, consumed{0}, consumed_nearby{0}, replicated{0};
   std::atomic<uint64_t> stored{0}; // grows with each append, and each upkeep corrects it
+  std::atomic<instant> last_write{instant::min()};
 };
 
 class load_meters {

@@ -31,8 +31,11 @@ namespace pessoa::actors {
 
 // -- to a partition; the requests of clients are in actors/client_requests.hpp ---
 
+class replica_index;
+
 struct settings_change {
   topic_config config;
+  std::shared_ptr<replica_index> index = nullptr; // from a replica to its leader
 };
 
 struct commit_written { // INTERNAL, from the commit service, before the sync
@@ -66,6 +69,12 @@ struct follower_read { // INTERNAL, the read for a follower is over
   bytes moved = {};                                // the batches, if a move adds that follower
   std::optional<protocol::sent_batches> sent = {}; // nullopt: it has failed
 };
+struct index_answered { // INTERNAL
+  protocol::request_id id = 0;
+  result<index_answer> answer;
+  offset position{0}; // of the index
+};
+
 struct proposal_answered { // INTERNAL, the controller has answered, or the request was dropped
   result<controller_outcome> outcome;
 };
@@ -148,6 +157,10 @@ struct replica_released { // it is no replica any more, and the leader of that e
   partition_key key;
   leader_epoch epoch;
 };
+struct replica_wanted {
+  partition_key key;
+};
+
 struct replica_gone { // INTERNAL: a stopped replica has closed (or deleted) its copy
   partition_key key;
   std::optional<error> problem;

@@ -365,7 +365,16 @@ kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request r
       return result<controller_outcome>{charged.error()};
   auto action =
       (request.restore_source != 0 ? "restored topic " : "altered topic ") + pessoa::quoted(request.name);
-  return logged(action, send_to_controller(std::move(request)));
+  request.config.erase(std::string{keys_unchecked_setting}); // only prepare_lookups() may confirm it
+  if (!has_bucket() || std::ranges::none_of(request.config, [](const auto& setting) {
+        return is_index_setting(setting.first);
+      }))
+    return logged(action, send_to_controller(std::move(request)));
+  return check_can_be_indexed(request).then(
+      [this, action, request](const result<void>& can) -> kj::Promise<result<controller_outcome>> {
+        if (!can) return result<controller_outcome>{can.error()};
+        return logged(action, send_to_controller(request));
+      });
 }
 
 kj::Promise<result<controller_outcome>> front::delete_topic(std::string name) {

@@ -230,6 +230,17 @@ public:
   kj::Promise<result<std::vector<actors::lost_offsets>>>
   accept_loss(const partition_key& key, const partition_origin& in_bucket, const std::string& name);
 
+  // -- the index (front_index.cpp) ---
+  // Before lookups and conditional appends. After index.keys was turned on, it has all partitions check their older records, and
+  // stores the verdict. Errors: topic_denied, unknown_topic_id, invalid_config (no index.keys, or a key in the wrong partition),
+  // overloaded (the check is not over).
+  kj::Promise<result<void>> prepare_lookups(const topic_id& topic);
+  // Of a partition that this node leads. Requires: prepare_lookups(). Errors: those of one partition, and overloaded.
+  kj::Promise<result<index_answer>> look_up(const partition_key& key, index_request what, instant deadline);
+  // From the partition's leader, wherever it is. Errors: as partition_bounds().
+  kj::Promise<result<job_counts_by_time>> count_waiting_jobs(const partition_key& key,
+                                                             const count_jobs& what);
+
   // -- consumer groups ---
   // Asks the coordinator of this group, if it is here. A member that joins gets the caller's client id and host.
   // Errors: not_leader (it is elsewhere), overloaded (it is still reading what was committed), disconnected (the group
@@ -313,6 +324,8 @@ public:
   // does not block callers.
   virtual kj::Promise<void> all_ready() = 0;
   // When this node has applied `index`. Errors: timed_out, shutting_down.
+  // A request waits for this node to lead the partition, so its role goes before those of idle partitions.
+  virtual void want_replica(const partition_key& /*key*/) {}
   virtual kj::Promise<result<metadata_index>> applied(metadata_index index, uint32_t timeout_ms) = 0;
   // Never given twice.
   virtual kj::Promise<result<producer_id>> new_producer_id() = 0;
@@ -332,6 +345,10 @@ private:
   kj::Promise<result<peer::queue_configured>> call_queue_coordinator(const peer::queue_call& call,
                                                                      instant deadline);
 
+  kj::Promise<result<void>> check_older_keys(const actors::topic_route& topic);
+  // Error: invalid_config, if the change turns an index on, and records of the topic are only in the bucket.
+  kj::Promise<result<void>> check_can_be_indexed(const alter_topic_request& request);
+
   // -- delivery of requests that have passed the rules ---
   virtual void send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,
                           partition_id partition, std::shared_ptr<actors::produce_command> command) = 0;
@@ -340,6 +357,8 @@ private:
                                 const error& why, const actors::responder_ptr<protocol::produced>& reply) {
     reply->answer(why);
   }
+  virtual kj::Promise<result<index_answer>> send_index_query(const partition_key& key, index_request what,
+                                                             instant deadline) = 0;
   virtual kj::Promise<result<offset>> send_deletion(const topic_id& topic, partition_id partition,
                                                     offset before) = 0;
   virtual kj::Promise<result<protocol::group_answer>> send_to_group(const std::string& group,

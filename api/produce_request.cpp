@@ -55,6 +55,7 @@ make_produce_command(produce_request request, const topic_config& config, int32_
   command->known_epoch = request.known_epoch;
   command->adds_partition = request.adds_partition;
   command->follows_unacknowledged = request.follows_unacknowledged;
+  command->condition = std::move(request.condition);
   return command;
 }
 

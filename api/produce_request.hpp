@@ -21,7 +21,8 @@ struct produce_request {
   bool follows_unacknowledged = false; // as in protocol::produce_input
   // As Kafka's request has named it, perhaps as empty; valid during front::produce(). Our own protocol names none.
   std::optional<std::string_view> transactional_id = {};
-  peer::write_origin relayed_for = {}; // see front::origin()
+  peer::write_origin relayed_for = {};                                 // see front::origin()
+  std::shared_ptr<const actors::append_condition> condition = nullptr; // requires front::prepare_lookups()
 };
 
 // Checks in Kafka's order (docs/internals/formats/record-batch.md): the batch's form, codec, size, checksum and records, then

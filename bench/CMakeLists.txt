@@ -21,6 +21,8 @@ pessoa_bench(memory_bound SOURCES memory_bound.cpp support/processes.cpp)
 pessoa_bench(failover SOURCES failover.cpp support/failover_producer.cpp support/failover_witness.cpp support/cluster.cpp support/processes.cpp
   LINK pessoa_client ${CMAKE_DL_LIBS})
 pessoa_bench(scale SOURCES scale.cpp support/cluster.cpp support/processes.cpp LINK pessoa_client)
+pessoa_bench(keys SOURCES keys.cpp support/nats_store.cpp support/cluster.cpp support/processes.cpp LINK pessoa_client)
+pessoa_bench(due_jobs SOURCES due_jobs.cpp support/cluster.cpp support/processes.cpp LINK pessoa_client)
 pessoa_bench(many_groups SOURCES many_groups.cpp support/cluster.cpp support/processes.cpp LINK pessoa_client pessoa_schema)
 pessoa_bench(moves SOURCES moves.cpp support/cluster.cpp support/processes.cpp)
 pessoa_bench(rebalance SOURCES rebalance.cpp support/group_members.cpp support/group_witness.cpp support/cluster.cpp support/processes.cpp)

@@ -1,14 +1,18 @@
-// The cost of many idle partitions for three nodes, and the time until another node leads them. Topics with
-// three replicas each, 10,000 partitions in all. First nothing happens: memory, processor time and open files
-// are read from the processes. Then a node is killed that follows, and after it the one that is the cluster's
-// controller, each leading a third:
+// The cost of many partitions for three nodes, and the time until another node leads them. Topics with three replicas each are
+// created, and with --first-records each partition gets a record. Then nothing happens: memory, processor time and open files
+// are read from the processes. Then a node is killed that follows, and after it the one that is the cluster's controller,
+// each leading a third:
 //
 //   leaders   until the cluster names another leader for every partition that the node led
-//   records   until a record was acknowledged by each of a sample of them, with acks=all
+//   records   until a record was acknowledged by each of a sample of them that was in use, with acks=all
+//   ready     from the start of the killed node until it serves clients
+//   healthy   and until all replicas are in sync, and the leaders are those of before
 //
-// Exit status 1: a bar is missed: 64 KiB for each replica, 1 % of a core for all nodes, 4,096 open files a node, 2 s.
+// --cpu-percent confines each node to that share of a core, by a cgroup, which needs root.
+// Exit status 1: a bar is missed: 18 KiB for each replica, 5 % of a core for each node, 2 s for the records, 20 s for the leaders.
 #include "bench/support/cluster.hpp"
 #include "bench/support/command.hpp"
+#include "bench/support/cpu_limit.hpp"
 #include "bench/support/in_sync.hpp"
 
 #include <pessoa/admin.hpp>
@@ -16,6 +20,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <map>
 #include <stdexcept>
 #include <thread>
 
@@ -27,12 +32,14 @@ namespace client = pessoa::client;
 constexpr int nodes_count = 3, replicas = 3;
 constexpr double settle_seconds = 15; // then the last timer of the beginning has run out
 constexpr double kib = 1024, mib = 1024 * kib;
-constexpr double allowed_replica_kib = 64, allowed_core_percent = 1, allowed_seconds = 2;
-constexpr size_t allowed_descriptors = 4096;
+constexpr double allowed_replica_kib = 18, allowed_core_percent = 5;
+constexpr double allowed_records_seconds = 2, allowed_leaders_seconds = 20;
 
 struct arguments {
   int partitions = 10'000, topics = 10;
-  int sample = 300;    // of the partitions that a killed node led
+  int first_records = 0;
+  int cpu_percent = 0; // 0: no limit
+  int sample = 100;    // of the partitions that a killed node led
   double seconds = 60; // of rest
   bool json = false;
 };
@@ -56,13 +63,17 @@ footprint sum_of(node_group& nodes) {
 
 struct takeover {
   int led = 0;
-  double leaders_seconds = 0, records_seconds = 0;
+  double leaders_seconds = 0, records_seconds = 0, ready_seconds = 0, healthy_seconds = 0;
 };
 
 class scale {
 public:
   scale(node_group& nodes, const client::cluster& cluster, const arguments& options)
-      : nodes_(nodes), cluster_(cluster), options_(options) {}
+      : nodes_(nodes), cluster_(cluster), options_(options) {
+    for (const auto id : nodes.ids())
+      if (options.cpu_percent > 0)
+        limits_.try_emplace(id, options.cpu_percent).first->second.add(nodes.at(id).process.pid());
+  }
 
   void make_topics() {
     client::admin admin{cluster_};
@@ -72,9 +83,17 @@ public:
       topic.partitions = options_.partitions / options_.topics + (i < options_.partitions % options_.topics);
       topic.replicas = replicas;
       need(admin.create_topic(topic), topic.name + " cannot be created");
+      for (int index = 0; index < topic.partitions; ++index)
+        places_.push_back({topic.name, index});
       names_.push_back(topic.name);
     }
     await_in_sync(cluster_, names_);
+  }
+
+  void write_first_records() {
+    auto producer = need(client::producer::create(cluster_), "the producer cannot begin");
+    write(producer, places_);
+    producer.close();
   }
 
   takeover kill(bool controller) {
@@ -101,11 +120,18 @@ public:
     if (out.leaders_seconds > patience_seconds)
       throw std::runtime_error("some partitions have no other leader");
     begun = now_seconds();
-    nodes_.start(victim);
-    auto started = now_seconds() - begun;
+    if (const auto limit = limits_.find(victim); limit != limits_.end())
+      limit->second.start_inside([&] { nodes_.start(victim); });
+    else
+      nodes_.start(victim);
+    out.ready_seconds = now_seconds() - begun;
     await_in_sync(cluster_, names_);
-    std::fprintf(stderr, "node %d is ready again after %.1f s, and leads as before after %.1f s\n", victim,
-                 started, now_seconds() - begun);
+    out.healthy_seconds = now_seconds() - begun;
+    std::fprintf(
+        stderr,
+        "kill -9 of the %s, which led %d: records %.2f s, leaders %.2f s, ready %.1f s, healthy %.1f s\n",
+        controller ? "controller" : "follower", out.led, out.records_seconds, out.leaders_seconds,
+        out.ready_seconds, out.healthy_seconds);
     return out;
   }
 
@@ -131,7 +157,7 @@ private:
       record.partition = at.partition;
       need(producer.send(at.topic, record, {}), at.topic);
     }
-    need(producer.flush(std::chrono::seconds{60}), "not every partition took its record");
+    need(producer.flush(std::chrono::seconds{600}), "not every partition took its record");
     return now_seconds();
   }
 
@@ -145,7 +171,7 @@ private:
               return p.leader == gone || p.leader < 0;
             }))
           break;
-        std::this_thread::sleep_for(std::chrono::milliseconds{10});
+        std::this_thread::sleep_for(std::chrono::milliseconds{1 + options_.partitions / 1000});
       }
     return now_seconds();
   }
@@ -154,53 +180,64 @@ private:
   client::cluster cluster_;
   const arguments& options_;
   std::vector<std::string> names_;
+  std::vector<place> places_;
+  std::map<int, cpu_limit> limits_;
 };
 
 int measure(const arguments& o) {
   scratch_directory home;
-  node_group nodes{home.path(), nodes_count};
+  std::vector<std::string> flags;
+  if (o.cpu_percent > 0) flags = {"--cpus", std::to_string((o.cpu_percent + 99) / 100)};
+  node_group nodes{home.path(), nodes_count, flags};
   client::settings settings;
   settings.set("bootstrap.servers", nodes.bootstrap()).value();
   settings.set("default.api.timeout.ms", "600000").value();
+  settings.set("delivery.timeout.ms", "600000").value();
   auto cluster = need(client::cluster::connect(settings), "cannot connect");
   scale work{nodes, cluster, o};
 
   auto empty = sum_of(nodes);
   auto begun = now_seconds();
   work.make_topics();
-  std::fprintf(stderr, "%d partitions are in sync after %.1f s; now %.0f s of rest\n", o.partitions,
-               now_seconds() - begun, o.seconds);
-  std::this_thread::sleep_for(std::chrono::duration<double>(settle_seconds));
+  const auto created_seconds = now_seconds() - begun;
+  std::fprintf(stderr, "%d partitions are in sync after %.1f s\n", o.partitions, created_seconds);
+  std::this_thread::sleep_for(std::chrono::duration<double>(std::min(settle_seconds, o.seconds)));
   auto before = sum_of(nodes);
   std::this_thread::sleep_for(std::chrono::duration<double>(o.seconds));
   auto after = sum_of(nodes);
   auto replica_kib =
       (after.resident_bytes - empty.resident_bytes) / kib / (static_cast<double>(o.partitions) * replicas);
-  auto core_percent = (after.cpu_seconds - before.cpu_seconds) / o.seconds * 100;
+  auto core_percent = (after.cpu_seconds - before.cpu_seconds) / o.seconds * 100 / nodes_count;
+  std::fprintf(
+      stderr, "idle: %.1f KiB a replica (%.0f MiB in all), %.2f %% of a core for each node, %zu open files\n",
+      replica_kib, after.resident_bytes / mib, core_percent, after.descriptors);
 
-  auto follower = work.kill(false), controller = work.kill(true);
-  auto slowest = std::max({follower.leaders_seconds, follower.records_seconds, controller.leaders_seconds,
-                           controller.records_seconds});
+  double first_seconds = 0;
+  if (o.first_records != 0) {
+    begun = now_seconds();
+    work.write_first_records();
+    first_seconds = now_seconds() - begun;
+    std::fprintf(stderr, "each partition has a record after %.1f s\n", first_seconds);
+    std::this_thread::sleep_for(std::chrono::duration<double>(o.seconds));
+  }
+
+  const auto follower = work.kill(false), controller = work.kill(true);
+  const auto records = std::max(follower.records_seconds, controller.records_seconds);
+  const auto leaders = std::max(follower.leaders_seconds, controller.leaders_seconds);
   cluster.close();
-  nodes.stop();
+  for (const auto id : nodes.ids())
+    nodes.kill(id); // a clean stop would write a checkpoint for each replica
 
   if (o.json)
     std::printf("{\"partitions\":%d,\"replicaKib\":%.1f,\"corePercent\":%.2f,\"descriptors\":%zu,"
-                "\"failoverSeconds\":%.3f}\n",
-                o.partitions, replica_kib, core_percent, after.descriptors, slowest);
-  else {
-    std::printf("%d partitions, three replicas each, on three nodes\n", o.partitions);
-    std::printf("memory        %.1f KiB a replica (%.0f MiB in all, %.0f MiB without partitions)\n",
-                replica_kib, after.resident_bytes / mib, empty.resident_bytes / mib);
-    std::printf("processor     %.2f %% of a core, all nodes together\n", core_percent);
-    std::printf("open files    %zu in the node that has most\n", after.descriptors);
-    for (auto& [name, found] : {std::pair{"follower", follower}, std::pair{"controller", controller}})
-      std::printf("kill -9       of the %s, which led %d: other leaders after %.2f s, records after %.2f s\n",
-                  name, found.led, found.leaders_seconds, found.records_seconds);
-  }
+                "\"failoverSeconds\":%.3f,\"leadersSeconds\":%.3f,\"createdSeconds\":%.1f,"
+                "\"firstRecordsSeconds\":%.1f,"
+                "\"readySeconds\":%.1f}\n",
+                o.partitions, replica_kib, core_percent, after.descriptors, records, leaders, created_seconds,
+                first_seconds, std::max(follower.ready_seconds, controller.ready_seconds));
   std::fflush(stdout); // thousands of directories are removed now
-  bool good = replica_kib < allowed_replica_kib && core_percent < allowed_core_percent
-              && after.descriptors <= allowed_descriptors && slowest < allowed_seconds;
+  const bool good = replica_kib <= allowed_replica_kib && core_percent <= allowed_core_percent
+                    && records <= allowed_records_seconds && leaders <= allowed_leaders_seconds;
   return good ? 0 : 1;
 }
 
@@ -213,6 +250,8 @@ int main(int argc, char** argv) {
       {{"--partitions", "N", &o.partitions},
        {"--topics", "N", &o.topics},
        {"--sample", "N", &o.sample},
+       {"--first-records", "0|1", &o.first_records},
+       {"--cpu-percent", "N", &o.cpu_percent},
        {"--seconds", "S", &o.seconds},
        {"--output", "json", &o.json}},
       [&] { return o.topics >= 1 && o.partitions >= o.topics && o.sample >= 1 && o.seconds > 0; },

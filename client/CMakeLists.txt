@@ -28,6 +28,7 @@ pessoa_library(pessoa_client PLANTED
     core/work_plan.cpp
     error.cpp
     hand_out.cpp
+    keyed_topic.cpp
     mirror_access.cpp
     producer.cpp
     queue.cpp
@@ -41,6 +42,7 @@ pessoa_library(pessoa_client PLANTED
     rpc/engine.cpp
     rpc/group_calls.cpp
     rpc/group_engine.cpp
+    rpc/key_calls.cpp
     rpc/guarded_stream.cpp
     rpc/link.cpp
     rpc/place_questions.cpp

@@ -2,15 +2,24 @@
 
 #include "client/runtime.hpp"
 #include "schema/base/assert.hpp"
+#include "schema/error_reasons.hpp"
 #include "schema/reason_names.hpp"
 
 #include <ostream>
 
 namespace pessoa::client {
 
+namespace {
+
+bool has_own_remedy(error_reason cause) {
+  return cause == error_reason::index_missing || cause == error_reason::key_misplaced;
+}
+
+} // namespace
+
 error::error(ec c, std::string text, error_reason cause)
     : code(c), category(pessoa::describe(c).category), reason(cause), message(std::move(text)),
-      hint(pessoa::describe(c).hint) {}
+      hint(has_own_remedy(cause) ? "" : pessoa::describe(c).hint) {}
 
 error::error(pessoa::error e) : error(e.code, std::move(e.message), e.reason) {}
 

@@ -3,6 +3,7 @@
 #include "client/cluster_state.hpp"
 #include "client/consumer_state.hpp"
 #include "client/rpc/transaction_engine.hpp"
+#include "schema/error_reasons.hpp"
 
 #include <algorithm>
 
@@ -28,6 +29,8 @@ struct lent {
     ref.headers = headers;
     ref.timestamp_ms = r.timestamp_ms;
     ref.partition = r.partition;
+    ref.delay = r.delay;
+    ref.due_ms = r.due_ms;
   }
   lent(const lent&) = delete;
   lent& operator=(const lent&) = delete;
@@ -115,6 +118,18 @@ struct producer::state {
     });
   }
 
+  // The topic's settings may have changed since they were fetched.
+  [[nodiscard]] bool refresh(std::string_view topic) const {
+    return home
+        ->wait<bool>([of = core, name = std::string{topic}](engine& cluster) {
+          return cluster.topic(name).then([of](const result<known_topic>& /*known*/) -> result<bool> {
+            of->look_again();
+            return true;
+          });
+        })
+        .ok();
+  }
+
   // A record that is refused must not be missing from a committed transaction.
   result<void> accepted(result<void> sent) const {
     if (!sent.ok()) core->fail_transaction(sent.error());
@@ -172,6 +187,8 @@ result<void> producer::send(std::string_view topic, const record_ref& record, de
   auto& time = *state_->home->time;
   auto seen = core.changes();
   auto tried = core.append(topic, record, std::move(done));
+  if (!tried.ok() && tried.error().reason == error_reason::index_missing && state_->refresh(topic))
+    tried = core.append(topic, record, std::move(done)); // NOLINT(bugprone-use-after-move): as below
   if (tried.ok() || tried.error().code != ec::overloaded || state_->home->on_loop())
     return state_->accepted(tried);
   auto deadline = time.now() + core.config().block_max;

@@ -59,8 +59,9 @@ std::vector<std::string> queue_description::topics() const {
 queue_counts queue_description::counts() const {
   queue_counts out;
   for (const auto& partition : partitions)
-    for (const auto field : {&queue_counts::ready, &queue_counts::delayed, &queue_counts::held,
-                             &queue_counts::dying, &queue_counts::dead, &queue_counts::expired})
+    for (const auto field :
+         {&queue_counts::ready, &queue_counts::delayed, &queue_counts::held, &queue_counts::dying,
+          &queue_counts::dead, &queue_counts::expired, &queue_counts::scheduled})
       out.*field += partition.counts.*field;
   return out;
 }
@@ -72,6 +73,13 @@ std::optional<int64_t> queue_description::lag() const {
     if (!own) return std::nullopt;
     out += *own;
   }
+  return out;
+}
+
+std::optional<int64_t> queue_description::next_due_ms() const {
+  std::optional<int64_t> out;
+  for (const auto& partition : partitions)
+    if (partition.next_due_ms && (!out || partition.next_due_ms < out)) out = partition.next_due_ms;
   return out;
 }
 
@@ -125,8 +133,16 @@ result<void> queue_admin::alter(std::string_view name, const share_settings& con
 
 result<void> queue_admin::seek(std::string_view name,
                                const std::map<topic_partition, int64_t>& offsets) const {
-  PESSOA_CHECK(cluster_.internals()->wait<bool>(
-      [id = std::string{name}, offsets](engine& core) { return seek_queue(core, id, offsets); }));
+  return seek_keeping_jobs(name, offsets, -1);
+}
+
+result<void> queue_admin::seek_keeping_jobs(std::string_view name,
+                                            const std::map<topic_partition, int64_t>& offsets,
+                                            int64_t due_after_ms) const {
+  PESSOA_CHECK(
+      cluster_.internals()->wait<bool>([id = std::string{name}, offsets, due_after_ms](engine& core) {
+        return seek_queue(core, id, offsets, due_after_ms);
+      }));
   return {};
 }
 

@@ -20,9 +20,9 @@ constexpr duration room_pause = std::chrono::milliseconds{100};
 
 class letter_retry {
 public:
-  letter_retry(const cluster& on, letter_reader letters, const retry_options& options)
-      : cluster_(on), home_(*on.internals()), letters_(std::move(letters)),
-        options_(options), report_{letters_.topic()} {}
+  letter_retry(const cluster& on, letter_reader letters, const retry_options& options, bool discards = false)
+      : cluster_(on), home_(*on.internals()), letters_(std::move(letters)), options_(options),
+        discards_(discards), report_{letters_.topic()} {}
 
   result<retry_report> retry_all() {
     const auto take = [this](const found_letter& found) -> result<bool> {
@@ -64,8 +64,8 @@ public:
     if (!unseen.empty())
       return with_remedy(ec::not_found,
                          joined("queue ", pessoa::quoted(letters_.queue().name), " has no letter ",
-                                *unseen.begin(), " in ", letters_.topic(), "; nothing was retried"),
-                         "'pessoa queue dead' shows the letters that can be retried");
+                                *unseen.begin(), " in ", letters_.topic(), "; nothing was ", verb()),
+                         joined("'pessoa queue dead' shows the letters that can be ", verb()));
     PESSOA_CHECK(submit_all());
     return report_;
   }
@@ -83,6 +83,7 @@ private:
     ++report_.left;
   }
 
+  [[nodiscard]] const char* verb() const { return discards_ ? "discarded" : "retried"; }
   [[nodiscard]] bool is_wanted() const { return !options_.on_progress || options_.on_progress(report_); }
 
   // Returns false if it was stopped, or has timed out.
@@ -109,7 +110,8 @@ private:
   result<void> submit(const topic_partition& at, pending_letters& pending) {
     auto& letters = pending.letters;
     const auto count = static_cast<ptrdiff_t>(std::min(letters.size(), letters_per_call));
-    const letter_batch batch{at, letters_.id(), pending.series, {letters.begin(), letters.begin() + count}};
+    const letter_batch batch{
+        at, letters_.id(), pending.series, {letters.begin(), letters.begin() + count}, discards_};
     PESSOA_TRY(const auto removed, find_compacted(batch));
     PESSOA_TRY(const auto outcomes,
                home_.wait<std::vector<letter_outcome>>([queue = letters_.queue().name, batch](engine& core) {
@@ -119,14 +121,17 @@ private:
       const auto letter = letters.front();
       if (outcome == letter_outcome::too_many_ranges)
         return with_remedy(ec::invalid_argument,
-                           joined("letter ", letter.at,
-                                  " cannot be retried on its own: too many older dead jobs of ",
-                                  to_string(at), " were passed over"),
-                           "retry the oldest letters of that partition first, or all letters");
+                           joined("letter ", letter.at, " cannot be ", verb(),
+                                  " on its own: too many older dead jobs of ", to_string(at),
+                                  " were passed over"),
+                           joined(discards_ ? "discard" : "retry",
+                                  " the oldest letters of that partition first, or all letters"));
       letters.pop_front();
       --report_.left;
       if (outcome == letter_outcome::foreign)
         ++report_.foreign;
+      else if (discards_)
+        ++report_.discarded;
       else if (outcome == letter_outcome::expired || removed.contains(letter.record))
         report_.expired.push_back({letter.at, at, letter.record});
       else
@@ -144,7 +149,7 @@ private:
       is_compacted_[at.topic] = topic.config["cleanup.policy"].find("compact") != std::string::npos;
     }
     std::set<int64_t> missing;
-    if (!is_compacted_[at.topic]) return missing;
+    if (discards_ || !is_compacted_[at.topic]) return missing;
     PESSOA_TRY(auto reader, open_uncommitted_scan(cluster_));
     PESSOA_TRY(const auto range, reader.source().offsets(at));
     for (const auto& letter : batch.letters)
@@ -170,6 +175,7 @@ private:
   const cluster::state& home_;
   letter_reader letters_;
   const retry_options& options_;
+  const bool discards_;
   std::map<std::string, bool> is_compacted_;
   std::map<topic_partition, pending_letters> pending_;
   retry_report report_;
@@ -186,6 +192,17 @@ result<retry_report> retry_dead_jobs(const cluster& on, std::string_view queue,
                                      const std::vector<int64_t>& letters, const retry_options& options) {
   PESSOA_TRY(auto reader, letter_reader::open(on, std::string{queue}));
   return letter_retry{on, std::move(reader), options}.retry_selected({letters.begin(), letters.end()});
+}
+
+result<retry_report> queue_admin::discard(std::string_view name, const retry_options& options) const {
+  PESSOA_TRY(auto reader, letter_reader::open(cluster_, std::string{name}));
+  return letter_retry{cluster_, std::move(reader), options, true}.retry_all();
+}
+
+result<retry_report> discard_dead_jobs(const cluster& on, std::string_view queue,
+                                       const std::vector<int64_t>& letters, const retry_options& options) {
+  PESSOA_TRY(auto reader, letter_reader::open(on, std::string{queue}));
+  return letter_retry{on, std::move(reader), options, true}.retry_selected({letters.begin(), letters.end()});
 }
 
 } // namespace pessoa::client

@@ -8,6 +8,18 @@ std::string to_string(const topic_partition& at) { return at.topic + "-" + std::
 
 std::ostream& operator<<(std::ostream& out, const topic_partition& at) { return out << to_string(at); }
 
+record to_record(const record_ref& borrowed) {
+  auto out = received{.key = borrowed.key,
+                      .value = borrowed.value,
+                      .headers = {borrowed.headers.begin(), borrowed.headers.end()}}
+                 .to_record();
+  out.timestamp_ms = borrowed.timestamp_ms;
+  out.partition = borrowed.partition;
+  out.delay = borrowed.delay;
+  out.due_ms = borrowed.due_ms;
+  return out;
+}
+
 record received::to_record() const {
   record out;
   if (key) out.key = std::string{*key};

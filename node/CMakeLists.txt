@@ -51,6 +51,7 @@ pessoa_library(pessoa_node_rpc
   SOURCES
     rpc/access_calls.cpp
     rpc/actors.cpp
+    rpc/key_calls.cpp
     rpc/admin.cpp
     rpc/backup_cut.cpp
     rpc/bucket_restore.cpp

@@ -156,11 +156,16 @@ const leader_actor* front::find_leader(const actors::routing_snapshot& routes,
   return is_elsewhere ? nullptr : &partition->local->actor;
 }
 
+void front::want_replica(const partition_key& key) {
+  caf::anon_send(node_.broker, std::make_shared<actors::replica_wanted>(actors::replica_wanted{key}));
+}
+
 void front::send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,
                        partition_id partition, std::shared_ptr<actors::produce_command> command) {
   auto leader = local_leader(topic, partition);
   if (routes.links.isolated)
     note_cut_off_request(); // the leader decides; this counts if the client then asks
+  if (!leader && leader.error().code == ec::leader_not_available) want_replica({topic.id, partition});
   if (!leader) return command->reply->answer(leader.error());
   command->connection = connection_;
   outbox_->send(*leader, std::move(command));
@@ -269,6 +274,17 @@ kj::Promise<result<protocol::epoch_end>> front::find_epoch_end(const topic_id& t
         if (found) *found = protocol::with_restored_epochs(*found, asked, origin);
         return found;
       });
+}
+
+kj::Promise<result<index_answer>> front::send_index_query(const partition_key& key, index_request what,
+                                                          instant deadline) {
+  const auto leader = local_leader(key.topic, key.index);
+  if (!leader) return result<index_answer>{leader.error()};
+  if (cut_off(key.topic, key.index)) note_cut_off_request();
+  auto made = bridge<index_answer>(loop_, leader_has_ended());
+  node_.env->direct.send(*leader, std::make_shared<actors::index_query>(
+                                      actors::index_query{std::move(what), deadline, std::move(made.reply)}));
+  return kj::mv(made.promise);
 }
 
 kj::Promise<result<offset>> front::send_deletion(const topic_id& topic, partition_id partition,

@@ -84,6 +84,7 @@ public:
   kj::Promise<void> all_ready() override;
   kj::Promise<result<metadata_index>> applied(metadata_index index, uint32_t timeout_ms) override;
   kj::Promise<result<producer_id>> new_producer_id() override;
+  void want_replica(const partition_key& key) override;
 
 private:
   [[nodiscard]] api::quota_buckets* buckets() const override { return node_.quotas.get(); }
@@ -91,6 +92,8 @@ private:
                   partition_id partition, std::shared_ptr<actors::produce_command> command) override;
   void refuse_as_leader(const actors::topic_route& topic, partition_id partition, const error& why,
                         const actors::responder_ptr<protocol::produced>& reply) override;
+  kj::Promise<result<index_answer>> send_index_query(const partition_key& key, index_request what,
+                                                     instant deadline) override;
   kj::Promise<result<offset>> send_deletion(const topic_id& topic, partition_id partition,
                                             offset before) override;
   kj::Promise<result<protocol::group_answer>> send_to_group(const std::string& group,

@@ -26,6 +26,7 @@
 #include "node/peer/site_limits.hpp"
 #include "node/rpc/remote_nodes.hpp"
 #include "node/rpc/rpc_listener.hpp"
+#include "persistence/index/index_store.hpp"
 #include "persistence/lost_journal.hpp"
 #include "protocol/metadata/node_rules.hpp"
 
@@ -91,6 +92,7 @@ running_node::~running_node() {
   // Actors that were not stopped do not end by themselves: do not wait for them.
   if (system_ && !stopped_) system_->await_actors_before_shutdown(false);
   system_.reset();
+  index_pool_.reset();
   read_pool_.reset();
   commits_.reset();
   commit_pool_.reset();
@@ -120,6 +122,7 @@ result<void> running_node::open() {
     process_ = seams_.random->next();
   read_pool_ = seams_.make_pool(size_.read_threads, "pessoa-read");
   commit_pool_ = seams_.make_pool(size_.commit_threads, "pessoa-commit");
+  index_pool_ = seams_.make_pool(size_.read_threads / 2 + 1, "pessoa-index");
   make_actor_system();
   if (directory_->is_fresh()) return {}; // join() goes on
   PESSOA_CHECK(open_stores());
@@ -206,6 +209,15 @@ result<void> running_node::open_stores() {
   env_.random = seams_.random;
   env_.reads = read_pool_.get();
   env_.commits = commits_.get();
+  indexes_ = std::make_shared<persistence::index_store>(
+      *seams_.disk, directory_->path() + "/tables/index",
+      persistence::index_store::options{size_.memory_budget_bytes * 3 / 8, [this](const std::string& why) {
+                                          counters_.indexes_rebuilt.fetch_add(1, std::memory_order_relaxed);
+                                          seams_.log->warn("index",
+                                                           "all indexes are rebuilt from their logs: " + why);
+                                        }});
+  env_.indexes = indexes_.get();
+  env_.index_pool = index_pool_.get();
   env_.disk = seams_.disk;
   env_.set_aside = set_aside_.get();
   env_.log = seams_.log;
@@ -218,6 +230,7 @@ result<void> running_node::open_stores() {
   env_.process = process_;
   env_.clean_stop = clean;
   env_.opens_in_parallel = settings_.opens_in_parallel;
+  env_.roles_in_parallel = seams_.roles_in_parallel;
   env_.upkeep_interval = settings_.upkeep_interval;
   env_.scrub_interval = settings_.scrub_interval;
   env_.scrub_bytes_per_second = settings_.scrub_bytes_per_second;

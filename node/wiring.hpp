@@ -69,6 +69,7 @@ struct node_seams {
   std::function<void(caf::actor_system_config&)> configure_actors;
   // Other threads may run actors too (actors/direct_delivery.hpp).
   bool direct_delivery = false;
+  size_t roles_in_parallel = 256; // the simulator has few partitions, and so takes fewer
   std::function<void(caf::abstract_actor&)> ran_directly; // for the simulator's checkers; may be empty
   // Hears of every actor (actors/environment.hpp). May be empty.
   std::function<void(const caf::actor_addr&)> born;
@@ -192,7 +193,8 @@ private:
   std::unique_ptr<persistence::set_aside_store> set_aside_;
   std::unique_ptr<persistence::removed_nodes> removed_nodes_; // null: there are none
   std::unique_ptr<persistence::page_cache> page_cache_;       // null: switched off
-  std::unique_ptr<thread_pool> commit_pool_, read_pool_;
+  std::unique_ptr<thread_pool> commit_pool_, read_pool_, index_pool_;
+  std::shared_ptr<persistence::index_store> indexes_;
   std::unique_ptr<persistence::async_writer> journal_writer_; // may be null
   std::unique_ptr<persistence::commit_service> commits_;
   actors::routing_table routes_;

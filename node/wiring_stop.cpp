@@ -5,6 +5,7 @@
 #include "node/http/http_server.hpp"
 #include "node/peer/peer_links.hpp"
 #include "node/rpc/rpc_listener.hpp"
+#include "persistence/index/index_store.hpp"
 
 #include <caf/send.hpp>
 
@@ -92,6 +93,7 @@ void running_node::finish_stop(bool clean, std::function<void(result<void>)> on_
     stopped_ = true;
     auto flushed = commits_->flush();
     log_extents_->sync();
+    indexes_->close();
     if (!flushed) return on_stopped(flushed.error());
     if (!clean) return on_stopped(error{ec::storage_failed, "not every log could be closed cleanly"});
     auto marked = [this] {

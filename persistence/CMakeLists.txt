@@ -8,6 +8,12 @@ pessoa_library(pessoa_persistence PLANTED
     lost_journal.cpp
     snapshot_files.cpp
     vote_file.cpp
+    index/index_entries.cpp
+    index/index_store.cpp
+    index/partition_index.cpp
+    index/partition_index_due.cpp
+    index/partition_index_keys.cpp
+    index/record_finder.cpp
     commit/direct_appender.cpp
     commit/free_space.cpp
     commit/group_commit.cpp

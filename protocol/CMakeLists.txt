@@ -42,8 +42,12 @@ pessoa_library(pessoa_protocol PLANTED
     group/stored_groups.cpp
     group/topic_pattern.cpp
     hosting/hosted_replicas.cpp
+    hosting/role_queue.cpp
     hosting/room_watch.cpp
     hosting/disk_watch.cpp
+    index/index_checks.cpp
+    index/key_requests.cpp
+    index/recent_keys.cpp
     liveness/node_leases.cpp
     liveness/node_liveness.cpp
     liveness/reachability.cpp
@@ -81,6 +85,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/column_rules.cpp
     metadata/restore_rules.cpp
     metadata/term_history.cpp
+    metadata/index_rules.cpp
     metadata/topic_rules.cpp
     partition/append_checks.cpp
     partition/appended_bytes.cpp
@@ -113,6 +118,7 @@ pessoa_library(pessoa_protocol PLANTED
     queue/open_records.cpp
     queue/queue_config.cpp
     queue/queue_partition.cpp
+    queue/queue_partition_due.cpp
     queue/queue_partition_letters.cpp
     queue/record_selection.cpp
     raft/raft.cpp

@@ -24,6 +24,7 @@ set(sources
   native/access_binding.cpp
   native/admin_binding.cpp
   native/consumer_binding.cpp
+  native/keyed_binding.cpp
   native/conversions.cpp
   native/future.cpp
   native/handover.cpp

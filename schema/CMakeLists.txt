@@ -22,12 +22,14 @@ pessoa_library(pessoa_schema
     batch/compression_zstd.cpp
     records/consumer_assignment.cpp
     base/crc32c.cpp
+    due_time.cpp
     error.cpp
     feature_level.cpp
     records/group_records.cpp
     host_port.cpp
     ids.cpp
     internal_topics.cpp
+    index_settings.cpp
     kafka_topic_config.cpp
     mirror_report.cpp
     base/murmur2.cpp

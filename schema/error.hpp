@@ -80,7 +80,9 @@ enum class ec : uint16_t {
   topic_denied,
   group_denied,
   transactional_id_denied,
-  end_of_list_, // keep last: the number of entries
+  // -- conditional appends ---
+  condition_failed, // the key has another newest record; nothing was written
+  end_of_list_,     // keep last: the number of entries
 };
 
 // How a caller can react.

@@ -22,6 +22,9 @@
   REASON(invalid_api_argument) \
   REASON(described_by_another) \
   /* reading */ \
+  REASON(index_missing) \
+  REASON(index_behind) \
+  REASON(key_misplaced) \
   /* records and schemas */ \
   /* stream applications and connectors */ \
   REASON(record_not_decodable) \

@@ -22,6 +22,10 @@ inline constexpr size_t parked_calls_max =
     16'384; // of one connection: calls that wait for something to happen
 // Kafka has no such limit; without one, 64 MiB of expanded zeros would be 32 million headers for the reader to hold.
 inline constexpr size_t headers_per_record_max = 65'536;
+// Of one lookup or conditional append.
+inline constexpr size_t indexed_key_bytes_max = 64U << 10U;
+inline constexpr size_t keys_per_lookup_max = 10'000;
+inline constexpr size_t history_records_max = 10'000;
 inline constexpr size_t rpc_segments_max = 64;            // of one incoming Cap'n Proto message
 inline constexpr size_t rpc_requests_per_call_max = 1024; // of produceMany and fetchMany
 inline constexpr size_t rpc_bytes_before_login_max = 1u << 20;

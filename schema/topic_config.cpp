@@ -160,6 +160,25 @@ result<void> set_remote_storage(topic_config& config, std::string_view name, std
   return {};
 }
 
+template <bool topic_config::*Member>
+row index_switch(std::string_view setting, std::string_view about) {
+  const auto set = [](topic_config& config, std::string_view name, std::string_view text) -> result<void> {
+    if (text != "true" && text != "false")
+      return error{ec::invalid_config,
+                   std::string{name} + '=' + pessoa::quoted(text) + " is not true or false"};
+    config.*Member = text == "true";
+    return {};
+  };
+  return {{.name = setting,
+           .type = "one of true, false",
+           .about = about,
+           .kafka_type = config_type::boolean,
+           .broker_name = {},
+           .feature_level = feature_level_5},
+          set,
+          [](const topic_config& config) { return std::string{config.*Member ? "true" : "false"}; }};
+}
+
 // A key with one value, the only one that exists here. Refusing others is better than a setting without effect.
 template <const std::string_view& Value>
 row fixed(topic_config_key key) {
@@ -227,6 +246,27 @@ const std::vector<row>& rows() {
            .tiny = "10",
            .huge = "60000",
            .feature_level = feature_level_1}),
+      index_switch<&t::index_due>(
+          index_due_setting,
+          "queues deliver a record no earlier than its header pessoa-due says; it cannot be turned off"),
+      number<&t::index_due_max_ms, 1, 100ll * 366 * 24 * 3600 * 1000>(
+          {.name = "index.due.max.ms",
+           .type = "ms",
+           .about = "with index.due: how far in the future a record may be due",
+           .kafka_type = k::int64,
+           .broker_name = {},
+           .feature_level = feature_level_5}),
+      index_switch<&t::index_keys>(
+          index_keys_setting,
+          "keys can be looked up, and appended to under a condition; it needs compaction or a retention"),
+      number<&t::index_keys_unchecked, -1, no_maximum>(
+          {.name = keys_unchecked_setting,
+           .type = "int",
+           .about = "-1 once older records are known to be in the partitions of their keys; the cluster "
+                    "maintains it",
+           .kafka_type = k::int64,
+           .broker_name = {},
+           .feature_level = feature_level_5}),
       schema_ids<&t::key_guard>(key_guard_setting, "the schema ids that keys may have (empty: any key); "
                                                    "`pessoa schema require --keys` maintains it"),
       {{.name = "leader.rack",

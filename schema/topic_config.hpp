@@ -20,6 +20,13 @@ enum class cleanup_policy : uint8_t { remove, compact, compact_and_remove, none 
 
 enum class timestamp_type : uint8_t { create_time, log_append_time };
 
+inline constexpr std::string_view index_keys_setting = "index.keys", index_due_setting = "index.due",
+                                  keys_unchecked_setting = "index.keys.unchecked";
+
+[[nodiscard]] inline bool is_index_setting(std::string_view name) {
+  return name.starts_with("index.keys") || name.starts_with("index.due");
+}
+
 struct topic_config {
   cleanup_policy cleanup = cleanup_policy::remove;
   int64_t retention_ms = 7ll * 24 * 3600 * 1000; // -1: for ever
@@ -48,6 +55,13 @@ struct topic_config {
   bool remote_storage = true;
   int64_t local_retention_ms = 6ll * 3600 * 1000;
   int64_t local_retention_bytes = -2;
+  // Every replica keeps an index of the records by key, or by the time at which they are due.
+  bool index_keys = false, index_due = false;
+  int64_t index_due_max_ms = 366ll * 24 * 3600 * 1000;
+  // The metadata index since which older records are still to be checked for misplaced keys; -1: they have been.
+  int64_t index_keys_unchecked = -1;
+  // Not a setting. With index.keys, the number of partitions, which can then no longer change.
+  int32_t partitions = 0;
   // Not a setting. The topic belongs to coordinators.
   bool is_internal = false;
   // Not a setting. The topic is the schema store, whose readers must all see the same records, for ever.
@@ -62,7 +76,12 @@ struct topic_config {
   }
   // Whether records are acknowledged before they are synced. Never where compaction could take away an older record of a key
   // for a newer one that a power cut then takes.
-  [[nodiscard]] bool syncs_later() const { return flush_messages > 1 && flush_ms > 0 && !compacts(); }
+  // Nor with an index, because lost offsets are used again.
+  [[nodiscard]] bool syncs_later() const {
+    return flush_messages > 1 && flush_ms > 0 && !compacts() && !is_indexed();
+  }
+  [[nodiscard]] bool is_indexed() const { return index_keys || index_due; }
+  void note_partitions(size_t count) { partitions = index_keys ? static_cast<int32_t>(count) : 0; }
   // By retention.
   [[nodiscard]] bool removes() const {
     return cleanup == cleanup_policy::remove || cleanup == cleanup_policy::compact_and_remove;
@@ -70,7 +89,7 @@ struct topic_config {
 
   // Whether new records go to the cluster's bucket, if it has one; and whether they then leave the disks.
   [[nodiscard]] bool uploads() const { return remote_storage && !compacts() && !is_internal; }
-  [[nodiscard]] bool evicts() const { return uploads() && !holds_schemas; }
+  [[nodiscard]] bool evicts() const { return uploads() && !holds_schemas && !is_indexed(); }
 
   // Sets one key from its text. Errors: invalid_config, with the nearest known key or the allowed range.
   result<void> set(std::string_view key, std::string_view value);

@@ -96,6 +96,9 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/backup_client.cpp
     workload/column_publishers.cpp
     workload/compacted_topic.cpp
+    workload/key_clients.cpp
+    workload/key_operations.cpp
+    workload/timed_jobs.cpp
     workload/connect_application.cpp
     workload/disturbed_restore.cpp
     workload/foreign_clients.cpp

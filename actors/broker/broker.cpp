@@ -17,6 +17,8 @@ broker_actor::behavior_type broker(broker_actor::stateful_pointer<broker_state> 
       [self](const ptr<replica_failed>& m) { self->state.failed(*m); },
       [self](const ptr<replica_released>& m) { self->state.released(*m); },
       [self](const ptr<failure_reported>& m) { self->state.reported(*m); },
+      [self](const ptr<replica_wanted>& m) { self->state.wanted(m->key); },
+      [self](roles_atom) { self->state.roles_taken(); },
       [self](disk_atom) { self->state.check_disk(); },
       [self](make_room_atom) { self->state.look_for_room(); },
       [self](poll_atom) { self->state.poll_disk(); },

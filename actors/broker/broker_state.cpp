@@ -35,7 +35,9 @@ bool is_sole_replica(const protocol::partition_state* partition, node_id node) {
 
 void broker_state::start(environment* env) {
   env_ = env;
-  hosting_.emplace(env_->self, env_->opens_in_parallel, env_->clean_stop);
+  hosting_.emplace(env_->self, env_->opens_in_parallel, env_->clean_stop,
+                   protocol::role_pacing{env_->roles_in_parallel,
+                                         [this](const auto& key) { return since_last_write(key); }});
   disk_.emplace(env_->disk_reserve_bytes);
   links_ = protocol::reachability_tracker{env_->round_trip};
   self->delayed_send(self, env_->upkeep_interval, upkeep_atom::value);
@@ -111,14 +113,7 @@ void broker_state::carry_out(const protocol::hosting_effects& effects) {
   for (auto& key : effects.configure)
     self->send(local_.at(key).replica,
                std::make_shared<settings_change>(settings_change{image_.find(key.topic)->settings}));
-  for (auto& role : effects.tell) {
-    auto& local = local_.at(role.key);
-    if (local.coordinates != no_epoch && local.coordinates != role.state.epoch) end_coordinator(role.key);
-    auto* topic = image_.find(role.key.topic);
-    const bool has_table = topic != nullptr && is_internal_topic(topic->name);
-    self->send(local.replica,
-               std::make_shared<role_command>(role_command{role.state, role.lives, has_table, role.full}));
-  }
+  send_roles(effects.tell, nullptr);
   for (auto& key : effects.close)
     end_replica(key, false);
   for (auto& key : effects.remove)
@@ -127,6 +122,7 @@ void broker_state::carry_out(const protocol::hosting_effects& effects) {
     replaced_.insert(key);
     end_replica(key, false, true);
   }
+  send_next_roles();
 }
 
 void broker_state::open(const partition_key& key) {
@@ -189,6 +185,7 @@ void broker_state::opened(log_opened& message) {
     auto box = std::make_shared<std::unique_ptr<persistence::partition_log>>(std::move(*message.log));
     local_[key].replica = self->spawn<caf::monitored>(replica, env_, broker_actor{self}, std::move(box),
                                                       topic != nullptr ? topic->settings : topic_config{});
+    local_[key].meter = env_->meters.open(key);
   }
   auto effects = hosting_->opened(image_, key, failure);
   // Its replica reports that too, but by then a ready node may have removed the old journal.
@@ -419,15 +416,7 @@ void broker_state::publish() {
   auto routes = book_.next(image_, *hosting_, local_, env_->self, env_->metadata_leader.load());
   env_->note_security_mode(*routes);
   env_->routes->publish(std::move(routes));
-  if (links_differ) {
-    for (auto& [key, local] : local_) {
-      if (auto* hosted = hosting_->find(key);
-          local.leader != nullptr && hosted->leads != no_epoch && hosted->leads == hosted->to_lead)
-        send_links(key);
-      else if (local.replica != nullptr)
-        caf::anon_send(local.replica, routes_atom::value);
-    }
-  }
+  if (links_differ) announce_links();
   announce_routes();
   announce_coordinators();
 
@@ -466,11 +455,6 @@ bool broker_state::update_links() {
     return false;
   book_.set_links(links_.current());
   return true;
-}
-
-void broker_state::send_links(const partition_key& key) {
-  caf::anon_send(local_.at(key).leader, std::make_shared<links_changed>(
-                                            links_changed{links_.current(), links_.note_leadership(key)}));
 }
 
 void broker_state::wait_for(const ptr<index_wait>& wait) {
@@ -557,6 +541,7 @@ void broker_state::look_after_node() {
   warn_of_disk();
   check_disk();
   expire_set_aside();
+  collect_index_garbage();
   postponed_.clear();
   // Each repeat costs the controller a commit. Repeating pending reports could delay all answers beyond their timeout.
   std::erase_if(reports_, [](const auto& report) { return report.second->load(); });

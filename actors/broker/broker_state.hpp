@@ -41,6 +41,10 @@ struct broker_state {
   void gone(const replica_gone& message);
   void leftovers(const leftovers_found& message);
 
+  // -- roles (broker_roles.cpp) ---
+  void wanted(const partition_key& key) { hosting_->prioritize(key); }
+  void roles_taken();
+
   // -- supervision of peers, replicas and coordinators ---
   void on_peer_linked(const ptr<peer_linked>& message);
   void on_down(const caf::down_msg& down);
@@ -72,6 +76,13 @@ private:
   // Returns true if this record is the registration of this process.
   bool apply(const metadata_record& record, metadata_index index, protocol::metadata_changes& changes);
   void carry_out(const protocol::hosting_effects& effects);
+  // `taken` is kept until every replica has handled its role.
+  void send_roles(const std::vector<protocol::hosting_effects::role>& roles,
+                  const std::shared_ptr<void>& taken);
+  void send_next_roles();
+  [[nodiscard]] duration since_last_write(const partition_key& key) const;
+  void announce_links();
+  void announce_links(const partition_key& key, const local_replica& local);
   void open(const partition_key& key);
   void opened_late(const partition_key& key);
   void remove_old_journal();
@@ -81,6 +92,7 @@ private:
   void end_rebuild(const partition_key& key, const std::optional<error>& failure);
   void warn_of_disk();
   void expire_set_aside();
+  void collect_index_garbage();
   void make_room(uint64_t shortage);
   void coordinate(const partition_leading& message, const protocol::topic_state& topic);
   // Tells transaction coordinators and their participants of the new routes.
@@ -110,7 +122,9 @@ private:
   protocol::metadata_image image_;
   std::optional<protocol::hosted_replicas> hosting_;
   local_replicas local_;
-  bool caught_up_ = false; // the first update has been applied
+  bool caught_up_ = false;              // the first update has been applied
+  std::optional<instant> portion_sent_; // of roles; not all of them are handled yet
+  bool roles_pause_ = false;            // after a portion
 
   route_book book_;
   bool publish_pending_ = false;
@@ -145,6 +159,7 @@ private:
   std::optional<protocol::disk_watch> disk_;
   bool has_warned_of_journal_ = false;
   bool polls_disk_ = false;
+  std::weak_ptr<void> index_collection_; // while it runs
   protocol::room_watch room_;
   std::optional<partition_key> scrubbed_; // the last one of this round; none: the next round begins
   instant scrub_began_{};

@@ -3,6 +3,7 @@
 
 #include "actors/type_ids.hpp"
 #include "persistence/data_directory.hpp"
+#include "persistence/index/index_store.hpp"
 #include "persistence/log/set_aside.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
@@ -146,6 +147,31 @@ void broker_state::expire_set_aside() {
                        "records that were set aside cannot be removed: " + to_string(removed.error()));
     });
   }
+}
+
+namespace {
+
+// One piece a job, so that lookups run in between.
+void collect_index_piece(const environment* env, const std::shared_ptr<void>& running) {
+  env->index_pool->post([env, running] {
+    const auto has_more =
+        env->indexes->collect_garbage([env, routes = env->routes->load()](const partition_key& key) {
+          const auto* partition = routes->find_partition(key);
+          return partition != nullptr && routes->find(key.topic)->config.is_indexed()
+                 && protocol::contains(partition->replicas, env->self);
+        });
+    if (has_more && *has_more) collect_index_piece(env, running);
+  });
+}
+
+} // namespace
+
+void broker_state::collect_index_garbage() {
+  if (env_->indexes == nullptr || !hosting_->ready() || publish_pending_ || !index_collection_.expired())
+    return;
+  const auto running = std::make_shared<bool>();
+  index_collection_ = running;
+  collect_index_piece(env_, running);
 }
 
 } // namespace pessoa::actors

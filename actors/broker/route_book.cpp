@@ -59,7 +59,6 @@ std::shared_ptr<const routing_snapshot> route_book::next(const protocol::metadat
                                                          const protocol::hosted_replicas& hosting,
                                                          const local_replicas& local, node_id self,
                                                          node_id controller) {
-  constexpr size_t patched_max = 32; // more of one topic are cheaper made together
   sources from{image, hosting, local, self};
   for (auto it = partitions_.begin(); it != partitions_.end();) {
     auto id = it->topic;
@@ -67,10 +66,7 @@ std::shared_ptr<const routing_snapshot> route_book::next(const protocol::metadat
     for (; it != partitions_.end() && it->topic == id; ++it)
       changed.push_back(static_cast<size_t>(it->index.value()));
     if (topics_.count(id) > 0) continue;
-    if (changed.size() > patched_max)
-      topics_.insert(id);
-    else
-      patch(from, id, changed);
+    patch(from, id, std::move(changed));
   }
   for (auto& id : topics_)
     make_anew(from, id);
@@ -146,15 +142,17 @@ void route_book::make_anew(const sources& from, const topic_id& id) {
   newest_.topics.insert_or_assign(id, std::move(route));
 }
 
-void route_book::patch(const sources& from, const topic_id& id, const std::vector<size_t>& partitions) {
+void route_book::patch(const sources& from, const topic_id& id, std::vector<size_t> partitions) {
   auto* topic = from.image.find(id);
   auto old = newest_.topics.find(id);
   if (topic == nullptr || old == newest_.topics.end()) return;
   auto route = std::make_shared<topic_route>(*old->second);
-  for (auto i : partitions)
-    if (i < topic->partitions.size() && i < route->partitions.size())
-      route->partitions.set(i, route_of(topic->partitions[i], {id, partition_id{static_cast<int32_t>(i)}},
-                                        from.hosting, from.local, from.self));
+  const auto count = std::min(topic->partitions.size(), route->partitions.size());
+  std::erase_if(partitions, [count](size_t i) { return i >= count; });
+  route->partitions.replace(partitions, [&](size_t i) {
+    return route_of(topic->partitions[i], {id, partition_id{static_cast<int32_t>(i)}}, from.hosting,
+                    from.local, from.self);
+  });
   newest_.topics.insert_or_assign(id, std::move(route));
 }
 

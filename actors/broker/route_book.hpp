@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/interfaces.hpp"
+#include "actors/load_meters.hpp"
 #include "actors/routing.hpp"
 #include "protocol/hosting/hosted_replicas.hpp"
 
@@ -17,6 +18,8 @@ struct local_replica {
   group_coordinator_actor coordinator; // beside the leader of a partition of the offsets topic
   transaction_coordinator_actor transaction_coordinator; // likewise, of the transactions topic
   leader_epoch coordinates = no_epoch;                   // in this epoch
+  std::shared_ptr<const replica_meter> meter;
+  bool has_old_links = false; // they have changed, which it is told with its next role
 };
 using local_replicas = std::map<partition_key, local_replica>;
 
@@ -46,7 +49,7 @@ private:
 
   void note_history(const protocol::metadata_image& image);
   void make_anew(const sources& from, const topic_id& id);
-  void patch(const sources& from, const topic_id& id, const std::vector<size_t>& partitions);
+  void patch(const sources& from, const topic_id& id, std::vector<size_t> partitions);
 
   routing_snapshot newest_;
   std::set<topic_id> topics_; // to be made anew

@@ -42,8 +42,6 @@ consensus::consensus(environment* env, metadata_log opened,
   start.log = std::move(opened.entries);
   start.seed = env_->random->next();
   start.settings.ask_again += env_->round_trip;
-  start.settings.election_min += 4 * env_->round_trip;
-  start.settings.election_max += 4 * env_->round_trip;
   start.recovering = opened.recovering;
   start.voters_in = [](byte_view batch) { return voters_in(batch); };
   start.read_snapshot = [](bytes data) -> result<protocol::raft_snapshot> {
@@ -51,6 +49,16 @@ consensus::consensus(environment* env, metadata_log opened,
     return std::move(state.snapshot);
   };
   raft_.emplace(std::move(start), now());
+  note_replicas(0);
+}
+
+// The links report a dead or paused leader without these timeouts.
+void consensus::note_replicas(size_t count) {
+  constexpr size_t step = 1000;
+  constexpr duration per_step = std::chrono::milliseconds{100};
+  const protocol::raft_settings usual;
+  const auto longer = 4 * env_->round_trip + per_step * static_cast<int64_t>(count / step);
+  raft_->set_election_timeouts(usual.election_min + longer, usual.election_max + longer);
 }
 
 consensus::news consensus::begin() { return carry_out(raft_->begin(now())); }

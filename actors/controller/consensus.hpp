@@ -34,6 +34,8 @@ public:
   news hear(node_id from, const peer::raft_message& what);
   news hear(const peer_changed& changed);
   news tick();
+  // Of the node that has most. A change of all of them keeps every controller busy, which must not look like silence.
+  void note_replicas(size_t count);
   // Requires: raft().may_propose(), records.
   news propose(const std::vector<metadata_record>& records);
   news hand_over(const std::set<node_id>& excluded = {});

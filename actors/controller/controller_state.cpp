@@ -50,6 +50,7 @@ void controller_state::start(environment* env, metadata_log opened, cluster_crea
       env, std::move(opened), [me = controller_actor{self}](persistence::commit_outcome outcome) {
         caf::anon_send(me, std::make_shared<metadata_commit_done>(metadata_commit_done{std::move(outcome)}));
       });
+  note_size();
   react(consensus_->begin());
 }
 
@@ -217,6 +218,13 @@ void controller_state::note_voters() {
     env_->note_other_voters(others);
 }
 
+void controller_state::note_size() {
+  size_t most = 0;
+  for (const auto& [id, node] : image_.nodes())
+    most = std::max(most, image_.load(id).replicas);
+  consensus_->note_replicas(most);
+}
+
 // In place of records that the leader's log no longer has.
 void controller_state::take_installed(const protocol::raft_snapshot& snapshot) {
   auto state = decode_state(snapshot.data);
@@ -230,6 +238,7 @@ void controller_state::take_installed(const protocol::raft_snapshot& snapshot) {
   reconnect_waits_.note_snapshot(image_, now());
   note_addresses();
   note_voters();
+  note_size();
   tell({{}, image_.last(), std::make_shared<const protocol::metadata_image>(image_)});
   if (proposed_ && proposed_->end <= snapshot.end) give_up_proposed();
 }
@@ -266,6 +275,7 @@ void controller_state::take_committed(const std::vector<protocol::raft_entry>& e
   }
   told.last = image_.last();
   note_voters();
+  note_size();
   tell(std::move(told));
   for (auto& entry : entries)
     settle(entry);

@@ -101,6 +101,7 @@ private:
   void note_addresses();
   void note_removed(node_id node);
   void note_voters();
+  void note_size();
   void take_snapshot_if_due();
   result<records> records_of(const protocol::raft_entry& entry) const;
   void go_on();

@@ -30,7 +30,7 @@ void leader_state::serve(archive_request& request) {
   const auto wanted_before = archiver_->wanted_log_start();
   if (archiver_->serve(request, lineage())) used_since_upkeep_ = files_open_ = true;
   if (const auto start = archiver_->wanted_log_start();
-      start > std::max(wanted_before, leader_->log_start())) {
+      start > std::max(wanted_before, leader_->log_start()) && limit_by_due_times(start) == start) {
     retention_ = std::max(retention_.value_or(start), start);
     perform(leader_->remove_before(start, env_->time->now()));
   }

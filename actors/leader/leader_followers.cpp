@@ -90,12 +90,13 @@ void leader_state::answered(const proposal_answered& answer) {
                                        env_->time->now()));
 }
 
+// The caller ends with carry_out().
 void leader_state::wait_for_offsets(waiting_query query) {
   auto patience = std::holds_alternative<ptr<status_query>>(query) ? status_wait_max : offsets_wait_max;
   auto id = next_id_++;
   waiting_queries_.emplace(id, std::move(query));
   auto now = env_->time->now();
-  carry_out(leader_->await_offsets(id, now + patience, now));
+  perform(leader_->await_offsets(id, now + patience, now));
 }
 
 void leader_state::perform(protocol::tell_offsets& told) {
@@ -211,12 +212,15 @@ void leader_state::send_with_producers(node_id follower, peer::replica_diverged 
 }
 
 void leader_state::perform(protocol::propose_in_sync& proposal) {
-  if (leader_->hands_over_for_links())
+  // A proposal is repeated until the controller answers.
+  const bool is_new =
+      std::exchange(last_proposed_, proposal.request.partition_epoch) != proposal.request.partition_epoch;
+  if (is_new && leader_->hands_over_for_links())
     env_->log->warn("partition",
                     to_string(leader_->key())
                         + ": this node reaches too few replicas to commit, so another replica is "
                           "asked to lead; check the network between the nodes");
-  else if (leader_->hands_over())
+  else if (is_new && leader_->hands_over())
     env_->log->warn("partition", to_string(leader_->key())
                                      + ": the disk has finished no write within replica-lag-max, so another "
                                        "replica is asked to lead; check the disk");

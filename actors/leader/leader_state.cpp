@@ -44,6 +44,7 @@ void leader_state::start(leader_options options) {
   begin.high_watermark = std::min(options.high_watermark, begin.log_end);
   begin.now = env_->time->now();
   begin.producers = log_->producers();
+  begin.follower_delay = options.follower_delay;
   leader_.emplace(std::move(begin));
   leader_->compacted(may_be_in_bucket(*env_, config_, archiver_.get()) ? offset{0} : log_->compacted_end());
   log_->marks().note_high_watermark(leader_->high_watermark());
@@ -59,6 +60,7 @@ void leader_state::start(leader_options options) {
   meter_ = env_->meters.open(leader_->key());
   publish_offsets();
   start_archiver();
+  set_index(std::move(options.index));
   request_retention();
   tell_of_late_syncs();
   env_->counters->leaderships.fetch_add(1, std::memory_order_relaxed);
@@ -94,23 +96,31 @@ void leader_state::produce(const ptr<produce_command>& first) {
     auto next = std::exchange(command->next, nullptr);
     // The front has asked before, but the promotion may have come since.
     if (command->restored && !is_being_restored(*env_, leader_->key().topic)) leader_->end_restore();
-    auto id = next_id_++;
-    produce_input input{id,
-                        command->facts,
-                        command->level,
-                        command->deadline,
-                        command->known_epoch,
-                        command->restored,
-                        command->adds_partition};
-    input.follows_unacknowledged = command->follows_unacknowledged;
-    input.connection = command->connection;
-    input.origin = std::move(command->origin);
-    input.dead_letters = command->dead_letters;
-    open_.emplace(id, open_request{std::move(command)});
-    perform(leader_->produce(input, env_->time->now(), env_->time->wall()));
+    if (command->condition != nullptr)
+      begin_conditional(std::move(command));
+    else
+      submit(std::move(command));
     command = std::move(next);
   }
   carry_out({});
+}
+
+void leader_state::submit(ptr<produce_command> command) {
+  auto id = next_id_++;
+  produce_input input{id,
+                      command->facts,
+                      command->level,
+                      command->deadline,
+                      command->known_epoch,
+                      command->restored,
+                      command->adds_partition};
+  input.follows_unacknowledged = command->follows_unacknowledged;
+  input.connection = command->connection;
+  input.origin = std::move(command->origin);
+  input.dead_letters = command->dead_letters;
+  if (auto checked = check_for_index(*command); !checked) input.refusal = checked.error();
+  open_.emplace(id, open_request{std::move(command)});
+  perform(leader_->produce(input, env_->time->now(), env_->time->wall()));
 }
 
 void leader_state::fetch(const ptr<fetch_command>& command) {
@@ -144,7 +154,10 @@ void leader_state::query(const ptr<offset_query>& query) {
   if (leader_->hands_over() && !(start && leader_->hands_over_for_links()))
     return query->reply->answer(
         error{ec::leader_not_available, to_string(leader_->key()) + " is changing its leader"});
-  if (!start) return wait_for_offsets(query);
+  if (!start) {
+    wait_for_offsets(query);
+    return carry_out({});
+  }
   follow_log_start();
   answer(query, {});
 }
@@ -218,8 +231,9 @@ std::vector<protocol::epoch_begin> leader_state::lineage() const {
 
 void leader_state::status(const ptr<status_query>& query) {
   follow_log_start();
-  if (query->confirmed && leader_->serves()) return wait_for_offsets(query);
-  answer(query, {});
+  if (!query->confirmed || !leader_->serves()) return answer(query, {});
+  wait_for_offsets(query);
+  carry_out({});
 }
 
 void leader_state::answer(const ptr<status_query>& query, const result<void>& confirmed) {
@@ -248,11 +262,12 @@ void leader_state::answer(const ptr<status_query>& query, const result<void>& co
       log_, *env_->reads);
 }
 
-void leader_state::apply(const topic_config& config) {
+void leader_state::apply(const topic_config& config, std::shared_ptr<replica_index> index) {
   leader_->apply(settings(config));
   const bool synced_before = !config_.syncs_later();
   const bool released = config_.held_for_backup && !config.held_for_backup;
   new_config_ = config_ = config;
+  set_index(std::move(index));
   if (synced_before) tell_of_late_syncs();
   if (archiver_ != nullptr) archiver_->tell();
   carry_out(released ? leader_->tick(env_->time->now(), env_->time->wall()) : protocol::effects{});
@@ -263,6 +278,7 @@ void leader_state::apply(const topic_config& config) {
 
 void leader_state::carry_out(protocol::effects effects) {
   perform(std::move(effects));
+  if (index_ != nullptr || keyed_ != nullptr) follow_index();
   announce_deletions();
   trim_tail();
   log_->marks().note_high_watermark(leader_->high_watermark());
@@ -305,6 +321,11 @@ void leader_state::perform(append_batch& decided) {
   auto owner = std::make_shared<const held>(held{std::move(command.batch), std::move(command.charge)});
   waiting_.push_back({bytes{owner, byte_view{batch, size}}, decided.now});
   waiting_bytes_ += size;
+  if (keyed_ != nullptr && command.key_hashes)
+    keyed_->rules.recent().appended(*command.key_hashes,
+                                    decided.base + command.facts.header.last_offset_delta + 1);
+  else if (keyed_ != nullptr)
+    keyed_->rules.recent().clear();
   command.reply->mark_begun();
   if (command.reply->answered()) open_.erase(decided.id); // acks=0: nobody waits
   auto& counters = *env_->counters;
@@ -313,6 +334,7 @@ void leader_state::perform(append_batch& decided) {
   counters.records_in.fetch_add(records, std::memory_order_relaxed);
   meter_->produced.fetch_add(size, std::memory_order_relaxed);
   meter_->stored.fetch_add(size, std::memory_order_relaxed);
+  meter_->last_write.store(env_->time->now(), std::memory_order_relaxed);
   meter_->replicated.fetch_add(size * leader_->in_sync().followers().size(), std::memory_order_relaxed);
 }
 
@@ -503,6 +525,10 @@ void leader_state::commit_finished(const commit_done& done) {
   waiting_.clear();
   waiting_bytes_ = 0;
   tail_.clear();
+  if (keyed_ != nullptr) {
+    keyed_->rules.recent().clear();
+    keyed_->checked_from = std::min(keyed_->checked_from, log_->log_end());
+  }
   if (why.code == ec::disk_full) env_->disk_refused();
   if (why.code == ec::disk_full && !log_->failed())
     return carry_out(leader_->refused(why, log_->log_end(), log_->producers()));
@@ -539,7 +565,7 @@ void leader_state::upkeep() {
 
 void leader_state::compact() {
   leader_->compacted(may_be_in_bucket(*env_, config_, archiver_.get()) ? offset{0} : log_->compacted_end());
-  compactor_->go_on(config_, leader_->last_stable(), leader_->cleaned_by_all());
+  compactor_->go_on(config_, compactable_end(), leader_->cleaned_by_all());
   next_job();
 }
 
@@ -587,6 +613,12 @@ void leader_state::look_after() {
   if (archiver_ != nullptr && !log_->failed()
       && archiver_->wanted_log_start() > start.value_or(log_->log_start()))
     start = archiver_->wanted_log_start();
+  if (start && config_.index_due) {
+    const auto by_size = log_->retention_start(timestamp{0}, leader_->last_stable());
+    if (const auto limit = limit_by_due_times(*start); limit < *start)
+      start = std::max(by_size,
+                       log_->retention_start(env_->time->wall(), std::min(limit, leader_->last_stable())));
+  }
   if (start) {
     // A replica that cannot remove them (its disk is full) holds the others up for one round.
     const bool waited = retention_.has_value();
@@ -704,6 +736,11 @@ void leader_state::tick() {
   release_held_reads();
   answer_paced_fetches();
   if (auto due = late_sync_->due(); due && *due <= env_->time->now()) late_sync_->look(env_->time->now());
+  if (leader_->is_hand_over_due(env_->time->now())) {
+    const auto disk = env_->commits->condition();
+    if (disk.has_backlog && disk.oldest_write < env_->replica_lag_max)
+      leader_->disk_is_working(env_->time->now());
+  }
   carry_out(leader_->tick(env_->time->now(), env_->time->wall()));
 }
 
@@ -712,6 +749,8 @@ void leader_state::schedule_tick() {
   if (auto sync = late_sync_->due(); sync && (!due || *sync < *due)) due = sync;
   for (auto& [node, added] : added_)
     if (added.held && (!due || added.due < *due)) due = added.due;
+  if (const auto keys = keyed_ != nullptr ? keyed_->rules.next_deadline() : std::nullopt)
+    due = std::min(due.value_or(instant::max()), *keys);
   if (!paced_fetches_.empty()) due = std::min(due.value_or(instant::max()), paced_fetches_.begin()->first);
   // While a job runs, its end looks at them.
   if (!waiting_deletes_.empty() && !upkeep_running_ && commits_ == 0 && !log_->failed())

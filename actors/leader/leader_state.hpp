@@ -14,6 +14,7 @@
 #include "actors/late_sync.hpp"
 #include "actors/leader/tail_cache.hpp"
 #include "actors/log_loan.hpp"
+#include "protocol/index/key_requests.hpp"
 
 #include <deque>
 #include <map>
@@ -35,6 +36,8 @@ struct leader_options {
   protocol::committed_partition partition{}; // as the controller has it
   offset high_watermark{0};                  // known from following
   bool files_open = true;                    // an earlier role may have used the log
+  duration follower_delay{0};                // as in protocol::leader_start
+  std::shared_ptr<replica_index> index = nullptr;
 };
 
 struct leader_state {
@@ -53,7 +56,7 @@ struct leader_state {
   void query(const ptr<epoch_query>& query);
   void status(const ptr<status_query>& query);
   void delete_records(const ptr<delete_records_command>& command);
-  void apply(const topic_config& config);
+  void apply(const topic_config& config, std::shared_ptr<replica_index> index);
   void upkeep();
   void note_log_used() { used_since_upkeep_ = files_open_ = true; }
   void retire();
@@ -69,6 +72,10 @@ struct leader_state {
   // -- transaction coordinators (leader_transactions.cpp) ---
   void receive(const transaction_message& message);
   void on_routes();
+
+  // -- the index (leader_index.cpp) ---
+  void query(const ptr<index_query>& query);
+  void answered(index_answered done);
 
   // -- the bucket (leader_bucket.cpp) ---
   void serve(archive_request& request);
@@ -114,7 +121,10 @@ private:
 
   [[nodiscard]] std::vector<protocol::epoch_begin> lineage() const;
   [[nodiscard]] protocol::leader_settings settings(const topic_config& config) const;
-  using waiting_query = std::variant<ptr<offset_query>, ptr<status_query>>;
+  struct key_request_id {
+    protocol::request_id id;
+  };
+  using waiting_query = std::variant<ptr<offset_query>, ptr<status_query>, key_request_id>;
   void wait_for_offsets(waiting_query query);
   void answer(const ptr<offset_query>& query, const result<void>& confirmed);
   void answer(const ptr<status_query>& query, const result<void>& confirmed);
@@ -160,6 +170,30 @@ private:
   void run_upkeep(std::function<result<uint64_t>()> job, responder_ptr<offset> reply);
   void schedule_tick();
 
+  // Passes a batch to the rules, whatever its condition.
+  void submit(ptr<produce_command> command);
+
+  struct key_request {
+    ptr<produce_command> append; // one of the two
+    ptr<index_query> read;
+    std::optional<index_answer> answer = {};
+  };
+  void set_index(std::shared_ptr<replica_index> index);
+  // Sets its key_hashes.
+  result<void> check_for_index(produce_command& command);
+  void begin_conditional(ptr<produce_command> command);
+  [[nodiscard]] result<void> check_key_request() const;
+  void follow_index();
+  void take(const protocol::key_steps& steps);
+  void look_up(const protocol::key_step& step, const key_request& request);
+  void refuse(ptr<produce_command> command, offset present);
+  void answer(key_request_id request, const result<void>& confirmed);
+  void fail_key_request(protocol::request_id id, const error& why);
+  void ask_index(const ptr<index_query>& query);
+  // At most `wanted`: retention by time keeps the jobs that are not due for long enough yet.
+  offset limit_by_due_times(offset wanted);
+  [[nodiscard]] offset compactable_end() const;
+
   void start_archiver();
   [[nodiscard]] error no_bucket() const;
   void answer_uploaded(const offset_query& query);
@@ -183,6 +217,7 @@ private:
   std::map<node_id, added_replica> added_;                 // by a move
   size_t commits_ = 0;                                     // in flight
   std::optional<error> refusal_;                           // of one of them; acted on when none is left
+  std::optional<decltype(change_in_sync_request::partition_epoch)> last_proposed_;
   bool acknowledged_any_ = false;
   bool upkeep_running_ = false;
   std::deque<waiting_deletion> waiting_deletes_;
@@ -192,6 +227,16 @@ private:
   topic_config config_;
   std::shared_ptr<archiver_link> archiver_; // null without a bucket
   bool roll_due_ = false;                   // to make room
+  std::shared_ptr<replica_index> index_;    // null without index.keys and index.due
+  struct keyed_state {
+    protocol::key_requests rules;
+    std::map<protocol::request_id, key_request> open = {};
+    offset checked_from{0}; // every batch from here on was checked for misplaced keys
+  };
+  std::unique_ptr<keyed_state> keyed_; // from the first index.keys of this epoch on
+  offset due_floor_{0};                // no job below it is retained for its due time
+  protocol::request_id retention_question_ = 0;
+  instant retention_asked_at_{};
   std::optional<compactor> compactor_;
   std::optional<late_sync> late_sync_;
   std::optional<transaction_watch::reporter> reporter_;

@@ -14,7 +14,7 @@ namespace pessoa::actors {
 
 namespace {
 
-using task_value = std::variant<peer::queue_answer, offset, protocol::batches_read, producer_id>;
+using protocol::task_value;
 
 constexpr duration dispatcher_look_interval = std::chrono::seconds{1};
 constexpr duration coordinator_call_timeout = std::chrono::seconds{3};
@@ -138,6 +138,8 @@ void dispatcher_state::count_events() {
   counters.queue_lost += events.lost;
   counters.queue_dead += events.dead;
   counters.queue_expired += events.expired;
+  counters.queue_deferred += events.deferred;
+  counters.queue_discarded += events.discarded;
 }
 
 // Only what two looks in a row have found, so that a failover is not reported.
@@ -207,6 +209,22 @@ void dispatcher_state::run(const protocol::queue_task& task, const protocol::rea
                                   std::move(found.charge)};
   });
   send_to_leader(task, std::move(command));
+}
+
+template <class Answer>
+void dispatcher_state::ask_index(const protocol::queue_task& task, index_request what) {
+  auto reply =
+      reply_to<index_answer>(task, [](index_answer found) { return std::get<Answer>(std::move(found)); });
+  send_to_leader(task, std::make_shared<index_query>(index_query{
+                           std::move(what), env_->time->now() + coordinator_call_timeout, std::move(reply)}));
+}
+
+void dispatcher_state::run(const protocol::queue_task& task, const list_due_jobs& wanted) {
+  ask_index<due_jobs>(task, wanted);
+}
+
+void dispatcher_state::run(const protocol::queue_task& task, const count_jobs& wanted) {
+  ask_index<job_counts_by_time>(task, wanted);
 }
 
 // One id of a whole block is used: a partition keeps its producer for as long as it keeps its dead-letter topic.

@@ -47,6 +47,10 @@ private:
   void run(const protocol::queue_task& task, const protocol::find_position& wanted);
   void run(const protocol::queue_task& task, const protocol::read_from_log& read);
   void run(const protocol::queue_task& task, const protocol::allocate_producer& wanted);
+  void run(const protocol::queue_task& task, const list_due_jobs& wanted);
+  void run(const protocol::queue_task& task, const count_jobs& wanted);
+  template <class Answer>
+  void ask_index(const protocol::queue_task& task, index_request what);
   // A responder whose value, as `convert` makes it, comes back as the task's outcome.
   template <class T, class Convert>
   responder_ptr<T> reply_to(const protocol::queue_task& task, Convert convert);

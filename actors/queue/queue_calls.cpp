@@ -59,10 +59,21 @@ void append_letters(const environment& env, const leader_actor& leader, const by
 
 void find_bounds(const leader_actor& leader, const call_reply& reply) {
   auto to_bounds = [](const partition_status& status) {
-    return peer::queue_answer{peer::partition_bounds{status.log_start, status.high_watermark}};
+    return peer::queue_answer{
+        peer::partition_bounds{status.log_start, status.high_watermark, status.local_start}};
   };
   caf::anon_send(leader, std::make_shared<status_query>(
                              status_query{reply_through<partition_status>(reply, to_bounds)}));
+}
+
+template <class Answer>
+void ask_index(const environment& env, const leader_actor& leader, index_request what,
+               const call_reply& reply) {
+  constexpr duration patience = std::chrono::seconds{2}; // less than the caller's
+  auto convert = [](const index_answer& answer) { return peer::queue_answer{std::get<Answer>(answer)}; };
+  caf::anon_send(leader,
+                 std::make_shared<index_query>(index_query{std::move(what), env.time->now() + patience,
+                                                           reply_through<index_answer>(reply, convert)}));
 }
 
 void serve_call(const environment& env, peer::queue_call call, const call_reply& reply) {
@@ -70,6 +81,10 @@ void serve_call(const environment& env, peer::queue_call call, const call_reply&
   const auto* route = route_of_call(*routes, call);
   if (route == nullptr || route->local == nullptr) return reply->answer(no_receiver());
   if (std::holds_alternative<peer::find_bounds>(call.what)) return find_bounds(route->local->actor, reply);
+  if (const auto* count = std::get_if<peer::count_partition_jobs>(&call.what))
+    return ask_index<job_counts_by_time>(env, route->local->actor, count->what, reply);
+  if (std::holds_alternative<peer::check_partition_keys>(call.what))
+    return ask_index<misplaced_record>(env, route->local->actor, find_misplaced{}, reply);
   const auto* letters = std::get_if<peer::append_letters>(&call.what);
   if (letters == nullptr) return ask_coordinator(*route, std::move(call), reply);
   if (routes->find(letters->partition.topic)->restore.running)
@@ -91,6 +106,10 @@ const partition_route* route_of_call(const routing_snapshot& routes, const peer:
     return routes.find_partition(letters->partition);
   if (const auto* bounds = std::get_if<peer::find_bounds>(&call.what))
     return routes.find_partition(bounds->partition);
+  if (const auto* count = std::get_if<peer::count_partition_jobs>(&call.what))
+    return routes.find_partition(count->partition);
+  if (const auto* check = std::get_if<peer::check_partition_keys>(&call.what))
+    return routes.find_partition(check->partition);
   const auto* topic = routes.find(offsets_topic);
   return topic != nullptr ? topic->find(partition_of_group(call.group, topic->partitions.size())) : nullptr;
 }

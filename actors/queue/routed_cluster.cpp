@@ -31,6 +31,15 @@ std::string routed_cluster::name_of(const topic_id& topic) const {
   return found != nullptr ? found->name : std::string{};
 }
 
+bool routed_cluster::has_due_times(const topic_id& topic) const {
+  const auto* found = routes_->find(topic);
+  return found != nullptr && found->config.index_due;
+}
+
+bool routed_cluster::ignores_due_times(const partition_key& partition) const {
+  return env_->stray_due.contains(partition, env_->time->now());
+}
+
 result<topic_id> routed_cluster::dead_letter_target(const std::string& name) const {
   const auto* topic = routes_->find(name);
   if (topic == nullptr)
@@ -38,6 +47,10 @@ result<topic_id> routed_cluster::dead_letter_target(const std::string& name) con
   if (topic->config.compacts())
     return error{ec::invalid_config,
                  "topic " + pessoa::quoted(name) + " is compacted; set its cleanup.policy to delete"};
+  if (topic->config.index_keys && topic->partitions.size() > 1)
+    return error{ec::invalid_config,
+                 "topic " + pessoa::quoted(name)
+                     + " has index.keys, which refuses letters in its first partition; set index.keys=false"};
   return topic->id;
 }
 

@@ -2,6 +2,7 @@
 
 #include "actors/archive/follower_check.hpp"
 #include "actors/events.hpp"
+#include "actors/index/replica_index.hpp"
 #include "actors/replica/setting_aside.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/base/joined.hpp"
@@ -60,7 +61,8 @@ following::following(following_options options)
                   options_.wake, options_.replica}),
       late_sync_(*options_.env->reads, options_.log,
                  [me = options_.replica] { caf::anon_send(me, upkeep_atom::value); }),
-      meter_(options_.env->meters.open(options_.log->key())), files_open_(options_.files_open) {
+      meter_(options_.env->meters.open(options_.log->key())), files_open_(options_.files_open),
+      holds_reports_(options_.added && options_.index != nullptr) {
   if (options_.added) pacer_.emplace(options_.env->moves_in);
 }
 
@@ -131,7 +133,8 @@ void following::make_room() {
 }
 
 void following::compact() {
-  compactor_.go_on(options_.config, rules_.last_stable(), rules_.cleaned_by_all());
+  const auto indexed = options_.index != nullptr ? options_.index->position() : rules_.last_stable();
+  compactor_.go_on(options_.config, std::min(rules_.last_stable(), indexed), rules_.cleaned_by_all());
   next_job();
 }
 
@@ -146,7 +149,24 @@ void following::compacted(const compaction_done& done) {
   next_job();
 }
 
-void following::apply(const topic_config& config) {
+bool following::is_index_behind() const {
+  constexpr int64_t lag_max = 10'000; // of offsets: a failover to this replica then waits some milliseconds
+  return options_.index != nullptr && !options_.index->failure()
+         && options_.index->position() + lag_max < rules_.leader_high_watermark();
+}
+
+void following::index_moved() {
+  used_since_upkeep_ = files_open_ = true;
+  if (!holds_reports_ || !rules_.matched() || is_index_behind()) return;
+  holds_reports_ = false;
+  ask_again();
+}
+
+void following::apply(const topic_config& config, std::shared_ptr<replica_index> index) {
+  options_.index = std::move(index);
+  if (options_.index != nullptr && rules_.matched())
+    options_.index->advance(options_.log, rules_.high_watermark());
+  if (options_.index == nullptr && std::exchange(holds_reports_, false)) ask_again();
   const bool released = options_.config.held_for_backup && !config.held_for_backup;
   new_config_ = options_.config = config;
   released ? compact() : next_job();
@@ -159,6 +179,8 @@ void following::carry_out(protocol::follower_effects effects) {
   for (auto& next : effects)
     std::visit([this](auto& decided) { perform(decided); }, next);
   log().marks().note_high_watermark(rules_.high_watermark());
+  if (options_.index != nullptr && rules_.matched() && !rules_.removed())
+    options_.index->advance(options_.log, rules_.high_watermark());
   reader_.update();
   if (reader_.take_used()) used_since_upkeep_ = files_open_ = true;
   check_bucket();
@@ -175,6 +197,7 @@ void following::check_bucket() {
 
 void following::perform(protocol::send_to_leader& e) {
   auto* fetch = std::get_if<peer::replica_fetch>(&e.what);
+  if (fetch == nullptr && holds_reports_ && is_index_behind()) return;
   if (fetch == nullptr || !pacer_) return options_.env->peers->send(e.leader, std::move(e.what));
   fetch->bytes_max = std::min(fetch->bytes_max, static_cast<uint32_t>(pacer_->chunk_bytes()));
   held_fetch_ = *fetch;
@@ -190,6 +213,7 @@ void following::release_held_fetch() {
 
 void following::perform(protocol::write_batches& e) {
   purged_ = purged_.merged_with(e.purged);
+  meter_->last_write.store(options_.env->time->now(), std::memory_order_relaxed);
   for (auto& batch : e.batches) {
     reader_.appended(batch);
     meter_->stored.fetch_add(batch.size(), std::memory_order_relaxed);

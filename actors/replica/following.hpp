@@ -37,6 +37,7 @@ struct following_options {
   bool files_open = true;             // an earlier role may have used the log
   bool removed = false;               // no replica any more: it only checks that the leader has its records
   bool added = false;                 // by a move, so the budget of moves applies
+  std::shared_ptr<replica_index> index = nullptr;
 };
 
 class following {
@@ -58,7 +59,8 @@ public:
   void upkeep();
   void make_room();
   void prepare_stop();
-  void apply(const topic_config& config);
+  void apply(const topic_config& config, std::shared_ptr<replica_index> index);
+  void index_moved();
   void compact_again(); // after a pause
   void compacted(const compaction_done& done);
 
@@ -80,6 +82,7 @@ private:
   void compact();
   void carry_out(protocol::follower_effects effects);
   void check_bucket();
+  [[nodiscard]] bool is_index_behind() const;
   void release_held_fetch();
   void perform(protocol::send_to_leader& e);
   void perform(protocol::write_batches& e);
@@ -128,6 +131,7 @@ private:
   bool files_open_ = true;        // as far as we know
   bool rest_due_ = false;
   bool roll_due_ = false;
+  bool holds_reports_; // a move waits for the index of the replica that it adds
 };
 
 } // namespace pessoa::actors

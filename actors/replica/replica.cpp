@@ -25,6 +25,7 @@ replica_actor::behavior_type replica(replica_actor::stateful_pointer<replica_sta
       [self](const ptr<fetch_abandoned>& m) { self->state.abandon(m->command); },
       [](const ptr<paced_fetch>& m) { m->reply->answer(std::move(m->answer)); },
       [self](routes_atom) { self->state.links_changed(); },
+      [self](const ptr<links_changed>& m) { self->state.tell_leader(m); },
       [self](leaving_atom) { self->state.prepare_stop(); },
       [self](const ptr<replica_stop>& m) { self->state.stop(m); },
       [self](const ptr<log_returned>& m) { self->state.log_back(m); },
@@ -36,6 +37,7 @@ replica_actor::behavior_type replica(replica_actor::stateful_pointer<replica_sta
       [self](const ptr<table_job_done>& m) { self->state.table_done(*m); },
       [self](const ptr<bucket_answer>& m) { self->state.answered(*m); },
       [self](fold_atom) { self->state.fold(); },
+      [self](index_atom) { self->state.fold_index(); },
       [self](const ptr<replica_closed>& m) { self->state.closed(*m); },
       [self](tick_atom) { self->state.tick(); },
   };

@@ -1,12 +1,14 @@
 #include "actors/replica/replica_state.hpp"
 
 #include "actors/archive/bucket_answer.hpp"
+#include "actors/index/replica_index.hpp"
 #include "actors/leader/failed_read.hpp"
 #include "actors/leader/leader.hpp"
 #include "actors/log_status.hpp"
 #include "actors/replica/log_verification.hpp"
 #include "actors/replica/rebuilding.hpp"
 #include "actors/replica/setting_aside.hpp"
+#include "actors/routing.hpp"
 #include "actors/supervision.hpp"
 #include "actors/type_ids.hpp"
 #include "actors/verification_request.hpp"
@@ -23,6 +25,7 @@ void replica_state::start(environment* env, broker_actor broker,
   broker_ = std::move(broker);
   key_ = log->key();
   config_ = std::move(config);
+  configure_index();
   env_->counters->replicas_open.fetch_add(1, std::memory_order_relaxed);
   env_->meters.open(key_)->stored = log->size_bytes();
   if (log->marks().is_damaged())
@@ -148,7 +151,9 @@ void replica_state::lead(const role_command& role) {
                          config_,
                          {role.state, role.lives, role.full},
                          high_watermark_,
-                         roles_->roles_begun() > 1};
+                         roles_->roles_begun() > 1,
+                         role.follower_delay,
+                         index_};
   auto partition = self->spawn<caf::monitored>(leader, std::move(options));
   life_ = leading{partition};
   self->send(broker_,
@@ -166,7 +171,8 @@ void replica_state::follow(const role_command& role) {
       env_, replica_actor{self}, roles_->roles_begun(), lend_log(), role.state.leader, roles_->epoch(),
       protocol::contains(role.state.isr, env_->self), roles_->own_incarnation(), high_watermark_, config_,
       [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); },
-      roles_->roles_begun() > 1, !roles_->is_member(), protocol::contains(role.state.adding, env_->self)});
+      roles_->roles_begun() > 1, !roles_->is_member(), protocol::contains(role.state.adding, env_->self),
+      index_});
   std::get<following>(life_).begin();
   look_after_follower();
 }
@@ -239,6 +245,10 @@ void replica_state::links_changed() {
   if (follows == nullptr) return;
   follows->links_changed();
   look_after_follower();
+}
+
+void replica_state::tell_leader(const ptr<actors::links_changed>& change) {
+  if (const auto* leads = std::get_if<leading>(&life_)) self->send(leads->partition, change);
 }
 
 void replica_state::prepare_stop() {
@@ -324,6 +334,32 @@ void replica_state::fold() {
   if (table_) table_->on_timer();
 }
 
+// -- the index ---
+
+void replica_state::configure_index() {
+  const persistence::index_kinds kinds{config_.index_keys, config_.index_due,
+                                       config_.index_keys ? config_.partitions : 0};
+  if (index_ != nullptr && index_->kinds() == kinds) return;
+  if (index_ != nullptr) std::exchange(index_, nullptr)->close();
+  if (!config_.is_indexed() || env_->indexes == nullptr) return;
+  index_ = std::make_shared<replica_index>(*env_, key_, kinds,
+                                           [me = caf::actor_cast<caf::weak_actor_ptr>(self)](duration delay) {
+                                             if (const auto alive = caf::actor_cast<replica_actor>(me))
+                                               caf::delayed_anon_send(alive, delay, index_atom::value);
+                                           });
+}
+
+void replica_state::fold_index() {
+  if (index_ == nullptr) return;
+  index_->on_timer();
+  if (auto* follows = std::get_if<following>(&life_)) {
+    follows->index_moved();
+    look_after_follower();
+  } else if (const auto* leads = std::get_if<leading>(&life_)) {
+    self->send(leads->partition, log_used_atom::value);
+  }
+}
+
 // -- whatever the role ---
 
 void replica_state::status(const ptr<status_query>& query) {
@@ -392,10 +428,11 @@ void replica_state::verified(const verify_command& command, const persistence::p
 
 void replica_state::apply(const topic_config& config) {
   config_ = config;
+  configure_index();
   if (auto* leads = std::get_if<leading>(&life_))
-    self->send(leads->partition, std::make_shared<settings_change>(settings_change{config}));
+    self->send(leads->partition, std::make_shared<settings_change>(settings_change{config, index_}));
   else if (auto* follows = std::get_if<following>(&life_))
-    follows->apply(config);
+    follows->apply(config, index_);
   else if (auto* waits = std::get_if<idle>(&life_); waits != nullptr && waits->log != nullptr)
     waits->log->apply(env_->logs.with(config));
 }
@@ -405,6 +442,7 @@ void replica_state::upkeep() {
   save_marks(true);
   recheck_damage();
   if (table_) table_->upkeep(lent_);
+  if (index_ != nullptr && !lent_.expired()) index_->sweep();
   if (auto* leads = std::get_if<leading>(&life_))
     return static_cast<void>(self->send(leads->partition, upkeep_atom::value));
   auto* follows = std::get_if<following>(&life_);
@@ -438,6 +476,7 @@ void replica_state::close(std::unique_ptr<persistence::partition_log> owned) {
   life_ = closing{};
   auto close_table = table_ ? table_->closer() : nullptr;
   table_.reset();
+  if (index_ != nullptr) std::exchange(index_, nullptr)->close();
   env_->reads->post([env = env_, log = std::move(log), key = key_, remove, set_aside, save, reply,
                      close_table, me = replica_actor{self}]() mutable {
     if (close_table) close_table();

@@ -36,6 +36,7 @@ struct replica_state {
   void fetch(const ptr<fetch_command>& command);
   void abandon(const ptr<fetch_command>& command);
   void links_changed();
+  void tell_leader(const ptr<actors::links_changed>& change);
   void prepare_stop();
   void on_down(const caf::down_msg& down);
   void stop(const ptr<replica_stop>& command);
@@ -49,6 +50,7 @@ struct replica_state {
   void query_table(const ptr<table_query>& query);
   void table_done(table_job_done& done);
   void fold();
+  void fold_index();
   void closed(const replica_closed& message);
   void tick();
 
@@ -80,6 +82,8 @@ private:
   // Writes the marks that have changed, beside the role that has the log.
   void save_marks(bool with_high_watermark);
   void recheck_damage();
+  // Makes, replaces or drops the index, as the settings say.
+  void configure_index();
   void verified(const verify_command& command, const persistence::partition_log& log);
   void close(std::unique_ptr<persistence::partition_log> log);
 
@@ -97,6 +101,7 @@ private:
   ptr<replica_stop> stopping_;
   std::optional<error> failure_;
   std::optional<replica_table> table_;             // of a coordinator's log
+  std::shared_ptr<replica_index> index_;           // null without index.keys and index.due
   std::weak_ptr<persistence::partition_log> lent_; // to the present role
 };
 

@@ -202,7 +202,7 @@ void partition_queue::send_what_may(instant now, way towards_node, actions& out)
   for (size_t i = 0; i < window(); ++i) {
     if (i == batches_.size()) {
       if (!open_may_go(now) || settling_) break;
-      if (towards_node == way::busy && !open_must_go(now)) {
+      if (towards_node == way::full || (towards_node == way::busy && !open_must_go(now))) {
         out.held_back = true;
         break;
       }
@@ -215,6 +215,10 @@ void partition_queue::send_what_may(instant now, way towards_node, actions& out)
     if (b.in_flight != 0) continue;
     if (settling_ && !(b.attempted && b.in_doubt)) continue;
     if (b.after_earlier && !first) break;
+    if (towards_node == way::full) {
+      out.held_back = true;
+      break;
+    }
     if (settings_.idempotent && !b.attempted) {
       stamp(b, *identity_);
       identity_->base_sequence = sequence_after(identity_->base_sequence, b.count);

@@ -66,7 +66,8 @@ public:
   // -- callers ---
   enum class wake { no, yes }; // yes: advance() has something to do
   // On a busy way, a batch that is neither full nor flushed nor lingered long enough goes on growing.
-  enum class way { free, busy };
+  // On a full way, nothing is sent.
+  enum class way { free, busy, full };
   [[nodiscard]] bool fits(size_t upper_bound) const {
     return batch_header_size + upper_bound <= settings_.request_bytes_max;
   }

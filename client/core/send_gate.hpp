@@ -23,6 +23,10 @@ namespace pessoa::client {
 // An unfilled batch waits at most so long for the answer to another, so that a distant cluster's round trip is not paid twice.
 constexpr duration unfilled_wait_max = std::chrono::milliseconds{15};
 
+// Beyond so many batches on their way to a node, full and flushed ones wait too: a flush of all partitions of a large cluster
+// would otherwise queue more work there than a node finishes within replica-lag-max.
+constexpr size_t batches_in_flight_max = 1024;
+
 template <class Waiter>
 class send_gate {
 public:
@@ -30,6 +34,7 @@ public:
   send_gate(size_t limit, size_t burst) : limit_(limit), burst_(burst) {}
 
   [[nodiscard]] bool busy() const { return closed_; }
+  [[nodiscard]] bool is_full() const { return on_their_way_ >= batches_in_flight_max; }
   // Until then unfilled batches wait, unless the answer comes earlier; nullopt if they need not.
   [[nodiscard]] std::optional<instant> held_until(instant now) const {
     return now < held_until_ ? std::optional{held_until_} : std::nullopt;

@@ -573,8 +573,30 @@ kj::Promise<result<metadata_answer>> engine::metadata_call(link& at, const metad
         return read_metadata(answer.getMetadata(), all);
       });
   return answered.then([this, &at, q](result<metadata_answer> part) -> kj::Promise<result<metadata_answer>> {
+    if (!part.ok() && part.error().code == ec::message_too_large && q.names.size() > 1)
+      return in_halves(at, q);
     if (!part.ok() || !part->more) return part;
     return add_parts(at, q, std::move(*part));
+  });
+}
+
+kj::Promise<result<metadata_answer>> engine::in_halves(link& at, metadata_question q) {
+  using answer_of = result<metadata_answer>;
+  if (!at.ready())
+    return answer_of{at.failure().value_or(error{ec::disconnected, "the connection has ended"})};
+  auto rest = q;
+  rest.names.erase(rest.names.begin(), rest.names.begin() + std::ssize(q.names) / 2);
+  q.names.resize(q.names.size() / 2);
+  auto both = kj::heapArrayBuilder<kj::Promise<answer_of>>(2);
+  both.add(metadata_call(at, q));
+  both.add(metadata_call(at, rest));
+  return kj::joinPromises(both.finish()).then([](kj::Array<answer_of> halves) -> answer_of {
+    PESSOA_TRY(auto all, std::move(halves[0]));
+    PESSOA_TRY(auto other, std::move(halves[1]));
+    if (other.index < all.index) std::swap(all, other);
+    std::ranges::move(other.topics, std::back_inserter(all.topics));
+    std::ranges::move(other.missing, std::back_inserter(all.missing));
+    return all;
   });
 }
 

@@ -272,6 +272,8 @@ private:
   kj::Promise<result<metadata_answer>> metadata_call(link& at, const metadata_question& q);
   // All parts of an answer as one, with the index of the first, so that later changes are fetched again.
   kj::Promise<result<metadata_answer>> add_parts(link& at, metadata_question q, metadata_answer so_far);
+  // For topics that do not fit one answer. The result has the lower index of the two.
+  kj::Promise<result<metadata_answer>> in_halves(link& at, metadata_question q);
   kj::Promise<result<metadata_answer>> ask_metadata_of(metadata_question q);
   metadata_cache::verdict take(const metadata_question& q, const metadata_answer& answer);
 

@@ -1,5 +1,6 @@
 #include "client/rpc/producer_engine.hpp"
 
+#include "client/core/due_header.hpp"
 #include "client/rpc/wire_words.hpp"
 #include "client/runtime.hpp"
 #include "schema/limits.hpp"
@@ -120,6 +121,12 @@ result<void> producer_engine::append(std::string_view topic, const record_ref& r
                                        + std::to_string(config_.request_bytes_max) + " bytes"};
 
   PESSOA_TRY(auto sink_of_topic, find(topic));
+  std::string due_text;
+  if (record.delay || record.due_ms) {
+    PESSOA_TRY(due_text, due_header_of(record, topic, sink_of_topic->due_horizon_ms, cluster_->wall()));
+    std::erase_if(view.headers, [](const auto& header) { return header.key == due_header; });
+    view.headers.push_back({due_header, as_bytes(due_text)});
+  }
   auto bytes = batch_builder::upper_bound(view);
   auto limit = config_.request_bytes_max;
   if (auto of_topic = sink_of_topic->message_bytes_max.load(); of_topic != 0)
@@ -318,6 +325,7 @@ void producer_engine::pump(const sink_ptr& sink) {
   const bool may_hold = gate != nullptr && now < held_before.value_or(instant::max());
   const auto held_until = may_hold ? gate->held_until(now) : std::nullopt;
   auto way = held_until || (gate && gate->busy()) ? partition_queue::way::busy : partition_queue::way::free;
+  if (gate != nullptr && gate->is_full()) way = partition_queue::way::full;
   partition_queue::actions actions;
   {
     std::lock_guard lock{sink->mutex};
@@ -568,6 +576,7 @@ std::shared_ptr<producer_engine::topic_sink> producer_engine::make_topic(const k
 void producer_engine::update_topic(topic_sink& topic, const known_topic& known) {
   topic.known = known;
   topic.message_bytes_max = known.message_bytes_max;
+  topic.due_horizon_ms = due_horizon_of(known.info);
   auto settings = queue_settings_;
   settings.quota = cluster_->metadata().produce_quota();
   if (known.message_bytes_max != 0)

@@ -94,6 +94,7 @@ private:
     std::string name;
     known_topic known; // of the loop
     std::atomic<size_t> message_bytes_max{0};
+    std::atomic<int64_t> due_horizon_ms{-1};
     std::mutex mutex;
     partitioner sticky;                                      // under mutex
     std::vector<partition_info> infos;                       // under mutex

@@ -57,17 +57,25 @@ share_settings read_queue_config(capnp::List<wire::Setting>::Reader in) {
 
 result<void> add_queue_partition(wire::QueuePartition::Reader in, stored_queue& out) {
   const topic_partition at{text(in.getAt().getTopic()), in.getAt().getPartition()};
-  const queue_counts counts{in.getReady(), in.getDelayed(), in.getHeld(),
-                            in.getDying(), in.getDead(),    in.getExpired()};
-  out.described.partitions.push_back(
-      {at, in.getStart(), in.getEnd(), counts, in.getLogStart(), in.getHighWatermark(), in.getNext()});
+  const queue_counts counts{in.getReady(),
+                            in.getDelayed(),
+                            in.getHeld(),
+                            in.getDying(),
+                            in.getDead(),
+                            in.getExpired(),
+                            std::max<int64_t>(in.getScheduled(), 0)};
+  out.described.partitions.push_back({at, in.getStart(), in.getEnd(), counts, in.getLogStart(),
+                                      in.getHighWatermark(), in.getNext(),
+                                      in.getNextDue() >= 0 ? std::optional{in.getNextDue()} : std::nullopt,
+                                      in.getScheduledUnread(), in.getOverdue(), in.getScheduled() >= 0});
   const auto id = wire::read<topic_id>(in.getTopicId());
   auto& topic =
       out.topics.try_emplace(at.topic, stored_queue_topic{id, in.getFirstPartitions()}).first->second;
   if (topic.id != id)
     return {ec::not_found, "topic " + at.topic + " was deleted and created again meanwhile"};
   if (in.getEnd() < 0) return {};
-  const auto data = in.getRangedProgress().size() > 0 ? in.getRangedProgress() : in.getProgress();
+  auto data = in.getTimedProgress();
+  if (data.size() == 0) data = in.getRangedProgress().size() > 0 ? in.getRangedProgress() : in.getProgress();
   PESSOA_TRY(topic.progress[at.partition], decode_queue_progress(as_text({data.begin(), data.size()})));
   return {};
 }
@@ -175,9 +183,11 @@ kj::Promise<result<bool>> alter_queue(engine& core, const std::string& queue, co
 }
 
 kj::Promise<result<bool>> seek_queue(engine& core, const std::string& queue,
-                                     const std::map<topic_partition, int64_t>& offsets) {
-  const auto build = [offsets](wire::Admin::Client& admin) {
+                                     const std::map<topic_partition, int64_t>& offsets,
+                                     int64_t keeps_due_after_ms) {
+  const auto build = [offsets, keeps_due_after_ms](wire::Admin::Client& admin) {
     auto call = admin.seekQueueRequest();
+    call.setKeepsDueAfter(keeps_due_after_ms);
     auto list = call.initOffsets(static_cast<unsigned>(offsets.size()));
     unsigned index = 0;
     for (const auto& [at, next] : offsets) {
@@ -222,10 +232,18 @@ kj::Promise<result<std::vector<letter_outcome>>> retry_letters(engine& core, con
   const bool is_selection = std::any_of(batch.letters.begin(), batch.letters.end(),
                                         [](const auto& letter) { return letter.from > 0; });
   const auto ask = [queue, batch, is_selection](link& at, const known_topic& topic) {
+    if (batch.discards)
+      return send_letters(at.consumer().discardLettersRequest(), queue, topic.id, batch)
+          .catch_([](kj::Exception&& e) -> kj::Promise<result<outcomes>> {
+            if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) return kj::mv(e);
+            return result<outcomes>{ec::unsupported_version,
+                                    "the node runs a release that cannot discard jobs: upgrade all nodes"};
+          });
     return is_selection ? send_letters(at.consumer().retrySelectedLettersRequest(), queue, topic.id, batch)
                         : send_letters(at.consumer().retryLettersRequest(), queue, topic.id, batch);
   };
-  return core.ask_leader<outcomes>("retrying dead letters of queue " + pessoa::quoted(queue),
+  return core.ask_leader<outcomes>((batch.discards ? "discarding" : "retrying")
+                                       + (" dead letters of queue " + pessoa::quoted(queue)),
                                    link_role::consume, batch.partition, ask);
 }
 

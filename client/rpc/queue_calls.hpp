@@ -14,7 +14,8 @@ kj::Promise<result<stored_queue>> describe_queue(engine& core, const std::string
 kj::Promise<result<bool>> alter_queue(engine& core, const std::string& queue, const share_settings& changes,
                                       bool validate_only);
 kj::Promise<result<bool>> seek_queue(engine& core, const std::string& queue,
-                                     const std::map<topic_partition, int64_t>& offsets);
+                                     const std::map<topic_partition, int64_t>& offsets,
+                                     int64_t keeps_due_after_ms);
 kj::Promise<result<bool>> delete_queue(engine& core, const std::string& queue,
                                        const std::vector<std::string>& topics);
 struct restored_partition {
@@ -34,6 +35,7 @@ struct letter_batch {
   topic_id letter_topic;
   int64_t series = 0;
   std::vector<letter> letters = {};
+  bool discards = false;
 };
 enum class letter_outcome : uint8_t { retried, expired, foreign, too_many_ranges };
 kj::Promise<result<std::vector<letter_outcome>>> retry_letters(engine& core, const std::string& queue,

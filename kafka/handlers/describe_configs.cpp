@@ -52,7 +52,8 @@ void describe(const describe_configs_request& asked, const resource_question& in
     auto source = setting.chosen ? config_source::topic : config_source::default_value;
     auto entry = entry_of(asked, setting.name, setting.value, source, setting.type, setting.about);
     // So that MirrorMaker does not copy ids to a cluster where they mean nothing.
-    entry.read_only = setting.name == key_guard_setting || setting.name == value_guard_setting;
+    entry.read_only = setting.name == key_guard_setting || setting.name == value_guard_setting
+                      || setting.name == keys_unchecked_setting;
     if (asked.include_synonyms) {
       if (setting.chosen) add_synonym(entry, setting.name, setting.value, config_source::topic);
       if (!setting.broker_name.empty())

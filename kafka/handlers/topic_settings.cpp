@@ -33,6 +33,7 @@ std::vector<shown_setting> show_settings(const topic_config& config,
         out.push_back({key.name, chosen.at(name), key.kafka_type, no_effect_note, {}, {}, true});
       continue;
     }
+    if (is_index_setting(name) && !chosen.contains(name)) continue;
     auto& entry = out.emplace_back();
     entry.name = key.name;
     entry.type = key.kafka_type;

@@ -1,4 +1,5 @@
 #include "node/metrics/queue_metrics.hpp"
+#include "protocol/queue/queue_config.hpp"
 
 #include <kj/vector.h>
 
@@ -6,8 +7,9 @@
 
 namespace pessoa::node {
 
-void queue_metrics::topic_state::add(const api::queue_partition_report& partition,
-                                     const share_settings& settings, const lag_reader::extents& logs) {
+std::optional<count_jobs> queue_metrics::topic_state::add(const api::queue_partition_report& partition,
+                                                          const share_settings& settings,
+                                                          const lag_reader::extents& logs) {
   const auto& progress = partition.progress;
   const auto open = progress.count_by_state();
   ready += open.ready;
@@ -21,7 +23,7 @@ void queue_metrics::topic_state::add(const api::queue_partition_report& partitio
   has_extents = has_extents && log != logs.end();
   const auto next = has_extents ? partition.next(settings, log->second) : no_offset;
   has_positions = has_positions && next != no_offset;
-  if (next == no_offset) return;
+  if (next == no_offset) return std::nullopt;
   const auto start = log->second.log_start, end = log->second.high_watermark;
   // The dispatcher counts these only when a worker fetches, and there may be none.
   if (progress.end != no_offset && progress.end < start) expired += start - progress.end;
@@ -30,6 +32,23 @@ void queue_metrics::topic_state::add(const api::queue_partition_report& partitio
       progress.open, [&log](const open_run& run) { return run.first + run.count > log->second.log_start; });
   const auto oldest = kept == progress.open.end() ? next : std::max(kept->first, start);
   if (oldest < end) pending.emplace(lag_reader::place{partition.key, oldest}, end);
+  const auto timing = progress.timing.value_or(due_progress{.floor = next});
+  const auto config = protocol::queue_config::parse(settings);
+  return count_jobs{timing.cursor, timing.floor, next, config && config->read_committed, oldest};
+}
+
+void queue_metrics::topic_state::add_jobs(const lag_reader::place& first_pending,
+                                          const result<job_counts_by_time>& counts) {
+  has_positions = has_positions && counts.ok();
+  if (!counts) return;
+  overdue += counts->overdue;
+  scheduled_unread += counts->unread;
+  if (counts->first_overdue != no_timestamp) first_overdue = std::min(first_overdue, counts->first_overdue);
+  const auto range = pending.extract(first_pending);
+  if (!range || counts->first_pending.at >= range.mapped()) return;
+  const lag_reader::place first{first_pending.first, counts->first_pending.at};
+  pending.emplace(first, range.mapped());
+  if (counts->first_pending.due != no_timestamp) due_times.emplace(first, counts->first_pending.due);
 }
 
 kj::Promise<void> queue_metrics::look() {
@@ -60,19 +79,47 @@ kj::Promise<void> queue_metrics::measure(std::map<std::string, api::queue_report
       topics.insert(partition.key.topic);
   return reader_.find_extents(topics).then(
       [this, reports = std::move(reports)](const lag_reader::extents& logs) {
-        queue_states now;
-        lag_reader::ranges wanted;
+        auto now = std::make_shared<queue_states>();
+        const auto routes = reader_.node().routes();
+        kj::Vector<kj::Promise<void>> asked;
         for (const auto& [name, report] : reports) {
-          auto& queue = now[name] = {report.workers};
-          for (const auto& partition : report.partitions)
-            queue.topics[partition.topic].add(partition, report.settings, logs);
-          for (const auto& [topic, state] : queue.topics) {
-            wanted.insert(state.unread.begin(), state.unread.end());
-            wanted.insert(state.pending.begin(), state.pending.end());
+          auto& queue = (*now)[name] = {report.workers};
+          for (const auto& partition : report.partitions) {
+            auto& state = queue.topics[partition.topic];
+            const auto question = state.add(partition, report.settings, logs);
+            const auto* topic = routes->find(partition.key.topic);
+            if (!question || topic == nullptr || !topic->config.index_due) continue;
+            asked.add(
+                reader_.node()
+                    .count_waiting_jobs(partition.key, *question)
+                    .then([now, &state, first = lag_reader::place{partition.key, question->pending_from}](
+                              const result<job_counts_by_time>& counts) { state.add_jobs(first, counts); }));
           }
         }
-        return reader_.find_times(std::move(wanted)).then([this, now = std::move(now)] { show(now); });
+        return kj::joinPromises(asked.releaseAsArray()).then([this, now] { return find_times(now); });
       });
+}
+
+kj::Promise<void> queue_metrics::find_times(std::shared_ptr<queue_states> now) {
+  lag_reader::ranges wanted;
+  for (const auto& [name, queue] : *now)
+    for (const auto& [topic, state] : queue.topics) {
+      wanted.insert(state.unread.begin(), state.unread.end());
+      wanted.insert(state.pending.begin(), state.pending.end());
+    }
+  return reader_.find_times(std::move(wanted)).then([this, now = std::move(now)] { show(*now); });
+}
+
+// A job's age counts from its due time, if that is later than its record's.
+std::optional<timestamp> queue_metrics::oldest_time(const topic_state& now) const {
+  auto untimed = now.pending;
+  auto oldest = now.first_overdue;
+  for (const auto& [place, due] : now.due_times) {
+    const auto written = reader_.oldest_time({{place, untimed.extract(place).mapped()}});
+    oldest = std::min(oldest, std::max(due, written.value_or(due)));
+  }
+  const auto others = reader_.oldest_time(untimed);
+  return others ? std::optional{std::min(oldest, *others)} : std::nullopt;
 }
 
 void queue_metrics::show(const queue_states& now) {
@@ -94,13 +141,14 @@ void queue_metrics::show(const queue_states& now) {
 void queue_metrics::show_lag(topic_series& series, const metric_labels& labels, const topic_state& now) {
   std::optional<double> records;
   if (now.has_positions)
-    records = static_cast<double>(now.ready + now.delayed + now.held + now.dying
-                                  + reader_.count_records(now.unread));
+    records =
+        static_cast<double>(now.ready + now.delayed + now.held + now.dying + now.overdue
+                            + std::max<int64_t>(reader_.count_records(now.unread) - now.scheduled_unread, 0));
   series.records.set(
       registry_, "pessoa_queue_lag_records",
       "Records of a topic that a queue has not finished: at most; unread ones are counted by offsets.",
       labels, records);
-  series.oldest = now.has_positions ? reader_.oldest_time(now.pending).value_or(series.oldest) : no_timestamp;
+  series.oldest = now.has_positions ? oldest_time(now).value_or(series.oldest) : no_timestamp;
   series.seconds.set(registry_, "pessoa_queue_lag_seconds",
                      "Age of the oldest record of a topic that a queue has not finished or not read.", labels,
                      reader_.seconds_since(series.oldest));

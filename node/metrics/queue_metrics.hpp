@@ -3,6 +3,7 @@
 // that of a few scrapes ago.
 #pragma once
 
+#include "actors/log_status.hpp"
 #include "api/queues.hpp"
 #include "node/metrics/computed_gauge.hpp"
 #include "node/metrics/lag_reader.hpp"
@@ -22,10 +23,16 @@ private:
     int64_t ready = 0, delayed = 0, held = 0, dying = 0, dead = 0, expired = 0;
     lag_reader::ranges unread;
     lag_reader::ranges pending; // from the oldest record that is unfinished or unread
+    // -- with index.due ---
+    int64_t overdue = 0, scheduled_unread = 0;
+    timestamp first_overdue = actors::no_record_follows;
+    std::map<lag_reader::place, timestamp> due_times; // of the first pending records
     bool has_extents = true, has_positions = true;
 
-    void add(const api::queue_partition_report& partition, const share_settings& settings,
-             const lag_reader::extents& logs);
+    // Returns what to ask the partition's index, if it has one. None: the queue has no position.
+    std::optional<count_jobs> add(const api::queue_partition_report& partition,
+                                  const share_settings& settings, const lag_reader::extents& logs);
+    void add_jobs(const lag_reader::place& first_pending, const result<job_counts_by_time>& counts);
   };
   struct queue_state {
     int32_t workers = 0;
@@ -43,7 +50,9 @@ private:
 
   kj::Promise<void> look_at(const protocol::groups_listed& groups);
   kj::Promise<void> measure(std::map<std::string, api::queue_report> reports);
+  kj::Promise<void> find_times(std::shared_ptr<queue_states> now);
   void show(const queue_states& now);
+  [[nodiscard]] std::optional<timestamp> oldest_time(const topic_state& now) const;
   void show_lag(topic_series& series, const metric_labels& labels, const topic_state& now);
   void show_counts(topic_series& series, const metric_labels& labels, const topic_state& now);
 

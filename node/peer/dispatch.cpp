@@ -28,7 +28,7 @@ class dispatcher {
 public:
   dispatcher(actors::environment* env, const actors::controller_actor& controller,
              actors::broker_actor broker)
-      : env_(env), controller_(controller), peers_(env, controller, std::move(broker)) {}
+      : env_(env), controller_(controller), broker_(broker), peers_(env, controller, std::move(broker)) {}
 
   void take(const word_ptr& word) const {
     if (auto* message = std::get_if<peer::transaction_message>(&word->what))
@@ -41,6 +41,10 @@ public:
       return actors::deliver_upload_answer(*env_, word->from.node, std::move(*answer));
     auto* replication = std::get_if<peer::replica_message>(&word->what);
     if (replication == nullptr) return caf::anon_send(controller_, word);
+    if (const auto* summons = std::get_if<peer::replica_confirm>(replication);
+        summons != nullptr && summons->life == incarnation{})
+      return caf::anon_send(broker_,
+                            std::make_shared<actors::replica_wanted>(actors::replica_wanted{summons->key}));
     auto routes = env_->routes->load();
     std::visit([&](auto& message) { route(*routes, message, word); }, *replication);
   }
@@ -77,6 +81,7 @@ private:
 
   const actors::environment* env_;
   const actors::controller_actor controller_;
+  const actors::broker_actor broker_;
   actors::peer_spawner peers_;
 };
 

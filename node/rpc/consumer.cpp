@@ -2,6 +2,7 @@
 
 #include "api/read_locality.hpp"
 #include "node/rpc/call_rights.hpp"
+#include "node/rpc/key_calls.hpp"
 #include "node/rpc/pending_outcomes.hpp"
 #include "node/rpc/queue_work.hpp"
 #include "node/rpc/requests.hpp"
@@ -11,23 +12,6 @@
 namespace pessoa::node {
 
 namespace {
-
-capnp::Data::Reader data_of(const std::string& value) { return text(value).asBytes(); }
-
-void write_record(const decoded_record& record, wire::FetchedRecord::Builder out) {
-  out.setOffset(record.at.value());
-  out.setEpoch(record.epoch.value());
-  out.setTimestamp(record.time.value());
-  if (record.key) out.getKey().setSome(data_of(*record.key));
-  if (record.value) out.getValue().setSome(data_of(*record.value));
-  if (record.headers.empty()) return;
-  auto headers = out.initHeaders(static_cast<unsigned>(record.headers.size()));
-  for (unsigned i = 0; i < headers.size(); ++i) {
-    auto& header = record.headers[i];
-    headers[i].setKey(text(header.key));
-    if (header.value) headers[i].getValue().setSome(data_of(*header.value));
-  }
-}
 
 template <class Fetched, class Builder>
 void write_marks(const Fetched& fetched, Builder out) {
@@ -262,6 +246,18 @@ public:
   }
   kj::Promise<void> retrySelectedLetters(RetrySelectedLettersContext context) override {
     return retry_selected_letters(*caller_, context);
+  }
+  kj::Promise<void> discardLetters(DiscardLettersContext context) override {
+    return discard_letters(*caller_, context);
+  }
+
+  kj::Promise<void> get(GetContext context) override {
+    return get_keys(*caller_, context).then([this, context]() mutable { return pause_for_results(context); });
+  }
+  kj::Promise<void> history(HistoryContext context) override {
+    return read_history(*caller_, context).then([this, context]() mutable {
+      return pause_for_results(context);
+    });
   }
 
 private:

@@ -23,6 +23,7 @@ bool produce_queue::must_wait(const condition& until) const {
 
 produce_queue::outcome produce_queue::hold(const condition& until, kj::Function<outcome()> send) {
   if (held_.empty()) polling_ = poll().eagerlyEvaluate(nullptr);
+  if (!held_.contains(until.partition)) node_.want_replica(until.partition);
   auto sent = kj::newPromiseAndFulfiller<outcome>();
   held_[until.partition].push_back({until, kj::mv(send), kj::mv(sent.fulfiller)});
   return kj::mv(sent.promise);

@@ -1,6 +1,7 @@
 #include "node/rpc/producer.hpp"
 
 #include "node/rpc/call_rights.hpp"
+#include "node/rpc/key_calls.hpp"
 #include "node/rpc/pending_outcomes.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
@@ -69,6 +70,8 @@ public:
     context.releaseParams();
     return pending->respond(context);
   }
+
+  kj::Promise<void> appendIf(AppendIfContext context) override { return append_if(*caller_, context); }
 
 private:
   template <class Context>

@@ -7,6 +7,7 @@
 #include "node/rpc/coordinator_route.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
+#include "protocol/queue/queue_config.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
 
@@ -60,13 +61,15 @@ void write_queue_partition(const api::queue_partition_report& partition, const s
   out.getAt().setPartition(partition.key.index.value());
   wire::write(partition.key.topic, out.initTopicId());
   out.setFirstPartitions(partition.first_partitions);
+  // Clients of earlier releases refuse a progress with due times, or with ranges.
+  const auto untimed = progress.timing ? encode(progress.without_timing()) : encoded;
+  if (progress.timing) out.setTimedProgress(text(encoded).asBytes());
   if (progress.retries.has_ranges()) {
-    // Clients of earlier releases refuse a progress with ranges.
-    const auto plain = encode(progress.without_ranges());
+    const auto plain = encode(progress.without_timing().without_ranges());
     out.setProgress(text(plain).asBytes());
-    out.setRangedProgress(text(encoded).asBytes());
+    out.setRangedProgress(text(untimed).asBytes());
   } else {
-    out.setProgress(text(encoded).asBytes());
+    out.setProgress(text(untimed).asBytes());
   }
   out.setStart(progress.start().value());
   out.setEnd(progress.end.value());
@@ -89,6 +92,28 @@ void write_queue_header(const api::queue_report& report, wire::QueueDescription:
   out.setHiddenTopics(report.hidden_topics);
 }
 
+// Requires: `out` has its `next`.
+kj::Promise<void> write_waiting_jobs(api::front& node, const share_settings& settings,
+                                     const api::queue_partition_report& partition,
+                                     wire::QueuePartition::Builder out) {
+  const auto routes = node.routes();
+  const auto* topic = routes->find(partition.key.topic);
+  if (topic == nullptr || !topic->config.index_due) return kj::READY_NOW;
+  out.setScheduled(-1);
+  const offset next{out.getNext()};
+  const auto config = protocol::queue_config::parse(settings);
+  if (next == no_offset || !config) return kj::READY_NOW;
+  const auto timing = partition.progress.timing.value_or(due_progress{.floor = next});
+  return node.count_waiting_jobs(partition.key, {timing.cursor, timing.floor, next, config->read_committed})
+      .then([out](const result<job_counts_by_time>& counts) mutable {
+        if (!counts) return;
+        out.setScheduled(counts->scheduled + counts->unread);
+        out.setScheduledUnread(counts->unread);
+        out.setOverdue(counts->overdue);
+        out.setNextDue(counts->next_due.value());
+      });
+}
+
 kj::Promise<void> write_queue_page(api::front& node, const std::shared_ptr<const api::queue_report>& report,
                                    describe_queue_context context) {
   const auto from = context.getParams().getFrom();
@@ -102,8 +127,8 @@ kj::Promise<void> write_queue_page(api::front& node, const std::shared_ptr<const
   auto end = begin;
   for (size_t bytes = 0;
        end != all.end() && encoded.size() < queue_page_partitions_max && bytes < queue_page_bytes; ++end)
-    bytes +=
-        encoded.emplace_back(encode(end->progress)).size() * (end->progress.retries.has_ranges() ? 2 : 1);
+    bytes += encoded.emplace_back(encode(end->progress)).size()
+             * ((end->progress.retries.has_ranges() ? 2 : 1) + (end->progress.timing ? 1 : 0));
   if (end != all.end()) {
     context.getResults().initNext().setTopic(text(end->topic));
     context.getResults().getNext().setPartition(end->key.index.value());
@@ -118,25 +143,35 @@ kj::Promise<void> write_queue_page(api::front& node, const std::shared_ptr<const
     if (!context.getParams().getWithBounds()) continue;
     asked.add(
         node.partition_bounds(partition.key)
-            .then([report, &partition, out = list[i]](const result<peer::partition_bounds>& bounds) mutable {
-              if (!bounds || bounds->high_watermark == no_offset) return;
+            .then([&node, report, &partition,
+                   out = list[i]](const result<peer::partition_bounds>& bounds) mutable -> kj::Promise<void> {
+              if (!bounds || bounds->high_watermark == no_offset) return kj::READY_NOW;
               out.setLogStart(bounds->log_start.value());
               out.setHighWatermark(bounds->high_watermark.value());
               out.setNext(partition.next(report->settings, *bounds).value());
               // The dispatcher counts these at its next fetch.
               if (partition.progress.end != no_offset && partition.progress.end < bounds->log_start)
                 out.setExpired(partition.progress.expired + (bounds->log_start - partition.progress.end));
+              return write_waiting_jobs(node, report->settings, partition, out);
             }));
   }
   return kj::joinPromises(asked.releaseAsArray());
 }
 
-result<protocol::seek_queue> read_seek(capnp::List<wire::GroupPosition>::Reader in, const api::front& node) {
-  PESSOA_TRY(auto offsets, read_group_positions(in));
-  PESSOA_CHECK(api::resolve_offsets(offsets, *node.routes()));
+result<protocol::seek_queue> read_seek(wire::Admin::SeekQueueParams::Reader in, const api::front& node) {
+  PESSOA_TRY(auto offsets, read_group_positions(in.getOffsets()));
+  const auto routes = node.routes();
+  PESSOA_CHECK(api::resolve_offsets(offsets, *routes));
+  const timestamp kept{in.getKeepsDueAfter()};
+
   protocol::seek_queue out;
-  for (const auto& each : offsets)
+  for (const auto& each : offsets) {
     out.positions[each.partition] = each.next;
+    // A cursor that is ahead of the clock would open later jobs before their time.
+    if (const auto* topic = routes->find(each.partition.topic);
+        kept > no_timestamp && topic != nullptr && topic->config.index_due)
+      out.keeps_due_after[each.partition.topic] = std::min(kept, node.time().wall());
+  }
   return out;
 }
 
@@ -157,6 +192,7 @@ result<protocol::seek_queue> read_restored(capnp::List<wire::QueuePartition>::Re
     auto progress = decode_queue_progress(as_text({data.begin(), data.size()}));
     if (!progress) return error{ec::invalid_argument, progress.error().message};
     if (progress->retries.has_ranges()) PESSOA_CHECK(api::check_upgraded(*node.routes(), feature_level_4));
+    if (progress->timing) PESSOA_CHECK(api::check_upgraded(*node.routes(), feature_level_5));
     out.restored_topics[key.topic] = std::max(partition.getFirstPartitions(), 0);
     if (progress->end != no_offset) out.restored[key] = std::move(*progress);
   }
@@ -221,7 +257,7 @@ kj::Promise<void> alter_queue(rpc_caller& caller, alter_queue_context context) {
 
 kj::Promise<void> seek_queue(rpc_caller& caller, seek_queue_context context) {
   return at_coordinator(caller, context, false, [&caller, context](const std::string& queue) mutable {
-    auto change = read_seek(context.getParams().getOffsets(), caller.to);
+    auto change = read_seek(context.getParams(), caller.to);
     if (!change) return fail(context, change.error());
     return answer_with(context, api::seek_queue(caller.to, queue, std::move(*change)));
   });

@@ -127,7 +127,8 @@ void write_worked(const partition_key& key, protocol::partition_answer& part,
 }
 
 template <class Context>
-kj::Promise<void> submit_letters(rpc_caller& caller, Context context, bool is_selection) {
+kj::Promise<void> submit_letters(rpc_caller& caller, Context context, bool is_selection,
+                                 bool discards = false) {
   const auto in = context.getParams();
   const auto queue = text_of(in.getQueue());
   if (auto valid = check_queue_name(queue); !valid) return fail(context, valid.error());
@@ -139,6 +140,7 @@ kj::Promise<void> submit_letters(rpc_caller& caller, Context context, bool is_se
   retry.partition = {wire::read<topic_id>(in.getTopic()), partition_id{in.getPartition()}};
   retry.letter_topic = wire::read<topic_id>(in.getLetterTopic());
   retry.series = in.getSeries();
+  retry.discards = discards;
   for (const auto letter : in.getLetters()) {
     const auto before = retry.letters.empty() ? no_offset : retry.letters.back().at;
     if (letter.getLetter() <= before.value() || letter.getLetter() > queue_offset_max
@@ -216,6 +218,12 @@ kj::Promise<void> retry_selected_letters(rpc_caller& caller, retry_selected_cont
   if (auto level = api::check_upgraded(*caller.to.routes(), feature_level_4); !level)
     return fail(context, level.error());
   return submit_letters(caller, context, true);
+}
+
+kj::Promise<void> discard_letters(rpc_caller& caller, discard_letters_context context) {
+  if (auto level = api::check_upgraded(*caller.to.routes(), feature_level_5); !level)
+    return fail(context, level.error());
+  return submit_letters(caller, context, true, true);
 }
 
 } // namespace pessoa::node

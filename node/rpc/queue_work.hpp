@@ -13,5 +13,8 @@ kj::Promise<void> retry_letters(
 using retry_selected_context = capnp::CallContext<wire::Consumer::RetrySelectedLettersParams,
                                                   wire::Consumer::RetrySelectedLettersResults>;
 kj::Promise<void> retry_selected_letters(rpc_caller& caller, retry_selected_context context);
+using discard_letters_context =
+    capnp::CallContext<wire::Consumer::DiscardLettersParams, wire::Consumer::DiscardLettersResults>;
+kj::Promise<void> discard_letters(rpc_caller& caller, discard_letters_context context);
 
 } // namespace pessoa::node

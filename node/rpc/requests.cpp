@@ -1,6 +1,7 @@
 #include "node/rpc/requests.hpp"
 
 #include "schema/batch/record_batch.hpp"
+#include "schema/index_errors.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
 #include "schema/wire/convert.hpp"
@@ -77,9 +78,9 @@ result<batch_identity> read_identity(wire::ProduceRecordsRequest::Reader in, pro
   return batch_identity{named != no_producer ? named : own_id, producer_epoch{0}, sequence};
 }
 
-result<std::vector<uint8_t>> build_batch(wire::ProduceRecordsRequest::Reader in, timestamp now,
-                                         const batch_identity& producer) {
-  auto records = in.getRecords();
+// `key`, if given, is that of all records.
+result<std::vector<uint8_t>> build_batch(capnp::List<wire::Record>::Reader records, timestamp now,
+                                         const batch_identity& producer, std::optional<byte_view> key = {}) {
   if (records.size() == 0) return error{ec::invalid_argument, "no record was sent"};
   if (records.size() > static_cast<size_t>(batch_builder::records_max))
     return error{ec::message_too_large, std::to_string(records.size()) + " records were sent, at most "
@@ -88,6 +89,7 @@ result<std::vector<uint8_t>> build_batch(wire::ProduceRecordsRequest::Reader in,
   batch_builder builder;
   for (auto record : records) {
     PESSOA_TRY(auto view, read_record(record, now));
+    if (key) view.key = key;
     if (builder.size() + batch_builder::upper_bound(view) > message_bytes_max)
       return error{ec::message_too_large,
                    "the records make a batch above " + std::to_string(message_bytes_max) + " bytes"};
@@ -229,8 +231,36 @@ result<produce_records_request> read_produce_records_request(wire::ProduceRecord
     producer.epoch = producer_epoch{in.getTransactionEpoch()};
     producer.transactional = true;
   }
-  PESSOA_TRY(auto batch, build_batch(in, now, producer));
+  PESSOA_TRY(auto batch, build_batch(in.getRecords(), now, producer));
   return produce_records_request{to, std::move(batch)};
+}
+
+result<append_if_request> read_append_if_request(wire::AppendIfRequest::Reader in, timestamp now) {
+  const auto key = view_of(in.getKey());
+  PESSOA_CHECK(check_indexed_key(key.size()));
+  if (in.getExpected() < -1)
+    return error{ec::invalid_argument,
+                 "the expected offset must be 0 or more, or -1 for a key that is absent"};
+  if (in.getProducerId() < -1 || in.getProducerEpoch() < 0)
+    return error{ec::invalid_argument,
+                 "producerId must be 0 or more, or -1 for none; producerEpoch must be 0 or more"};
+  const auto producer = in.getProducerId() < 0 ? batch_identity{}
+                                               : batch_identity{producer_id{in.getProducerId()},
+                                                                producer_epoch{in.getProducerEpoch()}, 0};
+  PESSOA_TRY(auto batch, build_batch(in.getRecords(), now, producer, key));
+  return append_if_request{std::string{as_text(key)}, offset{in.getExpected()}, std::move(batch)};
+}
+
+result<std::vector<std::string>> read_keys(capnp::List<capnp::Data>::Reader in) {
+  if (in.size() > keys_per_lookup_max)
+    return error{ec::invalid_argument,
+                 joined("one call has at most ", keys_per_lookup_max, " keys: ask for fewer at a time")};
+  std::vector<std::string> out;
+  for (const auto key : in) {
+    PESSOA_CHECK(check_indexed_key(key.size()));
+    out.emplace_back(as_text(view_of(key)));
+  }
+  return out;
 }
 
 result<fetch_request> read_fetch_request(wire::FetchRequest::Reader in) {

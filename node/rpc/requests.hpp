@@ -78,6 +78,15 @@ struct produce_records_request {
 result<produce_records_request> read_produce_records_request(wire::ProduceRecordsRequest::Reader in,
                                                              timestamp now, producer_id own_id = no_producer);
 
+struct append_if_request {
+  std::string key;
+  offset expected = no_offset;
+  std::vector<uint8_t> batch;
+};
+// Errors of both: invalid_argument; of the first also those of read_produce_records_request().
+result<append_if_request> read_append_if_request(wire::AppendIfRequest::Reader in, timestamp now);
+result<std::vector<std::string>> read_keys(capnp::List<capnp::Data>::Reader in);
+
 struct fetch_request {
   topic_id topic;
   partition_id partition{0};

@@ -44,6 +44,10 @@ void write_topic(const actors::topic_route& topic, bool has_bucket, wire::Topic:
     write_partition(static_cast<int32_t>(i), topic.partitions[i], partitions[i]);
   auto entries = topic.config.entries();
   if (!has_bucket) std::erase_if(entries, [](const auto& entry) { return is_bucket_setting(entry.first); });
+  // Clients of earlier releases refuse settings that they do not know.
+  std::erase_if(entries, [&](const auto& entry) {
+    return is_index_setting(entry.first) && !topic.chosen.contains(entry.first);
+  });
   write_settings(entries, out.initConfig(static_cast<unsigned>(entries.size())));
   out.setRestoreSource(topic.restore.source);
   out.setRestoring(topic.restore.running);
@@ -51,6 +55,22 @@ void write_topic(const actors::topic_route& topic, bool has_bucket, wire::Topic:
   out.setColumnsDigest(topic.columns.digest());
   if (const auto& origins = topic.restore.origins; !origins.empty())
     wire::write_origins(origins, out.initOrigins(static_cast<unsigned>(origins.size())));
+}
+
+void write_record(const decoded_record& record, wire::FetchedRecord::Builder out) {
+  const auto data_of = [](const std::string& value) { return text(value).asBytes(); };
+  out.setOffset(record.at.value());
+  out.setEpoch(record.epoch.value());
+  out.setTimestamp(record.time.value());
+  if (record.key) out.getKey().setSome(data_of(*record.key));
+  if (record.value) out.getValue().setSome(data_of(*record.value));
+  if (record.headers.empty()) return;
+  auto headers = out.initHeaders(static_cast<unsigned>(record.headers.size()));
+  for (unsigned i = 0; i < headers.size(); ++i) {
+    auto& header = record.headers[i];
+    headers[i].setKey(text(header.key));
+    if (header.value) headers[i].getValue().setSome(data_of(*header.value));
+  }
 }
 
 size_t wire_bytes(const actors::topic_route& topic) {

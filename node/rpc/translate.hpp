@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/front.hpp"
+#include "schema/batch/record_page.hpp"
 #include "schema/wire/client.capnp.h"
 #include "schema/wire/convert.hpp"
 
@@ -32,6 +33,7 @@ void write_settings(const std::map<std::string, std::string>& settings,
 void write_topic(const actors::topic_route& topic, bool has_bucket, wire::Topic::Builder out);
 // About how many bytes write_topic() takes in a message.
 size_t wire_bytes(const actors::topic_route& topic);
+void write_record(const decoded_record& record, wire::FetchedRecord::Builder out);
 void write_nodes(const actors::routing_snapshot& routes, const std::string& listener,
                  capnp::List<wire::Node>::Builder out);
 

@@ -44,6 +44,8 @@ struct commit_settings {
   uint64_t journal_bytes_per_log_max = 32u << 10;
   // Smaller rounds do not overlap: more rounds would cost them more than the waiting does.
   uint64_t overlap_bytes_min = 256u << 10;
+  // A backlog is answered as it is written, so that it does not look like a disk that hangs.
+  size_t round_logs_max = 2048;
   uint64_t journal_bytes_max = 256u << 20; // beyond it, segments are synced until it can be trimmed
   uint64_t reserve_bytes = 64u << 20;      // free space below which writes are refused with ec::disk_full
   // Null: every round runs on the pool, and writes its segments at once. It must be closed before the service is destroyed.
@@ -68,6 +70,7 @@ struct commit_counters { // cumulative; for /metrics and the benches
 
 struct disk_condition {
   duration oldest_write{0};         // how long the oldest unfinished round or probe has taken
+  bool has_backlog = false;         // the last round could not take all logs that waited
   std::optional<error> journal_off; // until the next start, every round syncs its segments
 };
 

@@ -167,12 +167,15 @@ void group_commit::post_round_if_due() {
 
 // Requires: mutex_ held.
 void group_commit::take_waiting(round& current) {
-  if (newest_waiting_.size() == waiting_.size()) {
+  has_backlog_ = newest_waiting_.size() > settings_.round_logs_max;
+  if (newest_waiting_.size() == waiting_.size() && !has_backlog_) {
     current.requests.swap(waiting_);
   } else { // a log's second request waits for the next round
     std::set<const partition_log*> seen;
-    for (auto& r : std::exchange(waiting_, {}))
-      (seen.insert(r.of).second ? current.requests : waiting_).push_back(std::move(r));
+    for (auto& r : std::exchange(waiting_, {})) {
+      const bool is_taken = seen.size() < settings_.round_logs_max && seen.insert(r.of).second;
+      (is_taken ? current.requests : waiting_).push_back(std::move(r));
+    }
   }
   newest_waiting_.clear();
   for (size_t i = 0; i < waiting_.size(); ++i)
@@ -376,6 +379,7 @@ disk_condition group_commit::condition() const {
   disk_condition out{.journal_off = journal_->failure()};
   const std::lock_guard lock{mutex_};
   if (!unfinished_.empty()) out.oldest_write = time_.now() - *unfinished_.begin();
+  out.has_backlog = has_backlog_;
   return out;
 }
 

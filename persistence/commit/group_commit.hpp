@@ -156,6 +156,7 @@ private:
   std::unordered_map<const partition_log*, size_t> newest_waiting_; // of each log: its index in waiting_
   uint64_t waiting_bytes_ = 0;
   size_t waiting_frames_ = 0;
+  bool has_backlog_ = false;
   bool has_waiting_unsynced_ = false; // a log that is acknowledged before its sync
   instant async_paused_until_{};
   size_t expected_frames_ = 0; // for the next round, until expected_until_

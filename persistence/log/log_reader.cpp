@@ -85,14 +85,20 @@ void log_reader::forget_positions() {
   hints_ = {};
 }
 
-// Of the sealed segments only the one read last stays open.
+// Of the sealed segments only those read last stay open.
 void log_reader::keep_few_open(const location& used) {
   if (used.active) return;
+  const auto open_max = log_.current_settings().open_sealed_max;
   std::shared_ptr<segment> previous;
   {
     mutex_lock lock{mutex_};
-    previous = open_sealed_.lock();
-    open_sealed_ = used.file;
+    std::erase_if(open_sealed_, [&](const auto& each) {
+      return !each.owner_before(used.file) && !used.file.owner_before(each);
+    });
+    open_sealed_.push_back(used.file);
+    if (open_sealed_.size() <= open_max) return;
+    previous = open_sealed_.front().lock();
+    open_sealed_.erase(open_sealed_.begin());
   }
   // A truncation may have made it active again. Closed with unsynced frames, it would hide a failed write-back.
   if (previous && previous != used.file && previous != log_.active_segment().file) previous->release();

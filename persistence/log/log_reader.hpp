@@ -50,7 +50,7 @@ private:
   checked_mutex mutex_; // no other lock is taken under it
   std::array<position_hint, 8> hints_ PESSOA_GUARDED_BY(mutex_);
   size_t next_hint_ PESSOA_GUARDED_BY(mutex_) = 0;
-  std::weak_ptr<segment> open_sealed_ PESSOA_GUARDED_BY(mutex_);
+  std::vector<std::weak_ptr<segment>> open_sealed_ PESSOA_GUARDED_BY(mutex_); // the one read last is the last
 };
 
 } // namespace pessoa::persistence

@@ -57,10 +57,10 @@ private:
 result<recovered_log> log_recovery::run(bool clean_stop, const journal_frames& journal,
                                         replica_marks& marks) && {
   PESSOA_CHECK(env_.create_directories(directory_.path()));
-  // Recovery acts on the names that it finds, and cannot undo that: the names must be durable first.
-  if (!clean_stop) PESSOA_CHECK(directory_.sync());
-  PESSOA_CHECK(load_state());
   PESSOA_TRY(auto names, env_.list_directory(directory_.path()));
+  // Recovery acts on the names that it finds, and cannot undo that: the names must be durable first.
+  if (!clean_stop && !names.empty()) PESSOA_CHECK(directory_.sync());
+  PESSOA_CHECK(load_state());
   PESSOA_CHECK(marks.load(env_, directory_.path(), names));
   found_.needs_epoch_file = found_.state.has_evicted() || std::ranges::count(names, "epochs") > 0;
   PESSOA_CHECK(find_segments(names, journal));

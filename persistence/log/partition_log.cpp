@@ -18,6 +18,11 @@ log_settings log_settings::with(const topic_config& config) const {
   s.flush_messages = config.syncs_later() ? config.flush_messages : 1;
   s.may_use_reserve = may_use_reserve || config.may_use_reserve;
   s.flush_ms = config.syncs_later() ? config.flush_ms : 0;
+  // Single records are read from all over the log.
+  if (config.is_indexed()) {
+    s.index_interval_bytes = std::min<int64_t>(s.index_interval_bytes, 8 << 10);
+    s.open_sealed_max = 8;
+  }
   return s;
 }
 

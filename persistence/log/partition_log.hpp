@@ -64,6 +64,7 @@ struct log_settings {
   int64_t segment_ms = 7ll * 24 * 3600 * 1000;
   int64_t segment_jitter_ms = 0; // a segment is closed up to so much earlier, another share of it for each
   int64_t index_interval_bytes = 64 << 10;
+  size_t open_sealed_max = 1;                  // of the closed segments, so many stay open for reads
   uint64_t producer_snapshot_bytes = 64 << 10; // that a start may have to read behind the newest snapshot
   int64_t retention_ms = -1;
   int64_t retention_bytes = -1;

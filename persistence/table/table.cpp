@@ -377,4 +377,25 @@ result<void> table::scan(std::string_view prefix, const visitor& visit, std::str
   return {};
 }
 
+result<void> table::scan_back(std::string_view prefix, const visitor& visit, std::string_view below) {
+  const sole_caller here{busy_};
+  PESSOA_ASSERT(!closed_);
+  if (failed_) return {ec::storage_failed, "table " + path_ + " ended before: " + to_string(*failed_)};
+  const auto first = stored_key(prefix);
+  std::unique_ptr<leveldb::Iterator> at{db_->NewIterator(checked_read())};
+  at->Seek(stored_key(below));
+  if (at->Valid())
+    at->Prev();
+  else if (at->status().ok())
+    at->SeekToLast();
+  while (at->Valid() && text_of(at->key()).starts_with(first)
+         && visit(text_of(at->key()).substr(1), text_of(at->value())))
+    at->Prev();
+  const auto status = at->status();
+  at.reset();
+  env_.drain_scheduled();
+  if (!status.ok()) return end_with(to_error(status));
+  return {};
+}
+
 } // namespace pessoa::persistence

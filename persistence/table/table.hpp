@@ -128,6 +128,8 @@ public:
   // to stop. `visit` must not call the table.
   using visitor = std::function<bool(std::string_view key, std::string_view value)>;
   result<void> scan(std::string_view prefix, const visitor& visit, std::string_view from = {});
+  // The same in descending order, over the keys with the prefix below `below`.
+  result<void> scan_back(std::string_view prefix, const visitor& visit, std::string_view below);
 
   // Ends cleanly: writes a note of the head, with which the next open detects damage that LevelDB takes for
   // an unfinished write (failures S2). Nothing may be called after it.

@@ -246,6 +246,7 @@ struct seek_queue {
   // From a backup: whole progress in place of positions, and the topics as in queue_changed.
   std::map<partition_key, queue_progress> restored = {};
   std::map<topic_id, int32_t> restored_topics = {};
+  std::map<topic_id, timestamp> keeps_due_after = {}; // only topics with index.due
 };
 struct forget_queue_topics {
   std::set<topic_id> topics;

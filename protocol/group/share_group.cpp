@@ -292,13 +292,11 @@ void share_group::perform(request_id id, const seek_queue& asked, const group_co
     records.emplace_back(record);
   };
   for (const auto& [key, position] : asked.positions) {
-    queue_progress next{position};
-    if (const auto before = decode_queue_progress(record_of(key).progress)) {
-      next.dead = before->dead;
-      next.expired = before->expired;
-      next.retries = before->retries;
-    }
-    replace(record_of(key), next);
+    const auto before = decode_queue_progress(record_of(key).progress);
+    const auto kept = asked.keeps_due_after.find(key.topic);
+    replace(record_of(key),
+            (before ? *before : queue_progress{})
+                .moved_to(position, kept != asked.keeps_due_after.end() ? kept->second : no_timestamp));
   }
   for (const auto& [key, saved] : asked.restored)
     replace(record_of(key), saved.for_restore());

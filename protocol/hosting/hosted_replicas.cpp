@@ -33,6 +33,9 @@ void metadata_changes::note(const metadata_record& record) {
 
 namespace {
 
+// About ten times what opening a replica and giving it a role takes.
+constexpr duration follower_delay_per_replica = std::chrono::milliseconds{2};
+
 bool is_member(const partition_state& partition, node_id node) {
   return contains(partition.replicas, node) || contains(partition.adding, node);
 }
@@ -54,7 +57,7 @@ bool is_ready(const hosted_replica& replica) {
   case replica_stage::opening:
     return replica.failure.has_value(); // tried in vain before: known to have failed
   case replica_stage::open:
-    return replica.failure || (replica.told && replica.to_lead == replica.leads);
+    return replica.failure || (replica.told && !replica.role_waits && replica.to_lead == replica.leads);
   case replica_stage::broken:
   case replica_stage::closing:
   case replica_stage::removing:
@@ -86,6 +89,7 @@ hosting_effects hosted_replicas::registered(const metadata_image& image) {
   registered_ = true;
   for (auto& [id, topic] : image.topics())
     reconcile(image, id, out);
+  assign_roles(image, out);
   open_next(out);
   return out;
 }
@@ -108,9 +112,10 @@ hosting_effects hosted_replicas::changed(const metadata_image& image, const meta
       auto* state = image.find(it->first);
       bool concerned = std::any_of(what.nodes.begin(), what.nodes.end(),
                                    [&](node_id node) { return state != nullptr && is_member(*state, node); });
-      if (concerned) tell(image, it, *state, out);
+      if (concerned) need_roles_.push_back(it);
     }
   }
+  assign_roles(image, out);
   open_next(out);
   return out;
 }
@@ -157,7 +162,49 @@ void hosted_replicas::reconcile(const metadata_image& image, const partition_key
   // A failed copy cannot be compared with the leader's.
   if (wanted ? may_be_replaced(replica, *state, self_) : replica.failure.has_value())
     return end(found, out.set_aside);
-  if (replica.stage == replica_stage::open) tell(image, found, *state, out);
+  if (replica.stage == replica_stage::open) need_roles_.push_back(found);
+}
+
+// -- roles ---
+
+void hosted_replicas::assign_roles(const metadata_image& image, hosting_effects& out) {
+  const auto due = std::exchange(need_roles_, {});
+  for (const auto& which : due) {
+    auto& [key, replica] = *which;
+    const auto& state = *image.find(key);
+    if (due.size() <= pacing_.portion) {
+      tell(image, which, state, out);
+      continue;
+    }
+    PESSOA_PROBE("role_queued");
+    roles_.add(key, pacing_.since_last_write(key), state.leader == self_);
+    replica.role_waits = true;
+    count(replica);
+  }
+}
+
+hosting_effects hosted_replicas::repeat_roles(const metadata_image& image) {
+  hosting_effects out;
+  for (auto each = all_.begin(); each != all_.end() && !stopping_; ++each)
+    if (each->second.stage == replica_stage::open && !each->second.role_waits) need_roles_.push_back(each);
+  assign_roles(image, out);
+  return out;
+}
+
+hosting_effects hosted_replicas::next_roles(const metadata_image& image) {
+  hosting_effects out;
+  for (const auto& key : roles_.take(pacing_.portion)) {
+    const auto found = all_.find(key);
+    if (found->second.stage == replica_stage::open) tell(image, found, *image.find(key), out);
+  }
+  return out;
+}
+
+void hosted_replicas::prioritize(const partition_key& key) {
+  roles_.prioritize(key);
+  const auto found = all_.find(key);
+  if (found == all_.end() || found->second.stage != replica_stage::waiting) return;
+  if (!std::exchange(found->second.is_wanted, true)) wanted_.push_back(key);
 }
 
 void hosted_replicas::end(entry which, std::vector<partition_key>& list) {
@@ -183,7 +230,11 @@ void hosted_replicas::tell(const metadata_image& image, entry which, const parti
   }
   if (auto* own = image.find_node(self_); own != nullptr && !is_member(state, self_))
     role.lives[self_] = own->life;
+  // The other nodes are likely to have as many replicas, and work through them in portions too.
+  if (all_.size() > pacing_.portion && image.feature_level() >= feature_level_5)
+    role.follower_delay = follower_delay_per_replica * static_cast<int64_t>(all_.size());
   out.tell.push_back(std::move(role));
+  if (std::exchange(replica.role_waits, false)) roles_.remove(key);
   replica.told = true;
   replica.to_lead = state.leader == self_ ? state.epoch : no_epoch;
   if (replica.to_lead == no_epoch) replica.leads = no_epoch;
@@ -194,8 +245,9 @@ void hosted_replicas::tell(const metadata_image& image, entry which, const parti
 
 void hosted_replicas::open_next(hosting_effects& out) {
   while (!stopping_ && opening_ < opens_max_ && !waiting_.empty()) {
-    auto key = waiting_.front();
-    waiting_.pop_front();
+    auto& next = wanted_.empty() ? waiting_ : wanted_;
+    auto key = next.front();
+    next.pop_front();
     auto found = all_.find(key);
     if (found == all_.end() || found->second.stage != replica_stage::waiting) continue;
     found->second.stage = replica_stage::opening;
@@ -220,6 +272,7 @@ hosting_effects hosted_replicas::opened(const metadata_image& image, const parti
     out.close.push_back(key);
   } else {
     reconcile(image, key, out);
+    assign_roles(image, out);
   }
   open_next(out);
   return out;
@@ -249,6 +302,7 @@ hosting_effects hosted_replicas::reported(const metadata_image& image, const par
     return out;
   found->second.reported = true;
   reconcile(image, key, out);
+  assign_roles(image, out);
   return out;
 }
 
@@ -390,6 +444,7 @@ void hosted_replicas::count(hosted_replica& replica, bool there) {
 
 void hosted_replicas::erase(entry which) {
   count(which->second, false);
+  roles_.remove(which->first);
   all_.erase(which);
 }
 

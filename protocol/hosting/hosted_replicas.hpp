@@ -7,9 +7,11 @@
 // record has made it unelectable.
 #pragma once
 
+#include "protocol/hosting/role_queue.hpp"
 #include "protocol/metadata/metadata_image.hpp"
 
 #include <deque>
+#include <functional>
 #include <set>
 
 namespace pessoa::protocol {
@@ -38,6 +40,8 @@ struct hosted_replica {
   std::optional<error> failure;        // of its log, at the opening or since
   uint32_t pause = 0, rounds_left = 0; // between two attempts to open it, in rounds of try_again()
   bool told = false;                   // has a role
+  bool role_waits = false;             // a newer one is in the queue
+  bool is_wanted = false;              // by a request, before it was opened
   bool damaged = false;                // the failure is one that a new copy ends
   bool reported = false;               // the controller has committed the failure
   leader_epoch to_lead = no_epoch, leads = no_epoch;
@@ -50,6 +54,7 @@ struct hosting_effects {
     partition_state state;
     std::map<node_id, incarnation> lives; // of its members that are registered and not fenced
     std::vector<node_id> full = {};       // of its replicas, those with a full disk
+    duration follower_delay{0};           // as in role_assignment
   };
   std::vector<partition_key> open; // recover these logs now
   std::vector<role> tell;
@@ -58,15 +63,27 @@ struct hosting_effects {
   std::vector<partition_key> set_aside; // close it, and move its folder out of the way
 };
 
+// More roles than a portion are not assigned at once: they wait in a role_queue.
+struct role_pacing {
+  size_t portion = SIZE_MAX;
+  std::function<duration(const partition_key&)> since_last_write = nullptr;
+};
+
 class hosted_replicas {
 public:
   // `clean`: the last stop was clean, so a log that is never opened is as it should be.
-  hosted_replicas(node_id self, size_t opens_in_parallel, bool clean)
-      : self_(self), opens_max_(opens_in_parallel), clean_(clean) {}
+  hosted_replicas(node_id self, size_t opens_in_parallel, bool clean, role_pacing pacing = {})
+      : self_(self), opens_max_(opens_in_parallel), clean_(clean), pacing_(std::move(pacing)) {}
 
   // The node may act from now on: its own registration is part of the image.
   hosting_effects registered(const metadata_image& image);
   hosting_effects changed(const metadata_image& image, const metadata_changes& what);
+  // Every open replica gets its role again.
+  hosting_effects repeat_roles(const metadata_image& image);
+  // The next portion of the roles that wait.
+  hosting_effects next_roles(const metadata_image& image);
+  // A request waits for this replica: it is opened and gets its role before idle ones.
+  void prioritize(const partition_key& key);
   // The log is open, or why not.
   hosting_effects opened(const metadata_image& image, const partition_key& key, std::optional<error> failure);
   // The replica serves this epoch. False: that is old.
@@ -93,6 +110,7 @@ public:
   [[nodiscard]] const std::map<partition_key, hosted_replica>& all() const { return all_; }
   [[nodiscard]] const hosted_replica* find(const partition_key& key) const;
   [[nodiscard]] bool is_registered() const { return registered_; }
+  [[nodiscard]] const role_queue& waiting_roles() const { return roles_; }
   [[nodiscard]] bool opening() const { return opening_ > 0 || !waiting_.empty(); }
   // Every log is open or has failed, leaders lead, followers have their role.
   [[nodiscard]] bool ready() const;
@@ -104,8 +122,10 @@ public:
 private:
   using entry = std::map<partition_key, hosted_replica>::iterator;
 
+  // Each leaves the replicas that need a role to assign_roles().
   void reconcile(const metadata_image& image, const partition_key& key, hosting_effects& out);
   void reconcile(const metadata_image& image, const topic_id& topic, hosting_effects& out);
+  void assign_roles(const metadata_image& image, hosting_effects& out);
   void tell(const metadata_image& image, entry which, const partition_state& state, hosting_effects& out);
   void open_next(hosting_effects& out);
   // Hands the copy to `list`, one of the effects that end it.
@@ -116,8 +136,12 @@ private:
   node_id self_;
   size_t opens_max_;
   bool clean_;
+  role_pacing pacing_;
+  role_queue roles_;
+  std::vector<entry> need_roles_; // empty between two calls
   std::map<partition_key, hosted_replica> all_;
   std::deque<partition_key> waiting_; // some may have been given up since
+  std::deque<partition_key> wanted_;  // of these, the ones that are opened first
   size_t opening_ = 0, unready_ = 0, failed_ = 0;
   bool registered_ = false, stopping_ = false, stopped_clean_ = true;
 };

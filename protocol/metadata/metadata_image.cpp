@@ -405,6 +405,7 @@ result<void> metadata_image::take(const topic_created& r, metadata_index) {
     return wrong("topic ", pessoa::quoted(r.name), " has ", r.partitions.size(), " partitions");
   }
   PESSOA_TRY(auto settings, settings_in_force(r.name, r.config));
+  settings.note_partitions(r.partitions.size());
   PESSOA_TRY(auto partitions, first_states(r.partitions, settings));
   count(partitions, true);
   topics_.emplace(r.topic, topic_state{r.topic, r.name, r.wanted_replicas, r.config, settings,
@@ -485,6 +486,7 @@ result<void> metadata_image::take(const topic_config_changed& r, metadata_index)
   if (found == topics_.end()) return wrong("topic ", r.topic, " is configured and does not exist");
   PESSOA_TRY(auto settings, settings_in_force(found->second.name, r.config));
   settings.held_for_backup = found->second.settings.held_for_backup;
+  settings.note_partitions(found->second.partitions.size());
   found->second.config = r.config;
   found->second.settings = settings;
   return {};

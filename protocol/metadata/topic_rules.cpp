@@ -1,6 +1,7 @@
 #include "protocol/metadata/topic_rules.hpp"
 
 #include "protocol/metadata/feature_rules.hpp"
+#include "protocol/metadata/index_rules.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
@@ -181,6 +182,7 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   if (request.name == schemas_topic)
     PESSOA_CHECK(check_level(feature_level_3, "schemas can be stored", image));
   PESSOA_CHECK(check_schema_store(request.name, partitions, config));
+  PESSOA_CHECK(prepare_index_settings(request.name, config, request.restore_source != 0, image));
 
   topic_state topic;
   topic.name = request.name;
@@ -224,6 +226,7 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
   PESSOA_CHECK(check_compaction_lags(settings, topic->settings));
   PESSOA_CHECK(check_always_synced(topic->name, config, topic->config));
   PESSOA_CHECK(check_schema_store(topic->name, request.partitions, config));
+  PESSOA_CHECK(prepare_index_settings(*topic, config, request, image));
   keep_newer_guards(config, settings, topic->settings);
   if (config != topic->config) out.push_back(topic_config_changed{topic->id, std::move(config)});
   const bool resizes = request.replicas != -1;

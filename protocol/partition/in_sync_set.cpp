@@ -73,6 +73,11 @@ void in_sync_set::set_links(reachability links, bool may_hand_over) {
 
 // -- followers ---
 
+void in_sync_set::expect_followers_from(instant start) {
+  for (auto& [node, follower] : followers_)
+    follower.caught_up = follower.life == incarnation{} ? start : std::min(follower.caught_up, start);
+}
+
 bool in_sync_set::hear(node_id node, incarnation life, instant now) {
   auto found = followers_.find(node);
   if (found == followers_.end() || life < found->second.life) return false;

@@ -62,6 +62,8 @@ public:
   void set_links(reachability links, bool may_hand_over);
 
   // -- followers ---
+  // The lag of those that were not heard yet counts from then, and that of no follower from later.
+  void expect_followers_from(instant start);
   // Returns false for a message of an earlier incarnation, which must be ignored. A new incarnation starts
   // from nothing.
   bool hear(node_id node, incarnation life, instant now);

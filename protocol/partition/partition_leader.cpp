@@ -34,6 +34,8 @@ partition_leader::partition_leader(leader_start start)
   PESSOA_ASSERT(offset{0} <= log_start_ && log_start_ <= log_end_, log_start_, log_end_);
   PESSOA_ASSERT(epoch_ >= leader_epoch{0}, epoch_);
   PESSOA_ASSERT(high_watermark_ <= log_end_, high_watermark_, log_end_);
+  followers_may_be_late_ = start.follower_delay > duration{0};
+  in_sync_.expect_followers_from(now_ + start.follower_delay);
   producers_.crop(settings_.producers_max);
   producers_.transactions().forget_aborted_below(log_end_); // the log keeps them
   participant_.watch(transactions(), now_);
@@ -111,6 +113,7 @@ effects partition_leader::produce(const produce_input& input, instant now, times
   if (input.restored) return restore(input, wall);
   auto out = decide(input, std::min(input.deadline, now + participant::wait_max), wall);
   if (input.facts.header.transactional()) tell_coordinators(out);
+  summon_followers(out);
   return out;
 }
 
@@ -130,6 +133,7 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
                                         : check_append(input.facts, settings_.config, wall);
       !checked.ok())
     return refuse(checked.error());
+  if (input.refusal) return refuse(*input.refusal);
   if (auto checked = check_connection(input); !checked.ok()) return refuse(checked.error());
   if (header.transactional())
     if (auto held = hold_for_grant(input, grant_deadline)) return std::move(*held);
@@ -318,6 +322,10 @@ effects partition_leader::fetch(const fetch_input& input, instant now) {
     wake(out, waiting);
   else
     parked_.park(waiting);
+  if (!serves()) {
+    now_ = std::max(now_, now);
+    summon_followers(out);
+  }
   return out;
 }
 
@@ -332,6 +340,7 @@ effects partition_leader::await_offsets(request_id id, instant deadline, instant
   if (cut_off()) deadline = std::min(deadline, now + cut_off_wait_max + settings_.round_trip);
   waiting_offsets_.emplace(id, offsets_request{deadline, round_ + 1});
   effects out;
+  summon_followers(out);
   confirm_epoch(out);
   return out;
 }

@@ -29,6 +29,7 @@
 #include "protocol/partition/waiting_produces.hpp"
 #include "protocol/transaction/participant.hpp"
 #include "schema/batch/record_batch.hpp"
+#include "schema/records/index_requests.hpp"
 #include "schema/records/producer_table.hpp"
 #include "schema/seams/clock.hpp"
 #include "schema/topic_config.hpp"
@@ -71,6 +72,8 @@ struct leader_start {
   committed_partition committed{};
   instant now{};
   offset local_start{0}; // the records from the log start to here are in the bucket only
+  // Until something waits for them, the followers have this much longer for their first fetch.
+  duration follower_delay{0};
 };
 
 // -- inputs ---
@@ -88,8 +91,9 @@ struct produce_input {
   bool follows_unacknowledged = false;
   uint64_t connection =
       0; // rises with each connection of Kafka's protocol that the node accepts; 0: another protocol
-  peer::write_origin origin = {}; // of a transactional batch
-  bool dead_letters = false;      // of a queue: the topic's limits on size and time do not apply
+  peer::write_origin origin = {};    // of a transactional batch
+  bool dead_letters = false;         // of a queue: the topic's limits on size and time do not apply
+  std::optional<error> refusal = {}; // for the sake of the index; a duplicate is answered all the same
 };
 
 struct fetch_input {
@@ -126,6 +130,8 @@ struct produced {
   timestamp append_time = no_timestamp; // -1 with CreateTime
   offset log_start{0};
   bool duplicate = false; // it was there already, at this offset
+  // A conditional append was refused, and `base` is the key's newest record. `for_good`: no earlier attempt was or can be stored.
+  enum class conflict_kind : uint8_t { none, for_now, for_good } conflict = conflict_kind::none;
   friend bool operator==(const produced&, const produced&) = default;
 };
 
@@ -288,6 +294,11 @@ public:
   effects proposal_answered(const std::optional<partition_changed>& committed, instant now);
 
   // -- time ---
+  [[nodiscard]] bool is_hand_over_due(instant now) const {
+    return hand_over_deadline().value_or(instant::max()) <= now;
+  }
+  // The disk finishes the writes of other logs, which were first. Another replica would not be faster.
+  void disk_is_working(instant now) { disk_waits_since_ = now; }
   effects tick(instant now, timestamp wall);
   // When tick() must run next, if anything waits.
   [[nodiscard]] std::optional<instant> next_deadline() const;
@@ -318,6 +329,8 @@ public:
   [[nodiscard]] uint64_t committed_bytes() const { return committed_position_; } // in this epoch
   // The first offset of the oldest transaction without a committed marker; from the local start to the high watermark.
   [[nodiscard]] offset last_stable() const;
+  // Requires: serves().
+  [[nodiscard]] undecided_transactions undecided() const;
   [[nodiscard]] const transaction_table& transactions() const { return producers_.transactions(); }
   [[nodiscard]] const producer_table& producers() const { return producers_; }
   [[nodiscard]] offset durable_end() const { return durable_end_; } // here
@@ -393,6 +406,8 @@ private:
   // Answers the requests for offsets that are confirmed, and asks the followers about the others.
   void confirm_epoch(effects& out);
   void ask_to_confirm(effects& out, node_id follower) const;
+  // Something waits for the followers: ends their delay, and tells the nodes of those that are silent.
+  void summon_followers(effects& out);
   // Answers followers that are due, and proposes what the in-sync set should be.
   void feed(effects& out);
   void consider(effects& out);
@@ -436,6 +451,7 @@ private:
   bool ended_ = false;
   bool takes_restored_ = true;
   bool room_requested_ = false;
+  bool followers_may_be_late_ = false;
   std::vector<epoch_begin> lineage_; // ends with this epoch
   in_sync_set in_sync_;
   follower_fetches followers_;

@@ -180,6 +180,18 @@ void partition_leader::ask_to_confirm(effects& out, node_id follower) const {
     out.push_back(tell_follower{follower, peer::replica_confirm{key_, epoch_, known.life, round_}});
 }
 
+// The message names no incarnation, so it is only for the follower's node.
+void partition_leader::summon_followers(effects& out) {
+  if (!std::exchange(followers_may_be_late_, false)) return;
+  in_sync_.expect_followers_from(now_);
+  for (const auto node : in_sync_.committed().state.isr) {
+    const auto known = in_sync_.followers().find(node);
+    if (known == in_sync_.followers().end() || known->second.fetched) continue;
+    PESSOA_PROBE("follower_summoned");
+    out.push_back(tell_follower{node, peer::replica_confirm{key_, epoch_, incarnation{}, 0}});
+  }
+}
+
 // A leader that is cut off does not hear of its successor, and would report an end that consumers have passed.
 void partition_leader::confirm_epoch(effects& out) {
   bool wants_round = false;
@@ -203,6 +215,7 @@ void partition_leader::confirm_epoch(effects& out) {
 
 void partition_leader::feed(effects& out) {
   if (ended_) return;
+  if (log_end_ > begin_ || wanted_start_ > log_start_) summon_followers(out);
   confirm_epoch(out);
   const auto all_due = followers_.take_due(wanted_start_, local_start_to_tell(), written_end_,
                                            high_watermark_, cleaned_by_all(), now_);

@@ -26,6 +26,15 @@ offset partition_leader::last_stable() const {
   return std::max(stable, local_start());
 }
 
+undecided_transactions partition_leader::undecided() const {
+  undecided_transactions out{high_watermark_};
+  for (const auto& [first, producer] : transactions().open())
+    out.firsts.push_back({producer, first});
+  for (const auto& [first, closing] : closing_)
+    out.firsts.push_back({closing.producer, first});
+  return out;
+}
+
 // -- batches ---
 
 result<void> partition_leader::check_transaction(const produce_input& input) {

@@ -18,6 +18,7 @@ struct role_assignment {
   std::map<node_id, incarnation> lives; // of its replicas that are registered and not fenced
   bool has_table = false;               // a coordinator's log: every replica folds it into a table
   std::vector<node_id> full = {};       // of its replicas, those with a full disk
+  duration follower_delay{0}; // how much later the replicas of an idle partition may get their roles
 };
 
 class replica_roles {

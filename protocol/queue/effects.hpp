@@ -23,6 +23,9 @@ public:
   [[nodiscard]] virtual leadership find(const partition_key& partition) const = 0;
   [[nodiscard]] virtual offset log_start(const partition_key& partition) const = 0; // 0: not known
   [[nodiscard]] virtual std::string name_of(const topic_id& topic) const = 0;       // empty: there is none
+  [[nodiscard]] virtual bool has_due_times(const topic_id& /*topic*/) const { return false; } // index.due
+  // It has lately taken a record with a due time, although it lacks that setting.
+  [[nodiscard]] virtual bool ignores_due_times(const partition_key& /*partition*/) const { return false; }
   // Errors: unknown_topic, invalid_config.
   [[nodiscard]] virtual result<topic_id> dead_letter_target(const std::string& name) const = 0;
 };
@@ -50,6 +53,8 @@ struct read_from_log {
 // Outcome: a producer_id.
 struct allocate_producer {};
 
+// The index answers list_due_jobs with due_jobs, and count_jobs with job_counts_by_time.
+
 struct batches_read {
   bytes batches;                // of a committed read, with gaps in place of aborted ones
   std::shared_ptr<void> charge; // of queue_memory::batches
@@ -58,9 +63,11 @@ struct batches_read {
 struct queue_task {
   uint64_t id = 0;
   std::optional<partition_key> partition; // for which it runs; nullopt: a store or a report
-  std::variant<call_node, find_position, read_from_log, allocate_producer> what;
+  std::variant<call_node, find_position, read_from_log, allocate_producer, list_due_jobs, count_jobs> what;
 };
-using task_outcome = result<std::variant<peer::queue_answer, offset, batches_read, producer_id>>;
+using task_value =
+    std::variant<peer::queue_answer, offset, batches_read, producer_id, due_jobs, job_counts_by_time>;
+using task_outcome = result<task_value>;
 
 struct queue_effects {
   std::vector<partition_key> watch; // before the tasks: their leaders' ends are to be reported

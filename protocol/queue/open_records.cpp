@@ -9,7 +9,7 @@ namespace pessoa::protocol {
 open_records::open_records(const queue_progress& stored, leader_epoch epoch, const queue_config& config,
                            queue_events& events, instant now)
     : config_(config), events_(events), epoch_(epoch), end_epoch_(stored.end_epoch), end_(stored.end),
-      dead_(stored.dead), expired_(stored.expired) {
+      dead_(stored.dead), expired_(stored.expired), timing_(stored.timing) {
   for (const auto& [first, count, status] : stored.open)
     for (int32_t i = 0; i < count; ++i) {
       auto& record = records_.emplace_back(open_record{first + i, status});
@@ -30,6 +30,8 @@ void open_records::move_end(offset to) {
     if (records_.back().status.is_dying()) --dying_;
     forget_reason(records_.back().at);
   }
+  if (timing_ && to < end_)
+    timing_ = {timing_->cursor, std::min(timing_->floor, to), due_progress::uncounted};
   end_ = to;
   end_epoch_ = epoch_;
   ++version_;
@@ -59,6 +61,52 @@ void open_records::expire(open_record& record) {
   ++untold_expired_;
   ++events_.expired;
   finish(record);
+}
+
+// -- due times ---
+
+void open_records::begin_timing() {
+  timing_ = {.floor = end_};
+  ++version_;
+}
+
+open_record* open_records::admit_or_defer(offset at, timestamp due) {
+  if (due == no_timestamp || due_position{due, at} <= timing_->cursor) {
+    auto& record = admit(at);
+    record.not_before = due;
+    return &record;
+  }
+  PESSOA_PROBE("job_deferred");
+  move_end(at + 1);
+  ++timing_->waiting;
+  ++events_.deferred;
+  return nullptr;
+}
+
+bool open_records::waits(const due_job& job) const {
+  return !job.is_skipped && timing_->floor <= job.position.at && job.position.at < end_;
+}
+
+void open_records::pass(const due_job& job) {
+  timing_->cursor = job.position;
+  ++version_;
+  if (!waits(job)) return;
+  PESSOA_PROBE("job_became_due");
+  timing_->waiting = std::max<int64_t>(timing_->waiting - 1, 0);
+  const auto place = std::ranges::lower_bound(records_, job.position.at, {}, &open_record::at);
+  // A retry may have opened it.
+  if (place == records_.end() || place->at != job.position.at)
+    records_.insert(place, open_record{.at = job.position.at, .not_before = job.position.due});
+}
+
+void open_records::recount(offset floor, int64_t before, int64_t left) {
+  const auto gone = before == due_progress::uncounted ? 0 : std::max<int64_t>(before - left, 0);
+  expired_ += gone;
+  untold_expired_ += gone;
+  events_.expired += static_cast<uint64_t>(gone);
+  timing_->floor = floor;
+  timing_->waiting += left - before; // more may have been deferred meanwhile
+  ++version_;
 }
 
 // -- holds ---
@@ -208,6 +256,12 @@ void open_records::count_retry(bool is_gone) {
   ++version_;
 }
 
+void open_records::count_discard() {
+  dead_ = std::max<int64_t>(dead_ - 1, 0);
+  ++events_.discarded;
+  ++version_;
+}
+
 void open_records::keep_reason(offset at, const std::string& reason) {
   constexpr size_t reasons_bytes_max = 1U << 20U;
   if (reason.empty() || reason_bytes_ + reason.size() > reasons_bytes_max) return;
@@ -276,7 +330,7 @@ bool open_records::is_at_rest() const {
 }
 
 queue_progress open_records::progress() const {
-  queue_progress out{end_, end_epoch_, {}, {}, dead_, expired_};
+  queue_progress out{end_, end_epoch_, {}, {}, dead_, expired_, {}, timing_};
   for (const auto& record : records_) {
     if (record.is_done) continue;
     auto* last = out.open.empty() ? nullptr : &out.open.back();

@@ -14,8 +14,11 @@ namespace pessoa::protocol {
 
 // Numbers of records, for metrics.
 struct queue_events {
-  uint64_t delivered = 0, accepted = 0, released = 0, returned = 0, lost = 0, dead = 0, expired = 0;
+  uint64_t delivered = 0, accepted = 0, released = 0, returned = 0, lost = 0, dead = 0, expired = 0,
+           deferred = 0, discarded = 0;
 };
+
+inline constexpr timestamp unread_due_time{INT64_MAX};
 
 struct open_record {
   enum class key_state : uint8_t { unread, none, hashed, lost }; // lost: the log no longer has the record
@@ -24,6 +27,7 @@ struct open_record {
   delivery_status status = {};
   instant due = instant::min(); // held: the end of its lock; ready: the end of its delay
   uint64_t key_hash = 0;
+  timestamp not_before = unread_due_time; // by its header, in a partition with due times
   key_state key = key_state::unread;
   bool is_done = false; // until the next sweep
 
@@ -55,6 +59,19 @@ public:
   // The number that have expired since the last call.
   int64_t take_expired() { return std::exchange(untold_expired_, 0); }
 
+  // -- due times ---
+  [[nodiscard]] const std::optional<due_progress>& timing() const { return timing_; }
+  void begin_timing();
+  // The end passes this record. It is opened, unless it has to wait for the cursor. Requires: timing().
+  open_record* admit_or_defer(offset at, timestamp due);
+  // Whether the cursor opens this job when it passes.
+  [[nodiscard]] bool waits(const due_job& job) const;
+  void pass(const due_job& job);
+  // Of the `before` jobs that waited, only `left` lie at or above `floor`. The others have expired.
+  void recount(offset floor, int64_t before, int64_t left);
+  // A ready record is not delivered until then.
+  void delay(open_record& record, instant until) { set_due(record, until); }
+
   // -- holds ---
   void hold(open_record& record, int64_t holder);
   // The answer that names these records is sent.
@@ -77,6 +94,7 @@ public:
   void reopen(offset at);
   // A retry has passed a dead letter, so it no longer counts. `is_gone`: the log lacks its record.
   void count_retry(bool is_gone);
+  void count_discard();
 
   // -- time ---
   // Ends locks and delays.
@@ -117,6 +135,7 @@ private:
   offset end_;
   int64_t dead_, expired_;
   int64_t untold_expired_ = 0;
+  std::optional<due_progress> timing_;
   std::vector<open_record> records_;
   size_t dying_ = 0;
   std::map<offset, std::string> reasons_; // of dying records

@@ -27,6 +27,8 @@ void queue_partition::on_outcome(uint64_t task, const task_outcome& outcome) {
   } else if (task == letter_task_) {
     letter_task_ = 0;
     finish_letter_task(outcome);
+  } else if (task == due_question_.task) {
+    finish_due_task(outcome);
   }
 }
 
@@ -36,6 +38,7 @@ void queue_partition::advance() {
   if (letter_retry_at_ <= context_.now) letter_retry_at_ = instant::min();
   records_->tick(context_.now);
   write_letters();
+  follow_due_times();
   trim_cache();
   if (const auto bytes = records_->bytes(); std::exchange(charged_bytes_, bytes) != bytes)
     records_charge_ = context_.memory.records->charge(bytes);
@@ -43,7 +46,7 @@ void queue_partition::advance() {
 
 instant queue_partition::next_deadline() const {
   if (!serves()) return stage_task_ == 0 ? stage_retry_at_ : instant::max();
-  auto out = records_->next_deadline();
+  auto out = std::min(records_->next_deadline(), next_due_deadline());
   for (const auto retry_at : {read_retry_at_, letter_retry_at_})
     if (retry_at != instant::min()) out = std::min(out, retry_at);
   return cache_.empty() ? out : std::min(out, cache_expiry());
@@ -126,10 +129,14 @@ void queue_partition::begin_serving(offset end) {
 
 // -- deliveries ---
 
-record_selection queue_partition::select(const selection_request& asked) {
+record_selection queue_partition::select(selection_request asked) {
   constexpr duration memory_retry_pause = std::chrono::milliseconds{100};
   cache_used_at_ = context_.now;
   records_->expire_below(context_.cluster.log_start(key_));
+  begin_timing_if_set();
+  asked.indexed_end = indexed_end_;
+  asked.now = context_.now;
+  asked.wall = context_.wall;
   auto out = select_records(*records_, cache_, context_.config, context_.memory, asked);
   if (!out) {
     cache_.clear();
@@ -137,6 +144,7 @@ record_selection queue_partition::select(const selection_request& asked) {
     return {};
   }
   if (out->unread) read(*out->unread);
+  lacks_index_ = lacks_index_ || out->lacks_index;
   // The next request acknowledges these records. If it finds more, one store does for both.
   if (!out->offsets.empty() && cache_.find(records_->end()) == nullptr) read(records_->end());
   if (out->lacks_memory) read_retry_at_ = context_.now + memory_retry_pause;
@@ -167,7 +175,11 @@ void queue_partition::read(offset from) {
   if (running.task != 0 || context_.now < read_retry_at_) return;
   // With half of the memory, all partitions can have a read each.
   const auto& memory = context_.memory.batches;
-  const auto bytes = std::clamp(memory->limit() / 2 / context_.partitions, read_bytes_min, read_bytes_max);
+  auto bytes = std::clamp(memory->limit() / 2 / context_.partitions, read_bytes_min, read_bytes_max);
+  // Jobs that have become due may lie far apart.
+  constexpr int64_t nearby = 100;
+  if (!is_tail && records_->timing() && records_->between(from + 1, from + nearby).empty())
+    bytes = read_bytes_min;
   running = {
       context_.start_task(key_, read_from_log{from, context_.config.read_committed, is_tail, bytes, memory}),
       from, context_.now};

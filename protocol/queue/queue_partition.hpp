@@ -33,7 +33,7 @@ public:
   // -- while it serves ---
   open_records& records() { return *records_; }
   // The records stay ready until hold(). Starts the reads that later requests need.
-  record_selection select(const selection_request& asked);
+  record_selection select(selection_request asked);
   std::vector<acquired_range> hold(std::span<const offset> offsets, int64_t holder);
   // After a change of the isolation level.
   void forget_batches();
@@ -52,7 +52,7 @@ public:
   }
   // For operators: why it cannot go on. Empty: it can.
   [[nodiscard]] const std::string& trouble() const {
-    return read_trouble_.empty() ? letter_trouble_ : read_trouble_;
+    return !read_trouble_.empty() ? read_trouble_ : !letter_trouble_.empty() ? letter_trouble_ : due_trouble_;
   }
 
 private:
@@ -74,6 +74,15 @@ private:
   void trim_cache();
   [[nodiscard]] instant cache_expiry() const;
 
+  // -- queue_partition_due.cpp ---
+  void begin_timing_if_set();
+  void follow_due_times();
+  void finish_due_task(const task_outcome& outcome);
+  void move_cursor(const due_jobs& listed);
+  void note_due_trouble();
+  [[nodiscard]] bool has_room_for_next_job() const;
+  [[nodiscard]] instant next_due_deadline() const;
+
   void write_letters();
   // Returns whether there is a target to write to.
   bool choose_target();
@@ -82,7 +91,7 @@ private:
   void fail_letters(const error& why);
   void lower_mark(offset batch_end);
   // nullopt: it has to wait.
-  std::optional<retry_outcome> retry_one(const retry_request::letter& letter, const topic_id& letter_topic);
+  std::optional<retry_outcome> retry_one(const retry_request::letter& letter, const retry_request& asked);
 
   partition_key key_;
   queue_cluster::leadership led_;
@@ -115,6 +124,20 @@ private:
   std::vector<offset> unlettered_; // dying while the queue has no dead-letter topic, as of this version
   uint64_t unlettered_version_ = 0;
   std::string letter_trouble_;
+
+  // One question to the index runs at a time, so the cursor stands still meanwhile.
+  struct due_question {
+    uint64_t task = 0;
+    offset end{0}, floor{0}; // when it was asked; for a count, the floor from which it counts
+    int64_t waiting = 0;
+  };
+  due_question due_question_;
+  instant due_retry_at_ = instant::min();
+  offset indexed_end_{0};
+  std::optional<timestamp> next_due_ =
+      no_timestamp; // of the first job above the cursor; none: there is none below `indexed_end_`
+  bool lacks_index_ = false, lacks_room_ = false;
+  std::string due_trouble_, index_failure_;
 };
 
 } // namespace pessoa::protocol

@@ -120,7 +120,7 @@ std::vector<retry_outcome> queue_partition::retry(const retry_request& asked) {
     return std::vector(asked.letters.size(), retry_outcome::foreign);
   std::vector<retry_outcome> out;
   for (const auto& letter : asked.letters) {
-    const auto outcome = retry_one(letter, asked.letter_topic);
+    const auto outcome = retry_one(letter, asked);
     if (!outcome) break;
     out.push_back(*outcome);
     if (outcome == retry_outcome::too_many_ranges) break; // the next range may include this letter
@@ -129,9 +129,10 @@ std::vector<retry_outcome> queue_partition::retry(const retry_request& asked) {
 }
 
 std::optional<retry_outcome> queue_partition::retry_one(const retry_request::letter& letter,
-                                                        const topic_id& letter_topic) {
+                                                        const retry_request& asked) {
+  const auto& letter_topic = asked.letter_topic;
   // Also below the mark, so that the repetition of a call without an answer still tells of it.
-  const bool is_gone = letter.record < context_.cluster.log_start(key_);
+  const bool is_gone = !asked.discards && letter.record < context_.cluster.log_start(key_);
   const auto outcome = is_gone ? retry_outcome::expired : retry_outcome::retried;
   if (retries_.has_retried(letter_topic, letter.at)) {
     PESSOA_PROBE("queue_retry_repeated");
@@ -141,7 +142,7 @@ std::optional<retry_outcome> queue_partition::retry_one(const retry_request::let
   if (!retries_.has_room(letter_topic, covered)) return retry_outcome::too_many_ranges;
   const auto open = records_->between(letter.record, letter.record);
   if (!open.empty() && open.front().status.is_dying()) return std::nullopt;
-  if (open.empty() && !is_gone && letter.record < records_->end()) {
+  if (open.empty() && !is_gone && !asked.discards && letter.record < records_->end()) {
     const auto count = records_->all().size();
     if (count >= static_cast<size_t>(context_.config.open_max)
         || (context_.memory.records->is_full() && count >= open_records_guaranteed))
@@ -151,7 +152,7 @@ std::optional<retry_outcome> queue_partition::retry_one(const retry_request::let
   }
   retries_.add(letter_topic, covered);
   if (retries_.mark_in(letter_topic) <= letter.at) PESSOA_PROBE("queue_letter_retried_ahead");
-  records_->count_retry(is_gone);
+  asked.discards ? records_->count_discard() : records_->count_retry(is_gone);
   return outcome;
 }
 

@@ -19,6 +19,11 @@ bool is_due_for_delivery(const open_record& record) {
   return record.status.state == delivery_state::ready && record.due == instant::min() && !record.is_done;
 }
 
+size_t open_records_limit(const queue_config& config, const queue_memory& memory) {
+  const auto open_max = static_cast<size_t>(config.open_max);
+  return memory.records->is_full() ? std::min(open_max, open_records_guaranteed) : open_max;
+}
+
 class record_selector {
 public:
   record_selector(open_records& records, batch_cache& cache, const queue_config& config,
@@ -57,16 +62,16 @@ private:
   }
 
   result<bool> admit_more() {
-    const auto open_max = static_cast<size_t>(config_.open_max);
-    const auto limit = memory_.records->is_full() ? std::min(open_max, open_records_guaranteed) : open_max;
+    const auto limit = open_records_limit(config_, memory_);
     const auto count = open_.size() - expired_;
     if (count >= limit) {
-      out_.lacks_memory = limit < open_max;
+      out_.lacks_memory = std::cmp_less(limit, config_.open_max);
       return false;
     }
     auto* range = find(records_.end());
     if (range == nullptr) return false;
     auto room = std::min(limit - count, asked_.limits.records - out_.offsets.size());
+    if (records_.timing()) return admit_timed(*range, room);
     if (range->is_dense() && !config_.orders_by_key) {
       for (; room > 0 && records_.end() < range->end; --room)
         records_.admit(records_.end());
@@ -79,6 +84,40 @@ private:
     }
     if (room > 0) records_.move_end(range->end);
     return true;
+  }
+
+  // A job that is deferred must be in the index before the cursor can pass its time.
+  result<bool> admit_timed(cached_range& range, size_t room) {
+    const auto end = std::min(range.end, asked_.indexed_end);
+    out_.lacks_index = end <= records_.end();
+    if (out_.lacks_index) return false;
+    if (!range.is_empty()) {
+      if (!may_index(range)) return false;
+      PESSOA_TRY(const auto* index, range.index(*memory_.indexes));
+      for (auto entry = index->lower_bound(records_.end());
+           entry != index->entries().end() && entry->at < end; ++entry) {
+        if (room == 0) return true;
+        auto* record = records_.admit_or_defer(entry->at, entry->due);
+        if (record == nullptr) continue;
+        note_key(*record, &*entry);
+        --room;
+      }
+    }
+    records_.move_end(end);
+    return true;
+  }
+
+  // The clock may have gone back since the record was opened, or be another node's.
+  [[nodiscard]] bool is_early(const open_record& record) const {
+    return records_.timing() && record.not_before > asked_.wall;
+  }
+
+  bool hold_back(open_record& record) {
+    constexpr int64_t look_ms = 1000; // the clock may also jump ahead
+    PESSOA_PROBE("open_job_held_back");
+    records_.delay(
+        record, asked_.now + std::chrono::milliseconds{std::min(record.not_before - asked_.wall, look_ms)});
+    return skip();
   }
 
   result<bool> consider_next() {
@@ -98,7 +137,8 @@ private:
     }
     if (!may_index(*range)) return false;
     PESSOA_TRY(const auto* stored, range->find(record.at, *memory_.indexes));
-    if (stored != nullptr) return take_one(*range, *stored);
+    if (stored != nullptr) record.not_before = stored->due;
+    if (stored != nullptr) return is_early(record) ? hold_back(record) : take_one(*range, *stored);
     // Its key is free again.
     if (record.key == open_record::key_state::hashed) busy_keys_.erase(record.key_hash);
     records_.expire(record);
@@ -155,8 +195,8 @@ private:
       return false;
     const auto records = std::span{open_}.subspan(next_, count);
     return records.front().at == range.begin && records.back().at == range.end - 1
-           && std::ranges::all_of(records, [](const open_record& record) {
-                return is_due_for_delivery(record) && !record.status.suspect;
+           && std::ranges::all_of(records, [this](const open_record& record) {
+                return is_due_for_delivery(record) && !record.status.suspect && !is_early(record);
               });
   }
 
@@ -197,6 +237,11 @@ private:
 };
 
 } // namespace
+
+size_t room_for_records(const open_records& records, const queue_config& config, const queue_memory& memory) {
+  const auto limit = open_records_limit(config, memory);
+  return limit - std::min(limit, records.all().size());
+}
 
 result<record_selection> select_records(open_records& records, batch_cache& cache, const queue_config& config,
                                         const queue_memory& memory, const selection_request& asked) {

@@ -13,7 +13,15 @@ struct selection_request {
   fetch_limits limits;
   bool is_first = true; // the answer has no record yet
   std::function<bool()> may_take_suspect;
+  // For a partition with due times:
+  offset indexed_end{0}; // no record from here on is admitted
+  instant now = {};
+  timestamp wall = no_timestamp;
 };
+
+// How many more records the partition may open.
+[[nodiscard]] size_t room_for_records(const open_records& records, const queue_config& config,
+                                      const queue_memory& memory);
 
 struct record_selection {
   std::vector<offset> offsets; // ready records, ascending
@@ -22,6 +30,7 @@ struct record_selection {
   bool has_more = false;        // another request may find records without a change before
   std::optional<offset> unread; // it could not go on without this offset
   bool lacks_memory = false;    // to go on
+  bool lacks_index = false;     // likewise
 };
 
 // Expires the ready records that the cache shows to be gone. Errors: those of indexed_batch::open.

@@ -49,6 +49,7 @@ struct retry_request {
   topic_id letter_topic;
   int64_t series = 0;
   std::vector<letter> letters = {}; // ascending
+  bool discards = false;            // their records stay done
 };
 enum class retry_outcome : uint8_t { retried, expired, foreign, too_many_ranges };
 

@@ -120,6 +120,11 @@ public:
   raft_effects begin(instant now);
   raft_effects step(node_id from, const peer::raft_message& what, instant now);
   raft_effects tick(instant now);
+  // From the next deadline on.
+  void set_election_timeouts(duration shortest, duration longest) {
+    settings_.election_min = shortest;
+    settings_.election_max = longest;
+  }
   // When tick() must run next, if anything waits.
   [[nodiscard]] std::optional<instant> next_deadline() const;
 

@@ -96,8 +96,9 @@ void bind_queues(nb::class_<connection>& type) {
              return call_queue_admin(c, &queue_admin::alter, name, config);
            })
       .def("seek_queue",
-           [](const connection& c, std::string name, const offset_map& offsets) {
-             return call_queue_admin(c, &queue_admin::seek, name, to_offsets(offsets));
+           [](const connection& c, std::string name, const offset_map& offsets, int64_t due_after_ms) {
+             return call_queue_admin(c, &queue_admin::seek_keeping_jobs, name, to_offsets(offsets),
+                                     due_after_ms);
            })
       .def("delete_queue",
            [](const connection& c, std::string name, names topics) {
@@ -113,6 +114,15 @@ void bind_queues(nb::class_<connection>& type) {
              return c.submit(
                  [=, on = c.cluster] { return client::retry_dead_jobs(on, name, letters, options); });
            })
+      .def(
+          "discard_dead_jobs",
+          [](const connection& c, const std::string& name,
+             const std::optional<std::vector<int64_t>>& letters) {
+            return c.submit([=, on = c.cluster] {
+              return letters ? client::discard_dead_jobs(on, name, *letters) : queue_admin{on}.discard(name);
+            });
+          },
+          nb::arg(), nb::arg().none())
       .def("retry_queue", [](const connection& c, std::string name, double timeout) {
         return call_queue_admin(c, &queue_admin::retry, name, client::retry_options{to_timeout(timeout)});
       });

@@ -20,6 +20,7 @@ inline nb::object to_python(connection connected) { return nb::cast(std::move(co
 
 void bind_access(nb::class_<connection>& type);
 void bind_admin(nb::class_<connection>& type);
+void bind_keyed_topic(nb::module_& module, nb::class_<connection>& type);
 void bind_producer(nb::module_& module);
 void bind_consumer(nb::module_& module);
 void bind_queue_worker(nb::module_& module);

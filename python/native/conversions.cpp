@@ -92,8 +92,10 @@ nb::object to_python(const setting_map& entries) {
 }
 
 nb::object to_python(const client::error& why) {
-  return construct("Error", describe(why.code).name, why.message, why.hint, category_name(why.category),
-                   why.attempts, why.last_causes, why.reason_name());
+  auto out = construct("Error", describe(why.code).name, why.message, why.hint, category_name(why.category),
+                       why.attempts, why.last_causes, why.reason_name());
+  if (why.present_offset) out.attr("present_offset") = *why.present_offset;
+  return out;
 }
 
 nb::object to_python(const client::topic_partition& at) {
@@ -110,6 +112,18 @@ nb::object to_python(const client::received& record) {
 
 nb::object to_python(const client::delivery& stored) {
   return construct("Delivery", stored.partition, stored.offset, stored.timestamp_ms);
+}
+
+nb::object to_python(const client::keyed_record& record) {
+  nb::list headers;
+  for (const auto& header : record.headers)
+    headers.append(nb::make_tuple(to_python(header.key), optional_bytes(header.value)));
+  return python_type("KeyedRecord")(record.partition, record.offset, record.timestamp_ms,
+                                    optional_bytes(record.value), nb::tuple{headers});
+}
+
+nb::object to_python(const client::history_page& page) {
+  return construct("HistoryPage", page.records, page.next, page.has_more, page.may_lack_records);
 }
 
 nb::object to_python(const client::omission& left_out) {
@@ -200,17 +214,20 @@ nb::object to_python(const client::job_counts& counts) {
 
 nb::object to_python(const client::queue_counts& counts) {
   return construct("QueueCounts", counts.ready, counts.delayed, counts.held, counts.dying, counts.dead,
-                   counts.expired);
+                   counts.expired, counts.scheduled);
 }
 
 nb::object to_python(const client::queue_partition_description& partition) {
   return construct("QueuePartition", partition.at, partition.start, partition.end, partition.counts,
-                   partition.log_start, partition.high_watermark, partition.next, partition.lag());
+                   partition.log_start, partition.high_watermark, partition.next, partition.lag(),
+                   partition.next_due_ms, partition.scheduled_unread, partition.overdue,
+                   partition.has_counted_jobs);
 }
 
 nb::object to_python(const client::queue_description& queue) {
   return construct("QueueDescription", queue.name, queue.config, queue.chosen_config, queue.workers,
-                   queue.partitions, queue.hidden_topics, queue.topics(), queue.counts(), queue.lag());
+                   queue.partitions, queue.hidden_topics, queue.topics(), queue.counts(), queue.lag(),
+                   queue.next_due_ms());
 }
 
 nb::object to_python(const client::expired_letter& letter) {
@@ -219,7 +236,7 @@ nb::object to_python(const client::expired_letter& letter) {
 
 nb::object to_python(const client::retry_report& report) {
   return construct("RetryReport", report.letter_topic, report.retried, report.expired, report.foreign,
-                   report.left, report.deleted);
+                   report.left, report.deleted, report.discarded);
 }
 
 nb::object to_python(const client::dead_job& job) {

@@ -4,6 +4,7 @@
 #include "pessoa/access.hpp"
 #include "pessoa/client.hpp"
 #include "pessoa/dead_jobs.hpp"
+#include "pessoa/keyed_topic.hpp"
 
 #include <nanobind/nanobind.h>
 #include <nanobind/stl/map.h>
@@ -57,6 +58,8 @@ nb::object to_python(const client::error& why);
 nb::object to_python(const client::topic_partition& at);
 nb::object to_python(const client::received& record);
 nb::object to_python(const client::delivery& stored);
+nb::object to_python(const client::keyed_record& record);
+nb::object to_python(const client::history_page& page);
 nb::object to_python(const client::offset_range& range);
 nb::object to_python(const client::omission& left_out);
 nb::object to_python(const client::offset_gap& gap);

@@ -33,6 +33,7 @@ NB_MODULE(_native, module) {
       .def("close", &start_closing);
   bind_access(type);
   bind_admin(type);
+  bind_keyed_topic(module, type);
   bind_consumer(module);
   bind_producer(module);
   bind_queue_worker(module);

@@ -1,5 +1,7 @@
 // A producer for Python. A record goes into the client's buffer on the calling thread; if it has to wait for room or for
 // metadata, a worker does that, and later records queue behind it.
+#include "pessoa/error_reasons.hpp"
+#include "python/native/borrowed_record.hpp"
 #include "python/native/consumer_binding.hpp"
 
 namespace pessoa::python {
@@ -78,72 +80,6 @@ client::result<void> failure_log::take_first_unseen() {
   return {};
 }
 
-// A record that borrows the bytes of Python objects.
-class borrowed_record {
-public:
-  borrowed_record(nb::handle value, nb::handle key, nb::handle headers, nb::handle partition,
-                  nb::handle timestamp_ms) {
-    ref.value = view_of(value, "value");
-    ref.key = view_of(key, "key");
-    if (!headers.is_none()) add_headers(headers);
-    ref.partition = number_of<int32_t>(partition, "partition must be an int of 32 bits, or None");
-    ref.timestamp_ms = number_of<int64_t>(timestamp_ms, "timestamp_ms must be an int of 64 bits, or None");
-  }
-
-  [[nodiscard]] client::record copy() const {
-    auto out = client::received{.key = ref.key, .value = ref.value, .headers = headers_}.to_record();
-    out.partition = ref.partition;
-    out.timestamp_ms = ref.timestamp_ms;
-    return out;
-  }
-
-  static std::string_view text_of(nb::handle text, const char* name) {
-    if (!PyUnicode_Check(text.ptr()))
-      nb::raise_type_error("%s must be str, not %s", name, nb::inst_name(text).c_str());
-    Py_ssize_t size = 0;
-    const char* data = PyUnicode_AsUTF8AndSize(text.ptr(), &size);
-    if (data == nullptr) throw nb::python_error{};
-    return {data, static_cast<size_t>(size)};
-  }
-
-  client::record_ref ref;
-
-private:
-  template <class T>
-  static std::optional<T> number_of(nb::handle given, const char* complaint) {
-    if (given.is_none()) return std::nullopt;
-    T number{};
-    if (!nb::try_cast(given, number)) throw nb::type_error(complaint);
-    return number;
-  }
-
-  std::optional<std::string_view> view_of(nb::handle given, const char* name) {
-    auto* object = given.ptr();
-    if (PyBytes_Check(object))
-      return std::string_view{PyBytes_AsString(object), static_cast<size_t>(Py_SIZE(object))};
-    if (given.is_none()) return std::nullopt;
-    if (PyUnicode_Check(object)) return text_of(given, name);
-    if (!PyObject_CheckBuffer(object))
-      nb::raise_type_error("%s must be bytes, str or None, not %s: serialize it first", name,
-                           nb::inst_name(given).c_str());
-    return view_of(owners_.emplace_back(steal_or_raise(PyBytes_FromObject(object))), name);
-  }
-
-  void add_headers(nb::handle given) {
-    const auto pairs = nb::hasattr(given, "items") ? given.attr("items")() : nb::borrow(given);
-    for (const auto pair : pairs) {
-      if (!(PyTuple_Check(pair.ptr()) || PyList_Check(pair.ptr())) || nb::len(pair) != 2)
-        throw nb::type_error("headers must be a mapping, or pairs of name and value");
-      const auto name = text_of(owners_.emplace_back(pair[0]), "a header's name");
-      headers_.push_back({name, view_of(owners_.emplace_back(pair[1]), "a header's value")});
-    }
-    ref.headers = headers_;
-  }
-
-  std::vector<client::header_ref> headers_;
-  std::vector<nb::object> owners_;
-};
-
 // Copies are the same producer.
 class producer_binding {
 public:
@@ -166,10 +102,10 @@ public:
   }
 
   // None: it would have to wait.
-  nb::object try_send(nb::handle topic, nb::handle value, nb::handle key, nb::handle headers,
-                      nb::handle partition, nb::handle timestamp_ms) {
+  nb::object try_send(bool may_wait, nb::handle topic, nb::handle value, nb::handle key, nb::handle headers,
+                      nb::handle partition, nb::handle timestamp_ms, nb::handle delay, nb::handle due_ms) {
     const auto name = borrowed_record::text_of(topic, "topic");
-    const borrowed_record record{value, key, iterable_twice(headers), partition, timestamp_ms};
+    const borrowed_record record{value, key, iterable_twice(headers), partition, timestamp_ms, delay, due_ms};
     worker_.check_process();
     if (!worker_.idle()) return nb::none();
     if (!state_->handle) raise_error(state_->handle.error());
@@ -177,18 +113,22 @@ public:
       return state_->handle->try_send(name, record.ref, std::move(done));
     });
     if (sent) return to_python(std::move(*sent));
-    if (sent.error().code != ec::overloaded) raise_error(sent.error());
+    // send() looks whether the topic has got its index meanwhile.
+    const bool may_be_stale = may_wait && sent.error().reason == client::error_reason::index_missing;
+    if (sent.error().code != ec::overloaded && !may_be_stale) raise_error(sent.error());
     return nb::none();
   }
 
   // The result is the future of the delivery.
   future send(const std::string& topic, nb::handle value, nb::handle key, nb::handle headers,
-              nb::handle partition, nb::handle timestamp_ms) {
-    return submit([topic, record = borrowed_record{value, key, headers, partition, timestamp_ms}.copy(),
-                   log = failures_](producer& writer) {
-      return pending_delivery::start(
-          log, [&](client::delivery_callback done) { return writer.send(topic, record, std::move(done)); });
-    });
+              nb::handle partition, nb::handle timestamp_ms, nb::handle delay, nb::handle due_ms) {
+    return submit(
+        [topic, record = borrowed_record{value, key, headers, partition, timestamp_ms, delay, due_ms}.copy(),
+         log = failures_](producer& writer) {
+          return pending_delivery::start(log, [&](client::delivery_callback done) {
+            return writer.send(topic, record, std::move(done));
+          });
+        });
   }
 
   // Not on the worker, so that other threads can send meanwhile.
@@ -258,11 +198,11 @@ private:
 // The base of the blocking producer. Its send() is native, because a wrapper in Python would add a fifth to a record's cost.
 struct blocking_sender {
   nb::object send(nb::handle topic, nb::handle value, nb::handle key, nb::handle headers,
-                  nb::handle partition, nb::handle timestamp_ms) {
-    auto sent = shared.try_send(topic, value, key, headers, partition, timestamp_ms);
+                  nb::handle partition, nb::handle timestamp_ms, nb::handle delay, nb::handle due_ms) {
+    auto sent = shared.try_send(true, topic, value, key, headers, partition, timestamp_ms, delay, due_ms);
     if (!sent.is_none()) return sent;
-    return result_of_future(
-        shared.send(nb::cast<std::string>(topic), value, key, headers, partition, timestamp_ms));
+    return result_of_future(shared.send(nb::cast<std::string>(topic), value, key, headers, partition,
+                                        timestamp_ms, delay, due_ms));
   }
   producer_binding shared;
 };
@@ -275,8 +215,8 @@ void bind_producer(nb::module_& module) {
   nb::class_<self>(module, "Producer")
       .def(nb::init<const connection&, const setting_map&>())
       .def("ready", [](self& p) { return p.submit([](producer&) { return client::result<void>{}; }); })
-      .def("try_send", &self::try_send, any, any, any, any, any, any)
-      .def("send", &self::send, nb::arg(), any, any, any, any, any)
+      .def("try_send", &self::try_send, nb::arg(), any, any, any, any, any, any, any, any)
+      .def("send", &self::send, nb::arg(), any, any, any, any, any, any, any)
       .def("flush", &self::flush)
       .def("topic", &self::topic)
       .def("close", &self::close)
@@ -292,6 +232,7 @@ void bind_producer(nb::module_& module) {
       .def(nb::init<const self&>())
       .def("send", &blocking_sender::send, nb::arg("topic"), optional("value"), nb::kw_only(),
            optional("key"), optional("headers"), optional("partition"), optional("timestamp_ms"),
+           optional("delay"), optional("due_ms"),
            "Returns a future when the record is in the buffer. That waits up to max.block.ms for room and "
            "for the topic's metadata.");
 }

@@ -6,11 +6,11 @@
             print(record.value)
 """
 from . import aio, types
-from ._blocking import Admin, Cluster, Consumer, Producer, QueueWorker, connect
+from ._blocking import Admin, Cluster, Consumer, KeyedTopic, Producer, QueueWorker, connect
 from ._job import Job
 from ._native import Future
 from ._task import Task
 from .types import Delivery, Error, Record, Rule, TopicPartition
 
-__all__ = ["Admin", "Cluster", "Consumer", "Delivery", "Error", "Future", "Job", "Producer", "QueueWorker", "Record", "Rule", "Task",
-           "TopicPartition", "aio", "connect", "types"]
+__all__ = ["Admin", "Cluster", "Consumer", "Delivery", "Error", "Future", "Job", "KeyedTopic", "Producer", "QueueWorker", "Record",
+           "Rule", "Task", "TopicPartition", "aio", "connect", "types"]

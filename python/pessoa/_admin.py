@@ -91,10 +91,14 @@ class Admin:
         """An empty value restores Kafka's default. A dead-letter topic that is missing is created."""
         await self._result(self._native.alter_queue(name, as_text(config)))
 
-    async def seek_queue(self, name: str, offsets: Mapping[tuple[str, int], int] | Mapping[t.TopicPartition, int]) -> None:
-        """Sets where a queue without workers goes on. It forgets the unfinished records of those partitions."""
+    async def seek_queue(self, name: str, offsets: Mapping[tuple[str, int], int] | Mapping[t.TopicPartition, int], *,
+                         keep_due_after_ms: int | None = None) -> None:
+        """Sets where a queue without workers goes on. It forgets the unfinished records of those partitions.
+
+        A seek forward drops the scheduled jobs that it passes, except those that are due after `keep_due_after_ms`.
+        """
         await self._await_abandoned()
-        await self._result(self._native.seek_queue(name, dict(offsets.items())))
+        await self._result(self._native.seek_queue(name, dict(offsets.items()), -1 if keep_due_after_ms is None else keep_due_after_ms))
 
     async def delete_queue(self, name: str) -> None:
         """Deletes a queue without workers. Its dead-letter topic stays."""
@@ -119,6 +123,16 @@ class Admin:
         """As retry_queue(), for these letters only."""
         await self._await_abandoned()
         return await self._result(self._native.retry_dead_jobs(name, list(letters), timeout))
+
+    async def discard_queue(self, name: str) -> t.RetryReport:
+        """Gives all dead jobs up: they no longer count as dead, and no retry runs them. Their letters stay readable."""
+        await self._await_abandoned()
+        return await self._result(self._native.discard_dead_jobs(name, None))
+
+    async def discard_dead_jobs(self, name: str, letters: Iterable[int]) -> t.RetryReport:
+        """As discard_queue(), for these letters only."""
+        await self._await_abandoned()
+        return await self._result(self._native.discard_dead_jobs(name, list(letters)))
 
     async def list_transactions(self) -> list[t.Transaction]:
         return await self._result(self._native.list_transactions())

@@ -51,6 +51,8 @@ class Admin:
     retry_queue = blocking(aio.Admin.retry_queue)
     list_dead_jobs = blocking(aio.Admin.list_dead_jobs)
     retry_dead_jobs = blocking(aio.Admin.retry_dead_jobs)
+    discard_queue = blocking(aio.Admin.discard_queue)
+    discard_dead_jobs = blocking(aio.Admin.discard_dead_jobs)
     list_transactions = blocking(aio.Admin.list_transactions)
     describe_transaction = blocking(aio.Admin.describe_transaction)
     abort_transaction = blocking(aio.Admin.abort_transaction)
@@ -188,9 +190,11 @@ class Producer(BlockingSender):
     __exit__ = blocking(Closable.__aexit__)
 
     def try_send(self, topic: str, value: t.Data = None, *, key: t.Data = None, headers: t.Headers | None = None,
-                 partition: int | None = None, timestamp_ms: int | None = None) -> Future[t.Delivery]:
+                 partition: int | None = None, timestamp_ms: int | None = None, delay: t.Delay | None = None,
+                 due_ms: int | None = None) -> Future[t.Delivery]:
         """As send(), but raises the error "overloaded" instead of waiting."""
-        return self._core.try_send(topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms)._future
+        return self._core.try_send(topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms,
+                                   delay=delay, due_ms=due_ms)._future
 
     def stats(self) -> t.ProducerStats:
         return self._core.stats()
@@ -219,6 +223,18 @@ class Producer(BlockingSender):
     abort_transaction = blocking(aio.Producer.abort_transaction)
 
 
+class KeyedTopic:
+    __doc__ = aio.KeyedTopic.__doc__
+
+    def __init__(self, core: aio.KeyedTopic) -> None:
+        self._core = core
+
+    get = blocking(aio.KeyedTopic.get)
+    get_many = blocking(aio.KeyedTopic.get_many)
+    history = blocking(aio.KeyedTopic.history)
+    append_if = blocking(aio.KeyedTopic.append_if)
+
+
 class Cluster:
     __doc__ = aio.Cluster.__doc__
 
@@ -235,6 +251,10 @@ class Cluster:
 
     def admin(self) -> Admin:
         return Admin(self._core.admin())
+
+    def keyed_topic(self, name: str) -> KeyedTopic:
+        """Lookups and conditional appends in a topic with index.keys=true: make one and keep it."""
+        return KeyedTopic(run(self._core.keyed_topic(name)))
 
     def producer(self, *, transactional_id: str | None = None, settings: t.Settings | None = None) -> Producer:
         """A new producer: make one and keep it."""

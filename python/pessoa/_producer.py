@@ -43,24 +43,28 @@ class Producer(Closable):
         await self._session.waiter.result(self._native.ready())
 
     async def enqueue(self, topic: str, value: t.Data = None, *, key: t.Data = None, headers: t.Headers | None = None,
-                      partition: int | None = None, timestamp_ms: int | None = None) -> PendingDelivery:
+                      partition: int | None = None, timestamp_ms: int | None = None, delay: t.Delay | None = None,
+                      due_ms: int | None = None) -> PendingDelivery:
         """Returns when the record is in the buffer. That waits up to max.block.ms for room and for the topic's metadata."""
         waiter = self._session.waiter
-        future = self._native.try_send(topic, value, key, headers, partition, timestamp_ms)
+        future = self._native.try_send(True, topic, value, key, headers, partition, timestamp_ms, delay, due_ms)
         if future is None:
-            accepted = self._native.send(topic, value, key, headers, partition, timestamp_ms)
+            accepted = self._native.send(topic, value, key, headers, partition, timestamp_ms, delay, due_ms)
             return PendingDelivery(await waiter.result(accepted), waiter)
         return PendingDelivery(future, waiter)
 
     async def send(self, topic: str, value: t.Data = None, *, key: t.Data = None, headers: t.Headers | None = None,
-                   partition: int | None = None, timestamp_ms: int | None = None) -> t.Delivery:
+                   partition: int | None = None, timestamp_ms: int | None = None, delay: t.Delay | None = None,
+                   due_ms: int | None = None) -> t.Delivery:
         """Returns when the record is stored. A cancelled call may still store it."""
-        return await (await self.enqueue(topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms))
+        return await (await self.enqueue(topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms,
+                                         delay=delay, due_ms=due_ms))
 
     def try_send(self, topic: str, value: t.Data = None, *, key: t.Data = None, headers: t.Headers | None = None,
-                 partition: int | None = None, timestamp_ms: int | None = None) -> PendingDelivery:
+                 partition: int | None = None, timestamp_ms: int | None = None, delay: t.Delay | None = None,
+                 due_ms: int | None = None) -> PendingDelivery:
         """As enqueue(), but raises the error "overloaded" instead of waiting."""
-        future = self._native.try_send(topic, value, key, headers, partition, timestamp_ms)
+        future = self._native.try_send(False, topic, value, key, headers, partition, timestamp_ms, delay, due_ms)
         if future is None:
             raise t.Error("overloaded", f"the producer's buffer is full, or it is not ready for topic {topic} yet",
                           "wait a little and retry", "retriable")

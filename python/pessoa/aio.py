@@ -14,6 +14,7 @@ from typing import Any
 from . import _native
 from ._admin import Admin
 from ._consumer import Consumer
+from ._keyed import KeyedTopic
 from ._producer import PendingDelivery, Producer
 from ._queue import QueueWorker
 from ._session import Closable, Session
@@ -21,7 +22,7 @@ from ._settings import FilePath, as_text, as_topics, for_connection
 from ._waiting import AsyncioWaiter, Waiter
 from .types import Error, Settings
 
-__all__ = ["Admin", "Cluster", "Connecting", "Consumer", "PendingDelivery", "Producer", "QueueWorker", "connect"]
+__all__ = ["Admin", "Cluster", "Connecting", "Consumer", "KeyedTopic", "PendingDelivery", "Producer", "QueueWorker", "connect"]
 
 
 class Cluster(Closable):
@@ -37,6 +38,10 @@ class Cluster(Closable):
 
     def admin(self) -> Admin:
         return Admin(self._session)
+
+    async def keyed_topic(self, name: str) -> KeyedTopic:
+        """Lookups and conditional appends in a topic with index.keys=true: make one and keep it."""
+        return KeyedTopic(await self._session.waiter.result(self._session.native.keyed_topic(name)), self._session.waiter)
 
     def producer(self, *, transactional_id: str | None = None, settings: Settings | None = None) -> Producer:
         """A new producer: make one and keep it."""

@@ -3,11 +3,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import timedelta
 from typing import Literal, NamedTuple
 
 Data = bytes | bytearray | memoryview | str | None  # a str is sent as UTF-8
 Headers = Mapping[str, Data] | Sequence[tuple[str, Data]]
 Settings = Mapping[str, str | int | bool]
+Delay = float | timedelta  # a number is seconds
 Operation = Literal["all", "read", "write", "create", "delete", "alter", "describe", "cluster-action", "describe-configs", "alter-configs",
                     "idempotent-write"]
 Resource = Literal["topic", "group", "cluster", "transactional-id"]
@@ -16,6 +18,8 @@ QuotaKind = Literal["producer_byte_rate", "consumer_byte_rate", "controller_muta
 
 class Error(Exception):
     """A failure of the client or the cluster. docs/reference/errors.md lists the codes, reasons and categories."""
+
+    present_offset: int | None = None  # of "condition_failed": the key's newest record; None: the key is absent
 
     def __init__(self, code: str, message: str, hint: str = "", category: str = "request", attempts: int = 0,
                  last_causes: Sequence[str] = (), reason: str = "") -> None:
@@ -65,6 +69,21 @@ class Delivery(NamedTuple):
     partition: int
     offset: int
     timestamp_ms: int
+
+
+class KeyedRecord(NamedTuple):
+    partition: int
+    offset: int
+    timestamp_ms: int
+    value: bytes | None  # None: a tombstone, which only a history has
+    headers: tuple[tuple[str, bytes | None], ...]
+
+
+class HistoryPage(NamedTuple):
+    records: list[KeyedRecord]  # oldest first
+    next: int  # the `start` of the following page, or of a later look
+    has_more: bool
+    may_lack_records: bool  # retention, a deletion or compaction may have removed some from `start` on
 
 
 class OffsetGap(NamedTuple):
@@ -240,6 +259,7 @@ class QueueCounts:
     dying: int  # their dead letters are not written yet
     dead: int  # and not put back
     expired: int  # retention or compaction removed them before they were finished
+    scheduled: int = 0  # their due time has not come
 
 
 @dataclass(frozen=True)
@@ -254,6 +274,10 @@ class QueuePartition:
     high_watermark: int
     next: int  # where the queue reads next
     lag: int | None  # the unfinished and the unread records; at most, because markers and aborted records have offsets too
+    next_due_ms: int | None = None  # of the scheduled jobs, which are no lag
+    scheduled_unread: int = 0  # those among the records from `next` on
+    overdue: int = 0  # jobs below `next` that have become due, and are not admitted yet
+    has_counted_jobs: bool = True  # False: the leader's index has not answered
 
 
 @dataclass(frozen=True)
@@ -267,6 +291,7 @@ class QueueDescription:
     topics: list[str]
     counts: QueueCounts
     lag: int | None  # None: that of a partition is not known
+    next_due_ms: int | None = None  # of the scheduled jobs
 
 
 @dataclass(frozen=True)
@@ -284,6 +309,7 @@ class RetryReport:
     foreign: int  # letters of a deleted topic, or of an earlier queue with this name; they are skipped
     left: int  # the queue had no room for them in time: call retry_queue() again
     deleted: int = 0  # offsets of the letters' topic that were deleted before the retry had read them
+    discarded: int = 0  # by a discard, in place of `retried`
 
 
 @dataclass(frozen=True)

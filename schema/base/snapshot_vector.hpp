@@ -66,10 +66,21 @@ public:
   [[nodiscard]] const_iterator begin() const { return {this, 0}; }
   [[nodiscard]] const_iterator end() const { return {this, size_}; }
 
-  // Each costs a copy of one block: many at once are better made with a new vector.
-  void set(size_t i, T value) {
-    PESSOA_ASSERT(i < size_, i, size_);
-    change(i / block_size, [&](block& copy) { copy[i % block_size] = std::move(value); });
+  // Sets each of the elements to `value_at(index)`, and copies their blocks once. Requires: `indexes` ascend.
+  template <class Function>
+  void replace(const std::vector<size_t>& indexes, Function value_at) {
+    for (auto next = indexes.begin(); next != indexes.end();) {
+      PESSOA_ASSERT(*next < size_, *next, size_);
+      const auto which = *next / block_size;
+      const auto& old = *blocks_[which];
+      auto copy = std::make_shared<block>();
+      copy->reserve(old.size());
+      for (size_t i = 0; i < old.size(); ++i) {
+        const bool changes = next != indexes.end() && *next == which * block_size + i;
+        copy->push_back(changes ? value_at(*next++) : old[i]);
+      }
+      blocks_[which] = std::move(copy);
+    }
   }
   void push_back(T value) {
     if (size_ % block_size == 0) blocks_.push_back(std::make_shared<const block>());

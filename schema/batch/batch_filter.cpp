@@ -2,6 +2,7 @@
 
 #include "schema/batch/compression.hpp"
 #include "schema/batch/record_walk.hpp"
+#include "schema/due_time.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -21,6 +22,7 @@ struct seen_record {
   std::optional<timestamp> time{};
   std::optional<byte_view> key_{};
   bool has_value = false;
+  std::optional<byte_view> due{};
 
   bool place(int32_t, int32_t there) {
     if (there <= offset_delta || there > last) return false;
@@ -35,8 +37,10 @@ struct seen_record {
   }
   void key(bool null, byte_view data) { key_ = null ? std::nullopt : std::optional{data}; }
   void value(bool null, byte_view) { has_value = !null; }
-  void header_count(size_t) {}
-  void header(byte_view, bool, byte_view) {}
+  void header_count(size_t) { due.reset(); }
+  void header(byte_view name, bool null, byte_view data) {
+    if (as_text(name) == due_header) due = null ? byte_view{} : data;
+  }
 };
 
 // Calls `visit` with each record and its bytes.
@@ -118,7 +122,8 @@ result<indexed_batch> indexed_batch::open(byte_view batch, size_t expanded_bytes
   out.header_ = opened.header;
   out.expanded_ = std::move(opened.expanded);
   PESSOA_CHECK(walk(opened.records, out.header_, [&](const seen_record& seen, byte_view encoded) {
-    out.entries_.push_back({out.header_.base_offset + seen.offset_delta, seen.key_, encoded});
+    out.entries_.push_back({out.header_.base_offset + seen.offset_delta, seen.key_, encoded,
+                            seen.due ? due_time_in(seen.due) : no_timestamp});
   }));
   return out;
 }

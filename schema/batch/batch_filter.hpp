@@ -51,6 +51,7 @@ public:
     offset at;
     std::optional<byte_view> key;
     byte_view encoded;
+    timestamp due = no_timestamp; // schema/due_time.hpp
   };
 
   // `batch` holds exactly one whole batch, and outlives the result. Errors: those of filter_batch.

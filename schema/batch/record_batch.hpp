@@ -94,6 +94,7 @@ struct batch_facts {
   timestamp min_timestamp = no_timestamp;
   size_t decompressed_bytes = 0;
   bool null_key = false; // some record has none: refused on compacted topics
+  bool has_due_header = false;
 };
 
 // The whole of Kafka's checks that need nothing but the batch (docs/guarantees.md): size, magic, CRC, counts,

@@ -3,6 +3,7 @@
 #include "schema/batch/compression.hpp"
 #include "schema/batch/record_batch.hpp"
 #include "schema/batch/record_walk.hpp"
+#include "schema/due_time.hpp"
 
 #include <algorithm>
 #include <array>
@@ -18,7 +19,7 @@ using detail::walk_record;
 constexpr size_t schema_frame_bytes = 5;
 
 // Expanded records through a window of fixed size. Same words as span_cursor; of a run of bytes only the first
-// five are shown, until the next run.
+// few are shown, until the next run.
 class stream_cursor {
 public:
   stream_cursor(std::unique_ptr<decompressor> source, size_t bytes_max)
@@ -112,7 +113,7 @@ private:
   const uint8_t* end_;
   size_t expanded_ = 0; // up to end_
   bool ended_ = false;
-  std::array<uint8_t, schema_frame_bytes> head_{};
+  std::array<uint8_t, std::max(schema_frame_bytes, due_header.size() + 1)> head_{};
   error fault_;
 };
 
@@ -149,7 +150,7 @@ struct schema_id_check {
 struct observer {
   schema_id_check keys, values;
   int64_t delta = 0;
-  bool null_key = false;
+  bool null_key = false, has_due_header = false;
 
   // A producer sends every record that it counts; only compaction takes some out.
   static bool place(int32_t index, int32_t offset_delta) { return offset_delta == index; }
@@ -160,6 +161,7 @@ struct observer {
   }
   void value(bool null, byte_view bytes) { values.see(null, bytes); }
   void header_count(size_t) {}
+  void header_key(byte_view key) { has_due_header = has_due_header || as_text(key) == due_header; }
   void header(byte_view, bool, byte_view) {}
 };
 
@@ -209,6 +211,7 @@ result<void> check_records(Cursor& in, const batch_limits& limits, batch_facts& 
   }
   wrong_record = none_wrong;
   facts.null_key = seen.null_key;
+  facts.has_due_header = seen.has_due_header;
   facts.min_timestamp = timestamp{earliest};
   facts.max_timestamp = timestamp{latest};
   return {};

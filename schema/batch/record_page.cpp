@@ -55,8 +55,17 @@ result<bool> add_batch(byte_view batch, const page_limits& limits, record_page& 
 
 } // namespace
 
+constexpr size_t record_framing = 80, header_framing = 48;
+
+size_t page_bytes(const decoded_record& record) {
+  const auto size = [](const std::optional<std::string>& data) { return data ? data->size() : 0; };
+  size_t bytes = record_framing + size(record.key) + size(record.value);
+  for (const auto& header : record.headers)
+    bytes += header_framing + header.key.size() + size(header.value);
+  return bytes;
+}
+
 size_t page_bytes(const record_view& record) {
-  constexpr size_t record_framing = 80, header_framing = 48;
   size_t bytes = record_framing + size_of(record.key) + size_of(record.value);
   for (auto& header : record.headers)
     bytes += header_framing + header.key.size() + size_of(header.value);

@@ -40,6 +40,7 @@ struct record_page {
 
 // The bytes of key, value and headers, plus an upper bound for their framing in an RPC reply.
 [[nodiscard]] size_t page_bytes(const record_view& record);
+[[nodiscard]] size_t page_bytes(const decoded_record& record);
 
 // Returns the records from offset `from` on. Requires: `batches` holds whole batches in the order of the log.
 // Errors: message_too_large (the first record), and those of batch_reader.

@@ -98,6 +98,7 @@ const char* walk_record(Cursor& in, int32_t index, Out& out) {
     byte_view key, value;
     if (!walk_bytes(in, end, null, key)) return "has a header key that runs past its end";
     if (null) return "has a header without a key";
+    if constexpr (requires { out.header_key(key); }) out.header_key(key); // a stream's next run replaces it
     if (!walk_bytes(in, end, null, value)) return "has a header value that runs past its end";
     out.header(key, null, value);
   }

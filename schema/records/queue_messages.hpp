@@ -2,6 +2,7 @@
 // caller repeats it.
 #pragma once
 
+#include "schema/records/index_requests.hpp"
 #include "schema/records/queue_progress.hpp"
 
 #include <variant>
@@ -77,12 +78,25 @@ struct find_bounds {
 // The answer to either. After an append it only has the end of that batch as the high watermark, if that is known.
 struct partition_bounds {
   offset log_start = no_offset, high_watermark = no_offset;
+  offset local_start = no_offset; // nodes below feature level 5 do not tell it
   friend bool operator==(const partition_bounds&, const partition_bounds&) = default;
 };
 
+// These two ask its index, at feature level 5. The second is no queue's.
+struct count_partition_jobs {
+  partition_key partition;
+  count_jobs what;
+  friend bool operator==(const count_partition_jobs&, const count_partition_jobs&) = default;
+};
+struct check_partition_keys {
+  partition_key partition;
+  friend bool operator==(const check_partition_keys&, const check_partition_keys&) = default;
+};
+
 using queue_request = std::variant<claim_partition, store_progress, report_workers, configure_queue,
-                                   append_letters, find_bounds>;
-using queue_answer = std::variant<partition_claimed, claims_checked, queue_configured, partition_bounds>;
+                                   append_letters, find_bounds, count_partition_jobs, check_partition_keys>;
+using queue_answer = std::variant<partition_claimed, claims_checked, queue_configured, partition_bounds,
+                                  job_counts_by_time, misplaced_record>;
 
 struct queue_call {
   std::string group;

@@ -9,7 +9,7 @@ namespace pessoa {
 
 namespace {
 
-constexpr uint8_t plain_progress_version = 1, ranged_progress_version = 2;
+constexpr uint8_t plain_progress_version = 1, ranged_progress_version = 2, timed_progress_version = 3;
 constexpr offset progress_end_max{INT64_MAX / 2};
 
 // Each run begins with its distance from the one before.
@@ -72,7 +72,7 @@ bool read_retries(field_reader& in, uint8_t version, retry_state& out) {
     auto& mark = out.marks.emplace_back();
     in.get_all(mark.topic, mark.next);
     if (!in.good() || out.marks.size() > retry_state::marks_max) return false;
-    if (version == ranged_progress_version && !read_letter_ranges(in, mark)) return false;
+    if (version >= ranged_progress_version && !read_letter_ranges(in, mark)) return false;
   }
   return true;
 }
@@ -177,6 +177,32 @@ queue_progress queue_progress::for_restore() const {
   return out;
 }
 
+offset queue_progress::start() const {
+  const auto first = open.empty() ? end : open.front().first;
+  return timing && timing->waiting != 0 ? std::min(first, timing->floor) : first;
+}
+
+queue_progress queue_progress::without_timing() const {
+  auto out = *this;
+  out.timing.reset();
+  if (!timing || timing->waiting == 0) return out;
+  out.end = start();
+  out.open.clear();
+  out.letters = {};
+  return out;
+}
+
+queue_progress queue_progress::moved_to(offset position, timestamp keeps_due_after) const {
+  queue_progress out{.end = position, .dead = dead, .expired = expired, .retries = retries};
+  const bool keeps = keeps_due_after != no_timestamp;
+  if (!timing && !keeps) return out;
+  auto [cursor, floor, waiting] = timing.value_or(due_progress{.floor = std::max(end, offset{0})});
+  if (keeps && position >= end) cursor = std::max(cursor, due_position{keeps_due_after + 1, no_offset});
+  floor = position >= end && !keeps ? position : std::min(floor, position);
+  out.timing = {cursor, floor, floor == position ? 0 : due_progress::uncounted};
+  return out;
+}
+
 queue_progress queue_progress::without_ranges() const {
   auto out = *this;
   for (auto& mark : out.retries.marks)
@@ -192,8 +218,10 @@ int64_t queue_progress::open_count() const {
 }
 
 std::string encode(const queue_progress& progress) {
-  const bool has_ranges = progress.retries.has_ranges();
-  field_writer out{has_ranges ? ranged_progress_version : plain_progress_version};
+  const bool has_ranges = progress.timing || progress.retries.has_ranges();
+  field_writer out{progress.timing ? timed_progress_version
+                   : has_ranges    ? ranged_progress_version
+                                   : plain_progress_version};
   out.put_all(progress.end, progress.end_epoch, progress.dead, progress.expired, progress.open.size());
   offset next{0};
   for (const auto& [first, count, status] : progress.open) {
@@ -214,6 +242,8 @@ std::string encode(const queue_progress& progress) {
     out.put_all(mark.topic, mark.next);
     if (has_ranges) write_letter_ranges(mark, out);
   }
+  if (const auto& timing = progress.timing)
+    out.put_all(timing->cursor.due, timing->cursor.at, timing->floor, timing->waiting);
   return std::string{as_text(out.finish())};
 }
 
@@ -221,15 +251,22 @@ result<queue_progress> decode_queue_progress(std::string_view data) {
   const error unreadable{ec::corrupt_data, "the progress of a queue cannot be read"};
   field_reader in{as_bytes(data)};
   const auto version = in.byte();
-  if (version > ranged_progress_version)
+  if (version > timed_progress_version)
     return error{ec::unsupported_version, "the progress of a queue was written by a newer release"};
   queue_progress out;
   in.get_all(out.end, out.end_epoch, out.dead, out.expired);
   if (out.end < no_offset || out.end > progress_end_max || !read_runs(in, out)) return unreadable;
   auto& letters = out.letters;
   in.get_all(letters.target, letters.chosen_at, letters.producer, letters.sequence, letters.copies);
-  if (letters.sequence < 0 || !read_intent(in, out) || !read_retries(in, version, out.retries) || !in.ended())
+  if (letters.sequence < 0 || !read_intent(in, out) || !read_retries(in, version, out.retries))
     return unreadable;
+  if (version == timed_progress_version) {
+    auto& timing = out.timing.emplace();
+    in.get_all(timing.cursor.due, timing.cursor.at, timing.floor, timing.waiting);
+    if (timing.floor < offset{0} || timing.floor > out.end || timing.waiting < due_progress::uncounted)
+      return unreadable;
+  }
+  if (!in.ended()) return unreadable;
   return out;
 }
 

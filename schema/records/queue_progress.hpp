@@ -5,6 +5,7 @@
 #include "schema/base/bytes.hpp"
 #include "schema/base/result.hpp"
 #include "schema/ids.hpp"
+#include "schema/records/due_jobs.hpp"
 
 #include <map>
 #include <string>
@@ -112,13 +113,18 @@ struct queue_progress {
   dead_letter_state letters;
   int64_t dead = 0, expired = 0; // so far; a record that is put back is no longer dead
   retry_state retries = {};
+  std::optional<due_progress> timing = {}; // once its topic has had index.due
 
   // The first offset that is not done.
-  [[nodiscard]] offset start() const { return open.empty() ? end : open.front().first; }
+  [[nodiscard]] offset start() const;
   [[nodiscard]] int64_t open_count() const;
   [[nodiscard]] open_counts count_by_state() const;
   // For another cluster: held records are ready, and nothing refers to a leader epoch or a producer.
   [[nodiscard]] queue_progress for_restore() const;
+  // For readers below feature level 5: it ends where jobs may wait, so they are repeated rather than lost.
+  [[nodiscard]] queue_progress without_timing() const;
+  // After a seek. Waiting jobs below the position stay if it lies back, or if they are due after the given time.
+  [[nodiscard]] queue_progress moved_to(offset position, timestamp keeps_due_after = no_timestamp) const;
   // Without the ranges of its marks, which need feature level 4. Its encoding is readable at level 3.
   [[nodiscard]] queue_progress without_ranges() const;
   friend bool operator==(const queue_progress&, const queue_progress&) = default;

@@ -342,6 +342,10 @@ struct QueueMessage {
     checked @11 :ClaimsChecked;
     configured @12 :QueueConfigured;
     bounds @13 :PartitionBounds;
+    countJobs @14 :CountJobs;      # these four at feature level 5
+    checkKeys @15 :PartitionKey;
+    jobCounts @16 :JobCounts;
+    misplaced @17 :Int64;          # the offset of a record whose key belongs into another partition; -1: none
   }
 }
 struct ClaimPartition { partition @0 :PartitionKey; epoch @1 :Int32; topicPartitions @2 :Int32; }
@@ -356,7 +360,15 @@ struct ConfigureQueue { changes @0 :List(Client.Setting); replace @1 :Bool; vali
 struct PartitionClaimed { claim @0 :Int64; settings @1 :List(Client.Setting); progress @2 :Data; addedLater @3 :Bool; }
 struct ClaimsChecked { ended @0 :List(Int64); settings @1 :List(Client.Setting); }
 struct QueueConfigured { settings @0 :List(Client.Setting); topics @1 :List(Text); isConsumerGroup @2 :Bool; }
-struct PartitionBounds { logStart @0 :Int64; highWatermark @1 :Int64; }
+struct PartitionBounds { logStart @0 :Int64; highWatermark @1 :Int64; localStart @2 :Int64 = -1; }
+struct CountJobs {
+  partition @0 :PartitionKey; cursorDue @1 :Int64; cursorOffset @2 :Int64; floor @3 :Int64; end @4 :Int64; committed @5 :Bool;
+  pendingFrom @6 :Int64;
+}
+struct JobCounts {
+  overdue @0 :Int64; scheduled @1 :Int64; unread @2 :Int64; nextDue @3 :Int64;
+  firstOverdue @4 :Int64; firstPendingDue @5 :Int64; firstPendingOffset @6 :Int64;
+}
 
 # -- surveys of uploads, at feature level 4 ---
 

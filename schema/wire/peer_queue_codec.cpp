@@ -129,10 +129,37 @@ struct queue_writer {
     configured.setIsConsumerGroup(is_consumer_group);
   }
   void operator()(const peer::partition_bounds& message) {
-    const auto& [log_start, high_watermark] = message;
+    const auto& [log_start, high_watermark, local_start] = message;
     auto bounds = out.initBounds();
     bounds.setLogStart(log_start.value());
     bounds.setHighWatermark(high_watermark.value());
+    bounds.setLocalStart(local_start.value());
+  }
+  void operator()(const peer::count_partition_jobs& message) {
+    const auto& [cursor, floor, end, committed, pending_from] = message.what;
+    auto count = out.initCountJobs();
+    write_peer_key(message.partition, count.initPartition());
+    count.setCursorDue(cursor.due.value());
+    count.setCursorOffset(cursor.at.value());
+    count.setFloor(floor.value());
+    count.setEnd(end.value());
+    count.setCommitted(committed);
+    count.setPendingFrom(pending_from.value());
+  }
+  void operator()(const peer::check_partition_keys& message) {
+    write_peer_key(message.partition, out.initCheckKeys());
+  }
+  void operator()(const misplaced_record& message) { out.setMisplaced(message.at.value()); }
+  void operator()(const job_counts_by_time& message) {
+    const auto& [overdue, scheduled, unread, next_due, first_overdue, first_pending] = message;
+    auto counts = out.initJobCounts();
+    counts.setOverdue(overdue);
+    counts.setScheduled(scheduled);
+    counts.setUnread(unread);
+    counts.setNextDue(next_due.value());
+    counts.setFirstOverdue(first_overdue.value());
+    counts.setFirstPendingDue(first_pending.due.value());
+    counts.setFirstPendingOffset(first_pending.at.value());
   }
 };
 
@@ -161,6 +188,18 @@ result<peer::queue_request> read_queue_request(QueueMessage::Reader in, bytes ba
   }
   case QueueMessage::APPEND_LETTERS:
     return request{peer::append_letters{read_peer_key(in.getAppendLetters()), std::move(batch)}};
+  case QueueMessage::COUNT_JOBS: {
+    const auto count = in.getCountJobs();
+    return request{
+        peer::count_partition_jobs{read_peer_key(count.getPartition()),
+                                   {{timestamp{count.getCursorDue()}, offset{count.getCursorOffset()}},
+                                    offset{count.getFloor()},
+                                    offset{count.getEnd()},
+                                    count.getCommitted(),
+                                    offset{count.getPendingFrom()}}}};
+  }
+  case QueueMessage::CHECK_KEYS:
+    return request{peer::check_partition_keys{read_peer_key(in.getCheckKeys())}};
   default:
     return request{peer::find_bounds{read_peer_key(in.getFindBounds())}};
   }
@@ -196,7 +235,20 @@ result<peer::queue_answer> read_queue_answer(QueueMessage::Reader in) {
   }
   case QueueMessage::BOUNDS:
     return answer{peer::partition_bounds{offset{in.getBounds().getLogStart()},
-                                         offset{in.getBounds().getHighWatermark()}}};
+                                         offset{in.getBounds().getHighWatermark()},
+                                         offset{in.getBounds().getLocalStart()}}};
+  case QueueMessage::JOB_COUNTS: {
+    const auto counts = in.getJobCounts();
+    return answer{
+        job_counts_by_time{counts.getOverdue(),
+                           counts.getScheduled(),
+                           counts.getUnread(),
+                           timestamp{counts.getNextDue()},
+                           timestamp{counts.getFirstOverdue()},
+                           {timestamp{counts.getFirstPendingDue()}, offset{counts.getFirstPendingOffset()}}}};
+  }
+  case QueueMessage::MISPLACED:
+    return answer{misplaced_record{offset{in.getMisplaced()}}};
   default:
     return error{ec::unsupported_version,
                  "a message about queues of kind " + std::to_string(static_cast<int>(in.which()))};
@@ -220,7 +272,7 @@ result<peer::queue_message> read_queue_message(QueueMessage::Reader in, bytes ba
   if (in.isRefused()) {
     out.what = read_error(in.getRefused());
     if (std::get<error>(out.what).code == ec::none) return out_of_range("the error of a queue's call");
-  } else if (in.which() <= QueueMessage::FIND_BOUNDS) {
+  } else if (in.which() <= QueueMessage::FIND_BOUNDS || in.isCountJobs() || in.isCheckKeys()) {
     PESSOA_TRY(auto request, read_queue_request(in, std::move(batch)));
     out.what = peer::queue_call{from_wire(in.getGroup()), std::move(request)};
   } else {

@@ -1,6 +1,7 @@
 #include "services/backup/archive_plan.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/index_errors.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/backup/report.hpp"
 #include "services/common/program/values.hpp"
@@ -122,6 +123,12 @@ void note_archive_limits(archive_plan& plan) {
     plan.notes.push_back(joined("retention goes on in ", counted(static_cast<uint64_t>(expiring), "topic"),
                                 ": records that were written longer ago than retention.ms are removed at "
                                 "once, unless you give --no-retention"));
+  for (const auto& [topic, partitions] : plan.topics)
+    if (archived_settings(topic).is_indexed() && std::ranges::any_of(partitions, has_archived_records))
+      plan.notes.push_back(joined("topic ", topic.name,
+                                  " has an index, which needs its records on the disks, so its lookups and "
+                                  "queues do not work: ",
+                                  copy_remedy));
   if (!plan.topics.empty() && plan.topics.front().topic.name == schemas_topic)
     plan.notes.emplace_back("if schemas were registered after the last upload, register them again first, in "
                             "their order: their ids are free now. Then 'pessoa schema trust TOPIC' lets them "

@@ -10,7 +10,7 @@ namespace pessoa::cli {
 namespace {
 
 result<void> check_envelope(const json& file) {
-  constexpr auto newest = static_cast<int64_t>(backup_format::with_queues);
+  constexpr auto newest = static_cast<int64_t>(backup_format::with_due_times);
   if (const auto format = file.at("format").get<int64_t>(); format < 1 || format > newest)
     return error{ec::unsupported_version,
                  joined("it has format ", format, ", and this release reads formats 1 to ", newest)};

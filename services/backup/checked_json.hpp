@@ -12,8 +12,8 @@ namespace pessoa::cli {
 std::string to_manifest_text(std::string_view bytes);
 std::string from_manifest_text(std::string_view text);
 
-// The lowest that can hold the content, because a release would ignore a tail or a queue that it does not know.
-enum class backup_format : uint8_t { without_tails = 1, with_tails = 2, with_queues = 3 };
+// The lowest that can hold the content, because a release would ignore a tail, a queue or a waiting job that it does not know.
+enum class backup_format : uint8_t { without_tails = 1, with_tails = 2, with_queues = 3, with_due_times = 4 };
 
 std::string encode_checked_json(const json& body, backup_format format = backup_format::without_tails);
 // `read` gets the body, and may throw json::exception for a missing field or a wrong type. Errors: corrupt_data,

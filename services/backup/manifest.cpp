@@ -188,6 +188,9 @@ std::string encode_manifest(const manifest& backup) {
     body["queues"] = queue_settings_to_json(backup.queues);
     format = backup_format::with_queues;
   }
+  for (const auto& [name, topic] : backup.topics)
+    if (!topic.queues.empty() && topic.config.contains(std::string{index_due_setting}))
+      format = backup_format::with_due_times;
   return encode_checked_json(body, format);
 }
 

@@ -11,6 +11,7 @@ namespace {
 
 void cut_progress(queue_progress& progress, offset end) {
   progress.end = end;
+  if (progress.timing) progress.timing->floor = std::min(progress.timing->floor, end);
   std::erase_if(progress.open, [end](const open_run& run) { return run.first >= end; });
   for (auto& run : progress.open)
     run.count = static_cast<int32_t>(std::min<int64_t>(run.count, end - run.first));

@@ -39,9 +39,14 @@ json partition_progress_to_json(int32_t partition, const queue_progress& progres
     for (const auto& range : ranges)
       marks.back()["ranges"].push_back({{"begin", range.begin.value()}, {"end", range.end.value()}});
   }
-  return {{"partition", partition},   {"end", progress.end.value()}, {"open", std::move(open)},
-          {"dead", progress.dead},    {"expired", progress.expired}, {"series", progress.retries.series},
-          {"marks", std::move(marks)}};
+  json out{{"partition", partition},   {"end", progress.end.value()}, {"open", std::move(open)},
+           {"dead", progress.dead},    {"expired", progress.expired}, {"series", progress.retries.series},
+           {"marks", std::move(marks)}};
+  if (const auto& timing = progress.timing)
+    out["due"] = {{"cursorMs", timing->cursor.due.value()},
+                  {"cursorOffset", timing->cursor.at.value()},
+                  {"floor", timing->floor.value()}};
+  return out;
 }
 
 error invalid_queue_field(const json& in, const char* field, const std::string& expected) {
@@ -96,6 +101,13 @@ result<void> add_retry_mark(const json& in, retry_state& out, saved_queue_topic&
   return {};
 }
 
+result<due_progress> due_progress_from_json(const json& in, offset end) {
+  PESSOA_TRY(const auto due, queue_number<int64_t>(in, "cursorMs", -1));
+  PESSOA_TRY(const auto at, queue_number<int64_t>(in, "cursorOffset", -1, saved_count_max));
+  PESSOA_TRY(const auto floor, queue_number<int64_t>(in, "floor", 0, end.value()));
+  return due_progress{{timestamp{due}, offset{at}}, offset{floor}, due_progress::uncounted};
+}
+
 result<void> add_partition_progress(const json& in, const std::vector<saved_partition>& partitions,
                                     saved_queue_topic& topic) {
   PESSOA_TRY(const auto index, queue_number<int32_t>(in, "partition", 0, std::ssize(partitions) - 1));
@@ -104,6 +116,9 @@ result<void> add_partition_progress(const json& in, const std::vector<saved_part
   PESSOA_TRY(const auto end,
              queue_number<int64_t>(in, "end", 0, partitions[static_cast<size_t>(index)].end()));
   out.end = offset{end};
+  if (in.contains("due")) {
+    PESSOA_TRY(out.timing, due_progress_from_json(in.at("due"), out.end));
+  }
   PESSOA_TRY(out.dead, queue_number<int64_t>(in, "dead", 0, saved_count_max));
   PESSOA_TRY(out.expired, queue_number<int64_t>(in, "expired", 0, saved_count_max));
   PESSOA_TRY(out.retries.series, queue_number<int64_t>(in, "series", INT64_MIN));

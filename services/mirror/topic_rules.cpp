@@ -40,6 +40,7 @@ bool follows_source(std::string_view setting) {
                                                 "preallocate",
                                                 "unclean.leader.election.enable"};
   return std::ranges::count(own, setting) == 0 && !is_bucket_setting(setting)
+         && setting != keys_unchecked_setting
          && std::ranges::count(topic_config_keys(), setting, &topic_config_key::name) > 0;
 }
 

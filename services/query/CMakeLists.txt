@@ -1,6 +1,7 @@
 # Runs SQL over a cluster's topics, for the command and the console.
 pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers
   SOURCES
+    key_reader.cpp
     query.cpp
     topic_reader.cpp
     look_ahead.cpp

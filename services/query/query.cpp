@@ -5,6 +5,7 @@
 #include "schema/base/text.hpp"
 #include "schema/remedies.hpp"
 #include "services/common/schemas/topic_columns.hpp"
+#include "services/query/key_reader.hpp"
 #include "services/query/look_ahead.hpp"
 #include "services/query/name_check.hpp"
 #include "services/query/part_decoder.hpp"
@@ -160,6 +161,14 @@ private:
     }
   }
 
+  [[nodiscard]] std::optional<key_reader> open_key_reader(size_t source) const {
+    const auto& planned = plan_.sources[source];
+    if (!planned.only_key || planned_.decoding.parts.keys) return std::nullopt;
+    // Compaction may replace a table's row with one beyond the ends.
+    return key_reader::open(cluster_, planned_.topics[source], *planned.only_key,
+                            planned.is_table ? std::nullopt : std::optional{readers_[source].ranges()});
+  }
+
   client::result<void> read_source(size_t source) {
     auto& reader = readers_[source];
     auto add = [this, source](const client::received& record) {
@@ -172,12 +181,13 @@ private:
       query_.add(source, record);
       step();
     };
-    while (!reader.is_at_ends() && !query_.is_satisfied()) {
-      PESSOA_CHECK(reader.read(add));
+    auto by_key = open_key_reader(source);
+    while (!(by_key ? by_key->is_done() : reader.is_at_ends()) && !query_.is_satisfied()) {
+      PESSOA_CHECK(by_key ? by_key->read(add) : reader.read(add));
       std::ranges::for_each(query_.take_warnings(source, false), hooks_.warn);
       PESSOA_CHECK(hooks_.check(share_read()));
     }
-    check_names(!query_.is_satisfied());
+    check_names(!by_key && !query_.is_satisfied());
     std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
     query_.end_source(source);
     std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);

@@ -25,6 +25,7 @@ public:
   // Passes on the records that come within a short time. An open transaction below an end holds it up.
   client::result<void> read(const std::function<void(const client::received&)>& visit);
   [[nodiscard]] client::scan_progress progress() const { return scan_.progress(); }
+  [[nodiscard]] const client::partition_ranges& ranges() const { return scan_.ranges(); }
 
 private:
   using clock = std::chrono::steady_clock;

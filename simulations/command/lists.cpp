@@ -31,11 +31,13 @@
 #include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/group_churn.hpp"
 #include "simulations/workload/kafka_cluster.hpp"
+#include "simulations/workload/key_operations.hpp"
 #include "simulations/workload/mirror_client.hpp"
 #include "simulations/workload/queue_history.hpp"
 #include "simulations/workload/stream_application.hpp"
 #include "simulations/workload/table_application.hpp"
 #include "simulations/workload/time_searcher.hpp"
+#include "simulations/workload/timed_jobs.hpp"
 #include "simulations/workload/transaction_history.hpp"
 
 namespace pessoa::sim {
@@ -145,6 +147,9 @@ const named_list& checkers() {
         {"nothing_invented", "every record that is read was sent, to that topic and partition"},
         {administrator::check, administrator::about},
         {column_publishers::check, column_publishers::about},
+        {key_operations::linearizable, key_operations::about_linearizable},
+        {key_operations::one_winner, key_operations::about_one_winner},
+        {timed_jobs::check, timed_jobs::about},
         {"one_owner", "a second process on a data directory is refused, and changes nothing"},
         {"starts_stay", "a log's start offset never falls below one that was reported"},
         {"offsets_hold", "an offset holds one record for ever"},

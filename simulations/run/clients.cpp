@@ -52,6 +52,11 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     std::ranges::copy(table_application::topics(), std::back_inserter(to_create_));
   }
   if (what_.queue_workers > 0) to_create_.insert(to_create_.end(), {job_topic, letter_topic});
+  if (what_.key_clients > 0) {
+    accounts_.emplace(world_);
+    to_create_.emplace_back(key_clients::topic);
+  }
+  if (what_.timed_workers > 0) to_create_.emplace_back(timed_jobs::topic);
   if (!what_.has_transactions()) return;
   to_create_.insert(to_create_.end(), {kept_topic, compacted_transactions_topic, trimmed_topic});
   if (what_.backups > 0) to_create_.emplace_back(trimmed_log::topic);
@@ -116,6 +121,8 @@ void clients::create_topic(size_t index) {
       topic.config[key] = std::to_string(INT64_MAX);
   if (topic.name == trimmed_log::topic) topic.config["retention.ms"] = "-1";
   queue_clients::adjust_topic(topic.name, topic.config);
+  if (topic.name == key_clients::topic) accounts_->adjust_topic(topic.config);
+  if (topic.name == timed_jobs::topic) timed_jobs::adjust_topic(topic.config);
   if (auto own = streams_ ? stream_application::topic_settings(topic.name) : std::nullopt)
     topic.config = *own;
   if (auto own = tables_ ? table_application::topic_settings(topic.name) : std::nullopt) topic.config = *own;
@@ -287,6 +294,13 @@ void clients::work() {
   if (streams_) streams_->start();
   if (tables_) tables_->start();
   if (connectors_) connectors_->start();
+  if (accounts_)
+    accounts_->start(what_.key_clients, [this](const std::string& name, auto settings) -> client_process& {
+      return add(name, std::move(settings));
+    });
+  if (what_.timed_workers > 0)
+    timers_.emplace(world_, add("timer writer", {{"acks", "all"}, {"enable.idempotence", "true"}}),
+                    [this](const std::string& name) { return settings_of(name); });
   if (what_.queue_workers > 0)
     queue_.emplace(world_, history_, add("queue writer"),
                    queue_clients_options{what_.queue_workers, what_.partitions,
@@ -344,6 +358,8 @@ std::set<std::string> clients::features() const {
   if (tables_ && tables_->committed_records() > 0) out.insert("tables");
   if (connectors_ && connectors_->committed_records() > 0) out.insert("connectors");
   if (queue_ && queue_->has_accepted()) out.insert("queues");
+  if (accounts_ && accounts_->acknowledged() > 0) out.insert("conditional_appends");
+  if (timers_ && timers_->accepted() > 0) out.insert("due_times");
   if (administrator_ && administrator_->has_removed()) out.insert("delete_records");
   return out;
 }
@@ -363,6 +379,8 @@ void clients::stop() {
   if (tables_) tables_->stop();
   if (connectors_) connectors_->stop();
   if (queue_) queue_->stop();
+  if (accounts_) accounts_->stop();
+  if (timers_) timers_->stop();
 }
 
 std::optional<std::string> clients::open() const {
@@ -373,6 +391,8 @@ std::optional<std::string> clients::open() const {
   if (auto query = tables_ ? tables_->open() : std::nullopt) return query;
   if (auto moving = connectors_ ? connectors_->open() : std::nullopt) return moving;
   if (auto undrained = queue_ ? queue_->open() : std::nullopt) return undrained;
+  if (auto unread = accounts_ ? accounts_->open() : std::nullopt) return unread;
+  if (auto waiting = timers_ ? timers_->open() : std::nullopt) return waiting;
   size_t records = foreign_->open();
   for (auto& writer : writers_)
     records += writer->open();
@@ -396,8 +416,12 @@ void clients::end() {
     process->end();
   backups_.reset();
   mirrors_.reset();
-  if (queue_) queued_records_ = queue_->acknowledged_records();
+  if (queue_) own_records_ += queue_->acknowledged_records();
+  if (timers_) own_records_ += timers_->accepted();
+  if (accounts_) own_records_ += accounts_->acknowledged();
   queue_.reset();
+  timers_.reset();
+  if (accounts_) accounts_->end();
   if (transactions_) transactions_->end();
   searchers_.clear();
   readers_.clear();

@@ -11,12 +11,14 @@
 #include "simulations/workload/connect_application.hpp"
 #include "simulations/workload/foreign_clients.hpp"
 #include "simulations/workload/group_churn.hpp"
+#include "simulations/workload/key_clients.hpp"
 #include "simulations/workload/mirror_client.hpp"
 #include "simulations/workload/queue_clients.hpp"
 #include "simulations/workload/reader.hpp"
 #include "simulations/workload/stream_application.hpp"
 #include "simulations/workload/table_application.hpp"
 #include "simulations/workload/time_searcher.hpp"
+#include "simulations/workload/timed_jobs.hpp"
 #include "simulations/workload/transaction_clients.hpp"
 #include "simulations/workload/writer.hpp"
 
@@ -62,7 +64,7 @@ public:
   [[nodiscard]] uint64_t committed_records() const {
     return (transactions_ ? transactions_->committed_records() : 0)
            + (streams_ ? streams_->committed_records() : 0) + (tables_ ? tables_->committed_records() : 0)
-           + (connectors_ ? connectors_->committed_records() : 0) + queued_records_;
+           + (connectors_ ? connectors_->committed_records() : 0) + own_records_;
   }
   // All clients have gone.
   void end();
@@ -109,7 +111,9 @@ private:
   std::optional<table_application> tables_;
   std::optional<connect_application> connectors_;
   std::optional<queue_clients> queue_;
-  uint64_t queued_records_ = 0; // acknowledged to the queue's writer, once it has gone
+  std::optional<key_clients> accounts_;
+  std::optional<timed_jobs> timers_;
+  uint64_t own_records_ = 0; // of the workloads that keep no history, once they have gone
   std::vector<std::string> to_create_;
   std::string cluster_id_; // that clients insist on; empty: any
   world_time calm_since_ = 0;

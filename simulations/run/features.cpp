@@ -9,28 +9,14 @@ namespace pessoa::sim {
 
 const std::vector<std::string>& feature_names() {
   static const auto names = [] {
-    std::vector<std::string> out{"kafka_writers",
-                                 "transactors",
-                                 "kafka_old_transactors",
-                                 "kafka_transactors",
-                                 "groups",
-                                 "streams",
-                                 "connectors",
-                                 "compaction",
-                                 "retention",
-                                 "delete_records",
-                                 "recreated_topics",
-                                 "moves",
-                                 "internal_moves",
-                                 "drains",
-                                 "removed_nodes",
-                                 "backups",
-                                 "queues",
-                                 "mirrors",
-                                 "follower_reads",
-                                 "round_trip",
-                                 "eviction",
-                                 "tables"};
+    std::vector<std::string> out{"kafka_writers",     "transactors",      "kafka_old_transactors",
+                                 "kafka_transactors", "groups",           "streams",
+                                 "connectors",        "compaction",       "retention",
+                                 "delete_records",    "recreated_topics", "moves",
+                                 "internal_moves",    "drains",           "removed_nodes",
+                                 "backups",           "queues",           "conditional_appends",
+                                 "due_times",         "mirrors",          "follower_reads",
+                                 "round_trip",        "eviction",         "tables"};
     out.insert(out.end(), mixed_fault_kinds().begin(), mixed_fault_kinds().end());
     return out;
   }();

@@ -83,7 +83,7 @@ std::map<std::string, std::string> knobs::of_topic(const std::string& name, bool
   std::map<std::string, std::string> out;
   for (auto& key : topic_config_keys()) {
     if (key.tiny.empty() || (!may_shrink && key.name.starts_with("retention."))) continue;
-    if (is_bucket_setting(key.name) && !what_.has_bucket()) continue;
+    if ((is_bucket_setting(key.name) && !what_.has_bucket()) || is_index_setting(key.name)) continue;
     auto drawn = draw(what_.draw_topics, name, key.name);
     if (drawn != usual) out.emplace(key.name, drawn == tiny ? key.tiny : key.huge);
   }

@@ -67,6 +67,8 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
   into.table_workers = draws.count("table_application", 7, 2);
   into.connect_workers = draws.count("connect_workers", 15, 2);
   into.queue_workers = draws.count("queue_workers", 33, 2);
+  into.key_clients = 2 * draws.count("key_clients", 20);
+  into.timed_workers = draws.count("timed_workers", 15);
   into.mirrors = draws.count("mirrors", 20);
   if (draws.has("transactions", 60)) {
     into.transactors = draws.count("transactors", 60);

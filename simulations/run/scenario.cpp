@@ -285,6 +285,8 @@ const std::vector<client_count>& client_counts() {
       {"group_stale_committers", &scenario::group_stale_committers, 100},
       {"group_newer_members", &scenario::group_newer_members, 100},
       {"queue_workers", &scenario::queue_workers, 20},
+      {"key_clients", &scenario::key_clients, 20},
+      {"timed_workers", &scenario::timed_workers, 1},
       {"mirrors", &scenario::mirrors, 1},
       {"backups", &scenario::backups, 1},
       {"kafka_old_transactors", &scenario::kafka_old_transactors, 20},

@@ -123,7 +123,8 @@ void administrator::grow(const std::string& name) {
 void administrator::reconfigure(const std::string& name) {
   auto keys = topic_config_keys();
   if (!options_.has_bucket)
-    std::erase_if(keys, [](const auto& each) { return is_bucket_setting(each.name); });
+    std::erase_if(
+        keys, [](const auto& each) { return is_bucket_setting(each.name) || is_index_setting(each.name); });
   auto& key = keys[random().below(keys.size())];
   if (key.tiny.empty()) return;
   if (std::ranges::any_of(options_.fixed_settings, [&](auto& fixed) { return key.name.starts_with(fixed); }))

@@ -74,6 +74,7 @@ void node_process::begin() {
     if (!fatal_) fatal_ = what;
   };
   seams.direct_delivery = options_.direct_delivery;
+  seams.roles_in_parallel = options_.roles_in_parallel;
   seams.ran_directly = [this](caf::abstract_actor& actor) { note_ran_directly(actor); };
   seams.feature_level = options_.feature_level;
   loop().enter([&] {

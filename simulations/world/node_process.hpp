@@ -25,6 +25,7 @@ public:
     sim_bucket* bucket = nullptr;                 // if the settings name one
     bool direct_delivery = false; // as in production; otherwise each message is a step of its own
     bool has_async_journal = false;
+    size_t roles_in_parallel = 256;
   };
   node_process(timeline& time, machine& on, sim_net& net, sim_disk& disk, random_streams& random,
                options options);

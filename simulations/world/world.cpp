@@ -30,7 +30,11 @@ node_process::options node_place::process_options() {
   const bool direct_delivery = seeded_random{world_.seed() ^ 0x646972656374}.below(3) == 0;
   // The ring and the thread that replaces it in containers are the same to a simulated node. Other file systems have neither.
   const bool has_async_journal = direct_delivery || seeded_random{world_.seed() ^ 0x6173796e63}.below(8) < 4;
-  return {settings_, speed_, feature_level_, &world_.bucket(), direct_delivery, has_async_journal};
+  // A quarter of the seeds pace their few roles as a node does with many.
+  const auto draw = seeded_random{world_.seed() ^ 0x726f6c6573}.below(8);
+  const size_t roles_in_parallel = draw < 2 ? draw + 1 : 256;
+  return {settings_,         speed_,           feature_level_, &world_.bucket(), direct_delivery,
+          has_async_journal, roles_in_parallel};
 }
 
 void node_place::start() {

@@ -61,6 +61,8 @@ struct controller_fixture : test::deterministic_system {
           [](const ptr<leftovers_found>&) { FAIL("unexpected"); },
           [](const ptr<failure_reported>&) { FAIL("unexpected"); },
           [](scrub_atom) { FAIL("unexpected"); },
+          [](const ptr<replica_wanted>&) { FAIL("unexpected"); },
+          [](roles_atom) { FAIL("unexpected"); },
           [](poll_atom) { FAIL("unexpected"); },
           [](upkeep_atom) { FAIL("unexpected"); },
           [](tick_atom) { FAIL("unexpected"); },

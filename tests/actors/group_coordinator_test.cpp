@@ -70,6 +70,8 @@ struct coordinator_fixture : test::deterministic_system {
           [](const ptr<leftovers_found>&) {},
           [](const ptr<failure_reported>&) {},
           [](scrub_atom) {},
+          [](const ptr<replica_wanted>&) {},
+          [](roles_atom) {},
           [](poll_atom) {},
           [](upkeep_atom) {},
           [](tick_atom) {},

@@ -315,7 +315,7 @@ def bad_backups(run):
                (name, lambda data: b"", 1, "cut short"), (name, None, 4, "cannot open"),
                ("manifest.json", lambda data: data[:len(data) // 2], 1, "cut short"),
                ("manifest.json", lambda data: data.replace(b'"end": 100', b'"end": 101'), 1, "checksum"),
-               ("manifest.json", lambda data: data.replace(b'"format": 1', b'"format": 4'), 1, "newer release")]
+               ("manifest.json", lambda data: data.replace(b'"format": 1', b'"format": 5'), 1, "newer release")]
     with other_cluster(run, 1) as target:
         files = contents(directory)
         refused(target, 1, "holds a backup of cluster", "backup", path)

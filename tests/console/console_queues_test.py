@@ -126,7 +126,7 @@ class Queues(ConsoleWorld, QueueWorld):
         browser.visit("queues/mail")
         browser.see(MARKUP + r"\x1b[2J", ".dead-jobs")
         self.assertEqual(browser.find_all("main img, #injected"), [])
-        browser.find_all(".dead-jobs tbody button")[1].click()
+        browser.find_all(".dead-jobs tbody tr:nth-child(2) button")[0].click()
         browser.see("pessoa queue retry --letter 1 mail", "dialog")
         browser.click("Retry")
         browser.wait(lambda: [row.text.split()[0] for row in browser.find_all(".dead-jobs tbody tr")] == ["0", "2"], "the other jobs")

@@ -14,6 +14,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 import unittest
 
 from broker import FOREIGN, HERE, PATIENCE
@@ -32,6 +33,18 @@ LOCK_SECONDS = 15 if FOREIGN else 3  # Kafka refuses less, unless the broker is 
 
 def jars(version):
     return os.path.join(CLIENTS, "java", f"queues-{version}")
+
+
+class ArrivalTimes(list):
+    """A worker's lines, and when each value came first."""
+
+    def __init__(self, earlier):
+        super().__init__(earlier)
+        self.at_ms = {}
+
+    def append(self, line):
+        self.at_ms.setdefault(line[2].split()[1], time.time_ns() // 1_000_000)
+        super().append(line)
 
 
 class Queue(Sharing):
@@ -288,6 +301,28 @@ class OnACluster(Queue, SharingOnACluster):
         self.until_all_work("t", *workers)
         self.until_nothing_is_left()
         self.stop(*workers, all_acknowledged=False)
+
+    def test_timed_jobs_of_java_come_at_their_time_through_a_failover(self):
+        self.ok("topic", "create", "t", "-p", "3", "-r", "3", "-c", "index.due=true")
+        self.configure()
+        worker = self.worker("java/4.4.0", "t")
+        self.until_all_work("t", worker)
+        worker.seen = ArrivalTimes(worker.seen)
+        self.cluster.await_health("__consumer_offsets")
+        for kills in False, True:
+            delays = [7 * 86_400_000] * 10 + list(range(4000, 9000, 25))
+            words = java_command("TimedJobs", self.kafka, "t", *map(str, delays), jars=jars("4.4.0"))
+            values = subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE, env=self.env, check=True).stdout.split()
+            self.sent += values[10:]
+            if kills:
+                self.until(lambda first=values[10]: first in self.seen(), "the first job")
+                self.cluster.leader("t").end(signal.SIGKILL)
+            self.until_all_is_seen()
+            self.assertEqual(self.seen(), set(self.sent))
+            late_ms = sorted(worker.seen.at_ms[value] - int(value.split("-")[1]) for value in values[10:])
+            print(f"late by {late_ms[100]} ms at the median, {late_ms[197]} ms at the 99th percentile; a leader killed: {kills}")
+            self.assertGreaterEqual(late_ms[0], 0)
+        self.stop(worker, all_acknowledged=False)
 
 
 if __name__ == "__main__":

@@ -33,8 +33,9 @@ const entry::config& setting(const entry& in, std::string_view name) {
 constexpr int8_t topic = 2, broker = 4;
 
 size_t settings_without_bucket() {
-  return static_cast<size_t>(std::ranges::count_if(
-      topic_config_keys(), [](const auto& key) { return !is_bucket_setting(key.name); }));
+  return static_cast<size_t>(std::ranges::count_if(topic_config_keys(), [](const auto& key) {
+    return !is_bucket_setting(key.name) && !is_index_setting(key.name);
+  }));
 }
 
 } // namespace

@@ -74,7 +74,8 @@ TEST_CASE("kafka: a fetch is answered only with numbers that every consumer surv
                               ec::invalid_transaction_state,
                               ec::transaction_aborted,
                               ec::unknown_producer,
-                              ec::invalid_transaction_timeout};
+                              ec::invalid_transaction_timeout,
+                              ec::condition_failed};
   for (auto& info : all_errors()) {
     CAPTURE(info.name);
     if (!never.contains(info.code)) CHECK(known.contains(kafka_number(info.code, api_key::fetch, 12)));

@@ -97,7 +97,7 @@ TEST_CASE_METHOD(refusing_node, "kafka: each partition has its own leader hint",
   auto moved = topic.partitions[1];
   moved.leader = node_id{2};
   moved.epoch = leader_epoch{7};
-  topic.partitions.set(1, moved);
+  topic.partitions.replace({1}, [&](size_t /*index*/) { return moved; });
   const strings both{"2 two.example:9092 (no rack)", "3 three.example:9093 (no rack)"};
   CHECK(hints(produce(11)) == strings{"3@3", "2@7"});
   CHECK(endpoints(produce(11)) == both);

@@ -36,7 +36,7 @@ struct racked_node {
     for (const size_t index : {0U, 1U}) {
       auto route = topic.partitions[index];
       route.replicas = {node_id{1}, node_id{2}};
-      topic.partitions.set(index, route);
+      topic.partitions.replace({index}, [&](size_t /*index*/) { return route; });
     }
     script->on_fetch = [this](partition_id partition, actors::fetch_command& command) {
       return read(partition, command);

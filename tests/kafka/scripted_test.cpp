@@ -197,7 +197,7 @@ TEST_CASE("kafka: librdkafka is not told a leader whose link breaks just after i
   auto& route = t.s->add_topic("t", 1, 2);
   auto partition = route.partitions[0];
   partition.replicas = partition.isr = {node_id{2}, node_id{3}};
-  route.partitions.set(0, partition);
+  route.partitions.replace({0}, [&](size_t /*index*/) { return partition; });
   api_versions_request hello;
   hello.client_software_name = GENERATE("librdkafka", "confluent-kafka-go");
   hello.client_software_version = "2.0.2";
@@ -217,7 +217,7 @@ TEST_CASE("kafka: librdkafka is not told a leader whose link breaks just after i
     t.s->broken_links[node_id{2}] = t.s->clock.now();
     pass(100ms);
     partition.leader = node_id{3};
-    route.partitions.set(0, partition);
+    route.partitions.replace({0}, [&](size_t /*index*/) { return partition; });
   }
   pass(15ms);
   const auto told = wire_client::read<metadata_request>(slot->got.value(), 9);
@@ -247,7 +247,7 @@ TEST_CASE("kafka: metadata waits a moment for the successor of a leader whose li
   SECTION("the node is fenced, and stays listed for clients of a topic a little longer") {
     auto moved = route.partitions[0];
     moved.leader = node_id{3};
-    route.partitions.set(0, std::move(moved));
+    route.partitions.replace({0}, [&](size_t /*index*/) { return moved; });
     t.s->table->nodes.at(node_id{2}).fenced = true;
     pass(5ms);
     CHECK(told().topics.at(0).partitions.at(0).leader_id == 3);
@@ -301,7 +301,7 @@ TEST_CASE("kafka: a partition of this node that is not open yet has no leader", 
   auto& route = t.s->add_topic("t", 2);
   auto broken = route.partitions[1];
   broken.offline = error{ec::storage_failed, "the disk"};
-  route.partitions.set(1, std::move(broken));
+  route.partitions.replace({1}, [&](size_t /*index*/) { return broken; });
   auto told = t.ask(metadata_request{}, 9).topics.at(0);
   for (auto& p : told.partitions) {
     CHECK(p.error_code == 5);

@@ -316,6 +316,22 @@ TEST_CASE_METHOD(service_fixture, "commit: a second round is written before the 
   }
 }
 
+TEST_CASE_METHOD(service_fixture, "commit: a backlog is answered in several rounds",
+                 "[persistence][commit]") {
+  settings.round_logs_max = 2;
+  start(3);
+  const auto first = commit(0), second = commit(1), third = commit(2);
+  pool.run_job();
+  CHECK(service->condition().has_backlog);
+  CHECK(logs[2]->log_end() == offset{0});
+  pool.run();
+  CHECK(service->counters().rounds == 2);
+  CHECK_FALSE(service->condition().has_backlog);
+  CHECK(first->outcome.durable_end.value() == offset{1});
+  CHECK(second->came);
+  CHECK(third->outcome.durable_end.value() == offset{1});
+}
+
 TEST_CASE_METHOD(service_fixture, "commit: requests made together begin one round", "[persistence][commit]") {
   start(2);
   service->together([&] {

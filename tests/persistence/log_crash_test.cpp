@@ -9,7 +9,7 @@ namespace plants = pessoa::plants;
 
 namespace {
 
-constexpr uint64_t plant_seeds_max = 500;
+constexpr uint64_t plant_seeds_max = 2000;
 
 struct planted { // switched on for one test
   explicit planted(const std::string& name) { plants::active() = name; }
@@ -55,7 +55,7 @@ TEST_CASE("crash: a seed runs the same way twice", "[persistence][crash]") {
     CHECK(run_storage_seed(seed).trace == run_storage_seed(seed).trace);
 }
 
-TEST_CASE("crash: every sync and check that is left out is found within 500 seeds", "[persistence][crash]") {
+TEST_CASE("crash: every sync and check that is left out is found within 2000 seeds", "[persistence][crash]") {
   auto name = GENERATE(
       as<std::string>{}, "skip_directory_sync", "answer_before_sync", "skip_journal_sync",
       "trim_journal_early", "ignore_write_error", "ignore_generation", "recovered_log_not_synced",

@@ -9,6 +9,7 @@ pessoa_test(protocol
     cold_read_pacer_test.cpp
     object_format_test.cpp
     compaction_test.cpp
+    role_queue_test.cpp
     controller_rules_test.cpp
     due_partitions_test.cpp
     epoch_rules_test.cpp

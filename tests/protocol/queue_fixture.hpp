@@ -152,7 +152,7 @@ public:
   }
 
 private:
-  using task_value = std::variant<peer::queue_answer, offset, p::batches_read, producer_id>;
+  using task_value = p::task_value;
 
   [[nodiscard]] metadata_index index() const override { return metadata_index{1}; }
   [[nodiscard]] leadership find(const partition_key& /*partition*/) const override {
@@ -211,6 +211,9 @@ private:
       if (parse_batch_header(batch).value().next_offset() > read.from)
         return task_value{p::batches_read{bytes::copy(batch)}};
     return task_value{p::batches_read{}};
+  }
+  static p::task_outcome outcome_of(const std::variant<list_due_jobs, count_jobs>& /*wanted*/) {
+    return error{ec::internal, "this topic has no index"};
   }
   p::task_outcome outcome_of(const p::allocate_producer& /*wanted*/) {
     return task_value{producer_id{++last_producer_}};

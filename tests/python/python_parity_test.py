@@ -9,7 +9,7 @@ import pessoa
 
 HEADERS = Path(__file__).resolve().parents[2] / "client/include/pessoa"
 CLASSES = {"admin": "Admin", "access_admin": "Admin", "producer": "Producer", "consumer": "Consumer", "queue_admin": "Admin",
-           "queue_worker": "QueueWorker", "job": "Job", "bucket_admin": "Admin"}
+           "queue_worker": "QueueWorker", "job": "Job", "bucket_admin": "Admin", "keyed_topic": "KeyedTopic"}
 # Calls whose counterpart has another name.
 RENAMED = {"producer::create": "Cluster.producer", "consumer::create": "Cluster.consumer", "consumer::follow": "Consumer.__iter__",
            "consumer::drain": "Consumer.close", "queue_worker::create": "Cluster.queue", "queue_worker::process": "QueueWorker.__iter__",
@@ -17,9 +17,11 @@ RENAMED = {"producer::create": "Cluster.producer", "consumer::create": "Cluster.
            "queue_admin::describe": "Admin.describe_queue", "queue_admin::alter": "Admin.alter_queue",
            "queue_admin::seek": "Admin.seek_queue", "queue_admin::remove": "Admin.delete_queue", "queue_admin::retry": "Admin.retry_queue",
            "bucket_admin::status": "Admin.bucket_status", "bucket_admin::claim": "Admin.claim_bucket",
-           "bucket_admin::purge": "Admin.purge_bucket"}
+           "bucket_admin::purge": "Admin.purge_bucket", "queue_admin::discard": "Admin.discard_queue",
+           "keyed_topic::open": "Cluster.keyed_topic"}
 NOT_NEEDED = {"consumer::error": "a loop raises its error", "consumer::internals": "the library's own state",
-              "bucket_admin::status_after_survey": "for the restore, which Python does not offer"}
+              "bucket_admin::status_after_survey": "for the restore, which Python does not offer",
+              "keyed_topic::id": "Admin.describe_topic has it", "keyed_topic::partitions": "likewise"}
 RESULTS = {"topic_info": "Topic", "topic_origin": "TopicOrigin", "partition_info": "Partition", "topic_description": "TopicDescription",
            "partition_description": "PartitionDescription", "transaction_info": "Transaction", "group_info": "Group",
            "group_member": "GroupMember", "group_description": "GroupDescription", "partition_verification": "Verification",

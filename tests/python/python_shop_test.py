@@ -74,6 +74,8 @@ def test_results_are_exact_and_wrong_ones_are_found(home):
         while (line := shop.stdout.readline()) and not line.startswith("export "):
             printed += line
         assert "all results are exact" in printed, printed
+        if (SHOP / "desk.py").exists():  # the shops of earlier releases have none
+            assert "the revenue of {" in printed and "shop: reminding " in printed, printed
         (root,) = home.glob("pessoa-shop-*")
         for audit in root.glob("*/node-?/audit.log"):
             assert [line for line in audit.read_text().splitlines() if '"denied"' in line] == []

@@ -122,6 +122,16 @@ std::vector<peer::message> one_of_each_message() {
       peer::queue_message{1, 5, peer::queue_call{"mail", peer::configure_queue{{{"a", "1"}}, true, true}}},
       peer::queue_message{1, 6, peer::queue_call{"mail", peer::append_letters{key, some_batches(100)}}},
       peer::queue_message{1, 7, peer::queue_call{"", peer::find_bounds{key}}},
+      peer::queue_message{
+          1, 9,
+          peer::queue_call{"",
+                           peer::count_partition_jobs{
+                               key, {{timestamp{5}, offset{6}}, offset{2}, offset{9}, true, offset{4}}}}},
+      peer::queue_message{1, 10, peer::queue_call{"", peer::check_partition_keys{key}}},
+      peer::queue_message{1, 9,
+                          peer::queue_answer{job_counts_by_time{
+                              1, 2, 3, timestamp{8}, timestamp{4}, {timestamp{5}, offset{6}}}}},
+      peer::queue_message{1, 10, peer::queue_answer{misplaced_record{offset{3}}}},
       peer::queue_message{1, 2,
                           peer::queue_answer{peer::partition_claimed{7, {{"a", "1"}}, "progress", true}}},
       peer::queue_message{1, 3, peer::queue_answer{peer::claims_checked{{7, 8}, {{"a", "1"}}}}},

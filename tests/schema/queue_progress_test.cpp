@@ -39,7 +39,7 @@ TEST_CASE("queue progress: a truncated or contradictory one is refused", "[queue
   const auto whole = encode(progress);
   for (size_t size = 0; size < whole.size(); ++size)
     CHECK_FALSE(decode_queue_progress(whole.substr(0, size)).ok());
-  CHECK(decode_queue_progress("\3" + whole.substr(1)).error().code == ec::unsupported_version);
+  CHECK(decode_queue_progress("\4" + whole.substr(1)).error().code == ec::unsupported_version);
 
   SECTION("an open record beyond the end") { progress.end = offset{999}; }
   SECTION("overlapping runs") { progress.open[1].first = offset{14}; }

@@ -58,11 +58,13 @@ TEST_CASE("snapshot vector: a change is seen by nobody who has a copy", "[schema
   for (int i = 0; i < 200; ++i)
     subject.push_back(i);
   auto before = subject;
-  subject.set(70, -1);
+  subject.replace({3, 70, 71}, [](size_t i) { return i == 70 ? -1 : -2; });
   subject.push_back(200);
   CHECK(before.size() == 200);
   CHECK(before[70] == 70);
   CHECK(subject[70] == -1);
+  CHECK(subject[71] == -2);
+  CHECK(subject[72] == 72);
   CHECK(subject.at(200) == 200);
   int next = 0;
   for (auto& value : before)

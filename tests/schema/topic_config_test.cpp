@@ -32,6 +32,10 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
                                               {"delete.retention.ms", "86400000"},
                                               {"flush.messages", "1"},
                                               {"flush.ms", "1000"},
+                                              {"index.due", "false"},
+                                              {"index.due.max.ms", "31622400000"},
+                                              {"index.keys", "false"},
+                                              {"index.keys.unchecked", "-1"},
                                               {"key.schema.ids", ""},
                                               {"leader.rack", ""},
                                               {"local.retention.bytes", "-2"},
@@ -60,7 +64,7 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
     CHECK_FALSE(key.about.empty());
     CHECK(key.broker_name.empty()
           == (key.name.ends_with(".schema.ids") || key.name == "leader.rack"
-              || key.name == remote_storage_setting));
+              || key.name == remote_storage_setting || key.name.starts_with("index.")));
   }
   CHECK(std::is_sorted(names.begin(), names.end()));
   CHECK(names.size() == entries.size());
@@ -212,7 +216,8 @@ TEST_CASE("topic config: every number has the ends between which simulated topic
           "[schema][config]") {
   for (auto& key : topic_config_keys()) {
     if (key.name == "delete.retention.ms" || key.name.find("compaction") != std::string_view::npos)
-      continue; // they are not compacted
+      continue;                                   // they are not compacted
+    if (key.name.starts_with("index.")) continue; // the workloads of indexed topics choose them
     bool number = key.type == "ms" || key.type == "bytes" || key.type == "int";
     INFO(key.name);
     CHECK((!number || (!key.tiny.empty() && !key.huge.empty())));

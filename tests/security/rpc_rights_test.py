@@ -19,9 +19,9 @@ ROWS = {
                 "initTransactions": "write X", "sendOffsets": "write X, read G, read T", "endTransaction": "write X",
                 "stableOffsets": "describe G, describe T"},
     "GroupMembership": {"heartbeat": "read G", "commit": "read G, read T", "subscribe": "read G, describe T", "leave": ""},
-    "Producer": dict.fromkeys(("produce", "produceRecords", "produceMany"), "write T"),
-    "Consumer": {"offset": "describe T", **dict.fromkeys(("fetch", "fetchRecords", "fetchMany"), "read T"),
-                 **dict.fromkeys(("work", "retryLetters", "retrySelectedLetters"), "read G, read T")},
+    "Producer": {**dict.fromkeys(("produce", "produceRecords", "produceMany"), "write T"), "appendIf": "read T, write T"},
+    "Consumer": {"offset": "describe T", **dict.fromkeys(("fetch", "fetchRecords", "fetchMany", "get", "history"), "read T"),
+                 **dict.fromkeys(("work", "retryLetters", "retrySelectedLetters", "discardLetters"), "read G, read T")},
     "Admin": {"createTopic": "create T", "alterTopic": "alter T, alter-configs T, alter C", "describeTopic": "describe T", "cluster": "",
               "deleteRecords": "delete T", "listGroups": "", "describeGroup": "describe G", "deleteGroup": "delete G",
               "seekGroup": "read G, read T", "deleteGroupOffsets": "delete G, read T", "beginRestore": "alter C, create T",
@@ -48,7 +48,8 @@ def parameters(method, topic):
     queue = {"queue": "billing"}
     return {
         "work": {"request": {**queue, "worker": "w", "partitions": [{"topic": topic}]}},
-        **dict.fromkeys(("retryLetters", "retrySelectedLetters"), {**queue, "topic": topic}),
+        **dict.fromkeys(("retryLetters", "retrySelectedLetters", "discardLetters"), {**queue, "topic": topic}),
+        "get": {"topic": topic}, "history": {"topic": topic}, "appendIf": {"request": {"topic": topic, "records": [{"timestamp": 1}]}},
         **dict.fromkeys(("createQueue", "alterQueue"), {**queue, "validateOnly": True}), "describeQueue": queue,
         **dict.fromkeys(("openQueue", "deleteQueue"), {**queue, "topics": ["orders"]}), "seekQueue": {**queue, **offsets},
         "restoreQueue": {**queue, "partitions": [{"topicId": topic}]},

@@ -59,6 +59,9 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "reread_ends_early", "missed_deletions_not_reread", "empty_group_keeps_result", "addition_before_retraction",
                   "load_moves_at_once", "overload_by_the_average", "load_ignores_the_counts", "slight_load_moves",
                   "replicas_stay_under_load", "delta_without_a_new_epoch",
+                  "lookup_without_confirmation", "lookup_before_the_index", "lookup_passes_a_transaction",
+                  "condition_ignores_recent_keys", "aborted_record_is_found", "queue_end_passes_the_index",
+                  "due_cursor_not_stored", "job_opened_by_the_second",
                   "sole_stale_replica_leads", "forgotten_producer_ids_reused", "voter_without_journal_votes", "lost_journal_not_stale"]
 
 

@@ -112,6 +112,9 @@ public:
             }};
   }
   io_loop& loop() const override { return s->loop; }
+  kj::Promise<result<index_answer>> send_index_query(const partition_key&, index_request, instant) override {
+    return result<index_answer>{ec::not_leader, "the script has no index"};
+  }
   void send_batch(const actors::routing_snapshot&, const actors::topic_route& topic, partition_id partition,
                   std::shared_ptr<actors::produce_command> command) override {
     auto outcome = outcome_at(topic.id, partition, s->on_produce, *command); // it may replace the reply

@@ -59,18 +59,21 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     queue/error_relay.cpp
     queue/queue_dead.cpp
     queue/queue_describe.cpp
+    queue/queue_discard.cpp
     queue/queue_retry.cpp
     queue/queue_seek.cpp
     queue/queue_work.cpp
     queue/work_signals.cpp
     records/assignment_wait.cpp
     records/atomic_write.cpp
+    records/conditional_write.cpp
     records/consume.cpp
     records/consume_command.cpp
     records/consume_group.cpp
     records/consume_plan.cpp
     records/consume_printer.cpp
     records/delivery_log.cpp
+    records/get.cpp
     records/growth_watch.cpp
     records/keyless_spread.cpp
     records/latest_records.cpp

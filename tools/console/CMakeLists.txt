@@ -30,6 +30,7 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/dev_commands.cpp
     api/dev_routes.cpp
     api/group_routes.cpp
+    api/key_routes.cpp
     api/json_escapes.cpp
     api/mirror_route.cpp
     api/produce_route.cpp

@@ -5,6 +5,7 @@
 #include "pessoa/bucket_admin.hpp"
 #include "pessoa/cluster.hpp"
 #include "pessoa/consumer.hpp"
+#include "pessoa/keyed_topic.hpp"
 #include "pessoa/producer.hpp"
 #include "pessoa/queue.hpp"
 #include "pessoa/queue_admin.hpp"

@@ -1,6 +1,6 @@
-// Lists the jobs of a queue that are dead now, and retries selected ones. queue_admin::retry() retries all of them.
+// Lists the jobs of a queue that are dead now, and retries or discards selected ones. queue_admin does so with all of them.
 //
-// Both functions read the queue's dead-letter topic. Errors: those of queue_admin::retry().
+// These functions read the queue's dead-letter topic. Errors: those of queue_admin::retry().
 #pragma once
 
 #include "pessoa/queue_admin.hpp"
@@ -44,5 +44,9 @@ result<dead_job_page> list_dead_jobs(const cluster& on, std::string_view queue, 
 // while a node runs an earlier release; invalid_argument (too many older jobs of a partition were passed over).
 result<retry_report> retry_dead_jobs(const cluster& on, std::string_view queue,
                                      const std::vector<int64_t>& letters, const retry_options& options = {});
+// The same for queue_admin::discard().
+result<retry_report> discard_dead_jobs(const cluster& on, std::string_view queue,
+                                       const std::vector<int64_t>& letters,
+                                       const retry_options& options = {});
 
 } // namespace pessoa::client

@@ -9,6 +9,7 @@
 #include "schema/error.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <string_view>
@@ -33,6 +34,8 @@ struct error {
   uint32_t attempts = 0;                // how often it was tried; 0: it was not a matter of trying
   std::vector<std::string> last_causes; // "not_leader: MESSAGE", oldest first, at most last_causes_max
   std::string hint;                     // what to do next; may be empty
+  std::optional<int64_t>
+      present_offset; // of condition_failed: the key's newest record; none: the key is absent
 
   error() = default;
   error(ec c, std::string text, error_reason cause = {});

@@ -28,9 +28,10 @@ struct queue_counts {
   int64_t ready = 0;   // admitted, and not delivered yet
   int64_t delayed = 0; // they wait for another delivery
   int64_t held = 0;
-  int64_t dying = 0;   // their dead letters are not written yet
-  int64_t dead = 0;    // and not put back
-  int64_t expired = 0; // retention or compaction removed them before they were finished
+  int64_t dying = 0;     // their dead letters are not written yet
+  int64_t dead = 0;      // and not put back
+  int64_t expired = 0;   // retention or compaction removed them before they were finished
+  int64_t scheduled = 0; // their due time has not come
 
   [[nodiscard]] int64_t unfinished() const { return ready + delayed + held + dying; }
 };
@@ -43,11 +44,17 @@ struct queue_partition_description {
   int64_t log_start = -1, high_watermark = -1; // -1: the leader has not answered
   // Where the queue reads next: `end`, the log start if that is higher, or the place that it would begin at. -1: not known.
   int64_t next = -1;
+  // In a topic with index.due: the first time at which a scheduled job is due; those among the records from `next` on; and the jobs
+  // below `next` that have become due, and are not admitted yet.
+  std::optional<int64_t> next_due_ms = {};
+  int64_t scheduled_unread = 0, overdue = 0;
+  bool has_counted_jobs = true; // false: the leader's index has not answered
 
-  // The unfinished and the unread records: at most, because markers and aborted records have offsets too.
+  // The unfinished and the unread records, without scheduled ones: at most, because markers and aborted records have offsets too.
   [[nodiscard]] std::optional<int64_t> lag() const {
-    if (next < 0 || high_watermark < 0) return std::nullopt;
-    return counts.unfinished() + (high_watermark > next ? high_watermark - next : 0);
+    if (next < 0 || high_watermark < 0 || !has_counted_jobs) return std::nullopt;
+    const auto unread = high_watermark - next - scheduled_unread;
+    return counts.unfinished() + overdue + (unread > 0 ? unread : 0);
   }
 };
 
@@ -62,7 +69,8 @@ struct queue_description {
 
   [[nodiscard]] std::vector<std::string> topics() const;
   [[nodiscard]] queue_counts counts() const;
-  [[nodiscard]] std::optional<int64_t> lag() const; // none: that of a partition is not known
+  [[nodiscard]] std::optional<int64_t> lag() const;         // none: that of a partition is not known
+  [[nodiscard]] std::optional<int64_t> next_due_ms() const; // of the scheduled jobs
 };
 
 struct expired_letter {
@@ -78,6 +86,7 @@ struct retry_report {
   int64_t foreign = 0; // letters of a deleted topic, or of an earlier queue with this name; they are skipped
   int64_t left = 0;    // the queue had no room for them in time, or they were not read: call retry() again
   int64_t deleted = 0; // offsets of the letters' topic that were deleted before the retry had read them
+  int64_t discarded = 0; // by discard(), in place of `retried`
 };
 
 struct retry_options {
@@ -102,12 +111,19 @@ public:
   // These need a queue without workers. Error: invalid_argument, if it has some.
   // The unfinished records of those partitions are forgotten. Error also: unknown_partition.
   result<void> seek(std::string_view name, const std::map<topic_partition, int64_t>& offsets) const;
+  // A seek forward drops the scheduled jobs that it passes. This one keeps those that are due after that time, or after now if
+  // that is earlier.
+  [[nodiscard]] result<void> seek_keeping_jobs(std::string_view name,
+                                               const std::map<topic_partition, int64_t>& offsets,
+                                               int64_t due_after_ms) const;
   // Deletes the queue with its settings; its dead-letter topic stays. With topics, it only forgets its progress in those.
   result<void> remove(std::string_view name, const std::vector<std::string>& topics = {}) const;
 
   // Delivers the records of the present dead letters again, from their original offsets and with a new count. Each letter is put
   // back once, however often this is called or interrupted. Error: invalid_config (the queue has no dead-letter topic).
   result<retry_report> retry(std::string_view name, const retry_options& options = {}) const;
+  // Gives the dead jobs up: they no longer count as dead, and no retry delivers them. Their letters stay in the dead-letter topic.
+  [[nodiscard]] result<retry_report> discard(std::string_view name, const retry_options& options = {}) const;
 
 private:
   cluster cluster_;

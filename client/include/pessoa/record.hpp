@@ -6,6 +6,7 @@
 // returned.
 #pragma once
 
+#include <chrono>
 #include <compare>
 #include <cstdint>
 #include <iosfwd>
@@ -43,6 +44,9 @@ struct record {
   std::optional<int64_t> timestamp_ms; // since 1970; none: the time of sending
   std::optional<int32_t>
       partition; // none: by the key (as Kafka does), and without a key wherever it fits best
+  // At most one of these two: queues deliver it no earlier. The topic needs index.due.
+  std::optional<std::chrono::milliseconds> delay = {}; // from now, by this machine's clock
+  std::optional<int64_t> due_ms = {};                  // since 1970
   friend bool operator==(const record&, const record&) = default;
 };
 
@@ -60,7 +64,12 @@ struct record_ref {
   std::span<const header_ref> headers;
   std::optional<int64_t> timestamp_ms;
   std::optional<int32_t> partition;
+  std::optional<std::chrono::milliseconds> delay;
+  std::optional<int64_t> due_ms;
 };
+
+// A copy that owns its bytes.
+[[nodiscard]] record to_record(const record_ref& borrowed);
 
 // Where a record was stored.
 struct delivery {

@@ -39,6 +39,7 @@ void add_completion(command root, invocation& inv);
 void add_connect(command root, invocation& inv);
 void add_console(command root, invocation& inv);
 void add_consume(command parent, invocation& inv);
+void add_get(command parent, invocation& inv);
 void add_dev(command root, invocation& inv);
 void add_group(command root, invocation& inv);
 void add_txn(command root, invocation& inv);

@@ -25,6 +25,8 @@ int status_of(ec code) {
   case ec::group_denied:
   case ec::transactional_id_denied:
     return exit_denied;
+  case ec::condition_failed:
+    return exit_condition_failed;
   default:
     return exit_failed;
   }

@@ -12,6 +12,7 @@ enum exit_status : int {
   exit_unhealthy = 3, // unhealthy, or timed out
   exit_not_found = 4,
   exit_denied = 5,
+  exit_condition_failed = 6,
 };
 
 int status_of(ec code);

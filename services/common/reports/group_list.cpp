@@ -94,6 +94,9 @@ public:
       if (!level.empty()) reading["isolation.level"] = level;
       backlogs.add_to_lags(cluster, reading, deadline, rows_);
     }
+    // Scheduled jobs may lie behind an open transaction, where no records were counted.
+    for (auto& row : rows_)
+      if (row.lag) row.lag = std::max<int64_t>(*row.lag, 0);
     return std::move(rows_);
   }
 
@@ -156,12 +159,16 @@ private:
     const auto level = queue.config.find("share.isolation.level");
     auto& backlogs = backlogs_[level != queue.config.end() ? level->second : ""];
     for (const auto& each : queue.partitions)
-      if (each.lag())
+      if (each.lag()) {
+        if (row.lag) *row.lag += each.overdue - each.scheduled_unread;
         backlogs.add(each.at, {each.next, each.high_watermark}, rows_.size() - 1);
-      else if (each.high_watermark < 0)
+      } else if (each.high_watermark < 0) {
         lose_lag(row, each.at.topic, {ec::leader_not_available, "a leader does not answer"});
-      else
+      } else if (each.next >= 0) {
+        lose_lag(row, each.at.topic, {ec::overloaded, "its index does not answer"});
+      } else {
         lose_lag(row, each.at.topic, {ec::not_found, "no worker has begun there"});
+      }
   }
 
   const client::group_survey& survey_;

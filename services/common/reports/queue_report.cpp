@@ -9,7 +9,8 @@ namespace {
 
 json offset_or_null(int64_t offset) { return offset < 0 ? json(nullptr) : json(offset); }
 
-json queue_numbers_as_json(const queue_lag& lag, const client::queue_counts& counts) {
+json queue_numbers_as_json(const queue_lag& lag, const client::queue_counts& counts,
+                           std::optional<int64_t> next_due_ms) {
   return {{"lag", lag.records ? json(*lag.records) : json(nullptr)},
           {"lagExact", lag.is_exact},
           {"ready", counts.ready},
@@ -17,7 +18,9 @@ json queue_numbers_as_json(const queue_lag& lag, const client::queue_counts& cou
           {"held", counts.held},
           {"dying", counts.dying},
           {"dead", counts.dead},
-          {"expired", counts.expired}};
+          {"expired", counts.expired},
+          {"scheduled", counts.scheduled},
+          {"nextDueMs", offset_or_null(next_due_ms.value_or(-1))}};
 }
 
 } // namespace
@@ -46,7 +49,9 @@ client::result<queue_report> measure_queue(const client::cluster& cluster, std::
   for (const auto& each : out.queue.partitions) {
     auto& lag = out.lags[each.at];
     if (const auto count = counts.find(each.at); count != counts.end())
-      lag = {each.counts.unfinished() + count->second.records, count->second.is_exact};
+      lag = {each.counts.unfinished() + each.overdue
+                 + std::max<int64_t>(count->second.records - each.scheduled_unread, 0),
+             count->second.is_exact};
   }
   return out;
 }
@@ -78,18 +83,25 @@ json queue_as_json(const queue_report& report) {
              {"next", offset_or_null(each.next)},
              {"logStart", offset_or_null(each.log_start)},
              {"logEnd", offset_or_null(each.high_watermark)}};
-    row.update(queue_numbers_as_json(report.lags.at(each.at), each.counts));
+    row.update(queue_numbers_as_json(report.lags.at(each.at), each.counts, each.next_due_ms));
     partitions.push_back(std::move(row));
   }
   json out{{"name", queue.name},
            {"topics", queue.topics()},
            {"hiddenTopics", queue.hidden_topics},
            {"workers", queue.workers}};
-  out.update(queue_numbers_as_json(report.lag(), queue.counts()));
+  out.update(queue_numbers_as_json(report.lag(), queue.counts(), queue.next_due_ms()));
   out["config"] = queue.config;
   out["chosenConfig"] = queue.chosen_config;
   out["partitions"] = std::move(partitions);
   return out;
+}
+
+json discard_as_json(const client::retry_report& report) {
+  return {{"letterTopic", report.letter_topic},
+          {"discarded", report.discarded},
+          {"foreign", report.foreign},
+          {"left", report.left}};
 }
 
 json retry_as_json(const client::retry_report& report) {

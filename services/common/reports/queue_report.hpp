@@ -31,5 +31,6 @@ std::vector<client::queue_description> describe_reachable_queues(const client::c
 json queue_as_json(const queue_report& report);
 // {letterTopic, retried, expired: [{letter, topic, partition, offset}], foreign, left}
 json retry_as_json(const client::retry_report& report);
+json discard_as_json(const client::retry_report& report);
 
 } // namespace pessoa::cli

@@ -45,6 +45,7 @@ struct source_plan {
   std::vector<std::string> hidden_members = {}; // names that GROUP BY takes for aliases
   std::shared_ptr<const record_description> description = {}; // null: the topic has none
   bool uses_description = false;                              // its types and defaults decide results
+  std::optional<std::string> only_key = {}; // the filter passes no record whose _key has other bytes
   // -- of all but the first ---
   bool is_left_join = false;
   expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources

@@ -144,6 +144,7 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   if (options.rules >= rule_set::second) rows.decide_members(of, out);
   if (options.rules < rule_set::third) warn_of_unused_descriptions(options.rules, out);
   out.links = rows.links();
+  find_only_keys(of, out);
   if (of.target) {
     out.results = describe_results(of, out);
     out.alternatives = find_alternatives(of);

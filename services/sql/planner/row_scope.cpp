@@ -4,7 +4,9 @@
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/planner/described_fields.hpp"
 #include "services/sql/planner/names.hpp"
+#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/cell_type.hpp"
+#include "services/sql/values/comparison.hpp"
 
 #include <algorithm>
 
@@ -311,6 +313,22 @@ bool is_value_member(const syntax& node) {
   if (node.of != syntax::kind::column) return false;
   const auto read = field_of(node);
   return read.from == field::origin::member && !read.path.front().index;
+}
+
+void find_only_keys(const statement& resolved, plan& out) {
+  for (const auto& condition : conjuncts_of(resolved.where))
+    for (size_t side = 0; side < 2 && condition.is_operation("="); ++side) {
+      const auto &column = condition.arguments[side], &constant = condition.arguments[1 - side];
+      if (column.of != syntax::kind::column || constant.of != syntax::kind::string) continue;
+      auto& source = out.sources[column.source];
+      const auto& key = source.fields[source.slot_of(field_of(column)).value()];
+      // Times, and numbers that are matched with others, are equal in several spellings.
+      const bool has_one_spelling =
+          !parse_calendar_time(constant.name) && !(key.use.is_matched && normal_number(constant.name));
+      if (key.from == field::origin::key && key.described == nullptr && has_one_spelling
+          && !source.is_left_join)
+        source.only_key = constant.name;
+    }
 }
 
 } // namespace pessoa::sql

@@ -44,4 +44,7 @@ std::vector<syntax> conjuncts_of(const std::optional<syntax>& condition);
 // Whether a resolved expression is a named member of a record's value.
 bool is_value_member(const syntax& node);
 
+// Sets `only_key` of the sources. Requires: the fields have their uses.
+void find_only_keys(const statement& resolved, plan& out);
+
 } // namespace pessoa::sql

@@ -1,5 +1,6 @@
 // Plans topics, and finds the changes that can delete records or move keys.
 #include "schema/base/joined.hpp"
+#include "schema/index_settings.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/setting_units.hpp"
 #include "tools/cli/apply/planner.hpp"
@@ -24,7 +25,7 @@ topic_config parse_known_settings(const setting_map& config) {
 
 // Guards follow their subjects, and a file cannot have Kafka's settings without effect.
 bool is_set_by_file(const std::string& key) {
-  return key != key_guard_setting && key != value_guard_setting
+  return key != key_guard_setting && key != value_guard_setting && key != keys_unchecked_setting
          && std::ranges::count(topic_config_keys(), key, &topic_config_key::name) > 0;
 }
 
@@ -59,8 +60,17 @@ void check_capacity(planner& p, const std::string& name, const wanted_topic& top
                                            " needs nodes that were started with --bucket: leave it out"));
 }
 
+void check_index(planner& p, const std::string& name, const wanted_topic& topic, const setting_map& present,
+                 bool adds_partitions) {
+  const auto wanted = parse_known_settings(topic.config);
+  auto checked = check_index_change(name, parse_known_settings(present), wanted, adds_partitions);
+  if (checked) checked = check_index_settings(name, topic.config, wanted);
+  if (!checked) p.refuse(topic.lines.first, checked.error().message);
+}
+
 void plan_new_topic(planner& p, const std::string& name, const wanted_topic& topic) {
   check_capacity(p, name, topic, topic.replicas, topic.config);
+  check_index(p, name, topic, {}, false);
   change next{verb::create,
               {kinds::topic, name},
               client::new_topic{name, topic.partitions, topic.replicas, topic.config}};
@@ -122,6 +132,7 @@ void plan_present_topic(planner& p, const client::topic_info& present, const wan
                         ? "is a mirror, which follows its source: leave it out until 'pessoa mirror promote'"
                         : "is being restored: let 'pessoa restore' finish"));
   check_capacity(p, name, topic, request.replicas, request.config);
+  check_index(p, name, topic, present.config, request.partitions.has_value());
   next.how = std::move(request);
   p.out.changes.push_back(std::move(next));
 }

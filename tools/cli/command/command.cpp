@@ -22,6 +22,7 @@ void add_commands(command root, invocation& inv) {
   add_topic(root, inv);
   add_produce(root, inv);
   add_consume(root, inv);
+  add_get(root, inv);
   add_group(root, inv);
   add_queue(root, inv);
   add_txn(root, inv);

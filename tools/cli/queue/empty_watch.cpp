@@ -1,6 +1,7 @@
 #include "tools/cli/queue/empty_watch.hpp"
 
 #include "client/scan.hpp"
+#include "services/common/program/values.hpp"
 #include "services/common/reports/open_transactions.hpp"
 #include "tools/cli/queue/queue.hpp"
 
@@ -109,6 +110,13 @@ client::result<bool> empty_watch::is_empty() {
   }
   PESSOA_CHECK(tell(*queue));
   return false;
+}
+
+void empty_watch::tell_of_scheduled_jobs() const {
+  const auto queue = describe_own_topics();
+  if (const auto due = queue ? queue->next_due_ms() : std::nullopt)
+    term_.say("not due yet: " + number_of(queue->counts().scheduled, "scheduled job") + ", the next for "
+              + format_time(timestamp{*due}));
 }
 
 void empty_watch::tell_of_unread_records() {

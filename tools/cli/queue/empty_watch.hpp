@@ -16,6 +16,8 @@ public:
   client::result<bool> is_empty();
   // For a worker without an end: says only why records that nobody holds do not come.
   void tell_of_unread_records();
+  // They do not count as work that is left.
+  void tell_of_scheduled_jobs() const;
 
 private:
   enum class obstacle : uint8_t { none, no_leader, dying, held, delayed, unread };

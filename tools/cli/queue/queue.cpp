@@ -152,6 +152,19 @@ void add_queue_topics(command app, std::vector<std::string>& target, std::string
       std::move(about));
 }
 
+void add_queue_letters(command app, std::set<int64_t>& target, std::string about) {
+  app.add_each_taken(
+      "--letter",
+      [&target](const std::string& text) -> result<void> {
+        for (const auto& part : split_at(text, ',')) {
+          PESSOA_TRY(const auto letter, parse_integer(part, 0, INT64_MAX, "the number of a letter"));
+          target.insert(letter);
+        }
+        return {};
+      },
+      std::move(about));
+}
+
 int fail_for_queue(console& term, const client::error& why) {
   return why.code == ec::invalid_argument ? fail_at_runtime(term, why) : fail(term, why);
 }
@@ -199,6 +212,7 @@ void add_queue(command root, invocation& inv) {
   add_connection(change, o->connection);
   add_queue_dead(app, inv);
   add_queue_retry(app, inv);
+  add_queue_discard(app, inv);
   add_queue_seek(app, inv);
   auto deletion = add_verb("delete", "Delete a queue without workers", delete_queue);
   add_queue_name(deletion, o->queue.name);

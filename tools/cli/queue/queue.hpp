@@ -4,11 +4,14 @@
 #include "pessoa/queue_admin.hpp"
 #include "services/common/program/connection.hpp"
 
+#include <set>
+
 namespace pessoa::cli {
 
 void add_queue(command root, invocation& inv);
 void add_queue_dead(command queue, invocation& inv);
 void add_queue_describe(command queue, invocation& inv);
+void add_queue_discard(command queue, invocation& inv);
 void add_queue_retry(command queue, invocation& inv);
 void add_queue_seek(command queue, invocation& inv);
 void add_queue_work(command queue, invocation& inv);
@@ -17,6 +20,9 @@ void add_queue_work(command queue, invocation& inv);
 void add_queue_name(command app, std::string& target);
 // --from TOPIC[,TOPIC]..., which may be repeated. The names are checked, and none is kept twice.
 void add_queue_topics(command app, std::vector<std::string>& target, std::string about);
+
+// --letter NUMBER[,NUMBER]..., which may be repeated.
+void add_queue_letters(command app, std::set<int64_t>& target, std::string about);
 
 // As fail(). Workers or a consumer group that are in the way are no wrong use of the command, but a wrong setting is.
 int fail_for_queue(console& term, const client::error& why);

@@ -48,6 +48,8 @@ std::string queue_as_text(const queue_report& report) {
       "held     {}\ndying    {}\ndead     {}\nexpired  {}\n",
       without_control_characters(queue.name), queue.partitions.empty() ? "-" : join(queue.topics(), ", "),
       queue.workers, queue_lag_text(report.lag()), n.ready, n.delayed, n.held, n.dying, n.dead, n.expired);
+  if (const auto due = queue.next_due_ms())
+    out += fmt::format("scheduled {}, the next for {}\n", n.scheduled, format_time(timestamp{*due}));
   table settings{{"setting", "value"}};
   for (const auto& [key, value] : queue.config)
     settings.row({key, value.empty() ? "-" : without_control_characters(value)});
@@ -67,8 +69,9 @@ int describe_queue(console& term, const queue_describe_options& o) {
         for (const auto& partition : report.queue.partitions)
           if (!partition.lag())
             warn(client::to_string(partition.at)
-                 + (partition.high_watermark < 0 ? ": its leader does not answer"
-                                                 : ": no worker has begun there")
+                 + (partition.high_watermark < 0  ? ": its leader does not answer"
+                    : !partition.has_counted_jobs ? ": its index has not counted the scheduled jobs"
+                                                  : ": no worker has begun there")
                  + ", so its lag is unknown");
         return o.as_json ? print(queue_as_json(report)) + "\n" : queue_as_text(report);
       });

@@ -97,7 +97,8 @@ int retry_queue(console& term, const queue_retry_options& o) {
   const auto handled = outcome->retried + std::ssize(outcome->expired);
   if (const auto repeated = std::ssize(o.letters) - handled - outcome->foreign - outcome->left; repeated > 0)
     term.warn("skipped " + number_of(repeated, "letter")
-              + " that had been retried before; a job that dies again gets a new letter, which 'pessoa queue "
+              + " that had been discarded or retried before; a job that dies again gets a new letter, which "
+                "'pessoa queue "
                 "dead' shows");
   if (const auto rest = before->counts().dead - handled; o.letters.empty() && outcome->left == 0 && rest > 0)
     warn_of_lost_letters(term, outcome->letter_topic, rest);
@@ -117,16 +118,8 @@ void add_queue_retry(command queue, invocation& inv) {
       "Each letter is put back once, however often the command runs. Other readers of the topic see no "
       "copy.");
   add_queue_name(app, o->name);
-  app.add_each_taken(
-      "--letter",
-      [o](const std::string& text) -> result<void> {
-        for (const auto& part : split_at(text, ',')) {
-          PESSOA_TRY(const auto letter, parse_integer(part, 0, INT64_MAX, "the number of a letter"));
-          o->letters.insert(letter);
-        }
-        return {};
-      },
-      "NUMBER[,NUMBER]... of the letters, as 'pessoa queue dead' shows them (all)");
+  add_queue_letters(app, o->letters,
+                    "NUMBER[,NUMBER]... of the letters, as 'pessoa queue dead' shows them (all)");
   app.add_parsed("--timeout", o->timeout, parse_duration, "How long to wait for room in the queue (30s)");
   add_output(app, o->as_json);
   add_connection(app, o->connection);

@@ -18,10 +18,10 @@ struct queue_seek_options {
   connection_options connection;
   std::string name;
   seek_target target;
-  bool as_json = false, dry_run = false;
+  bool as_json = false, dry_run = false, keeps_scheduled = false, drops_scheduled = false;
 };
 
-// A queue's old offset is that of its first unfinished record.
+// A queue's old offset is that of its first unfinished record. Scheduled jobs do not count.
 client::result<seek_plan> plan_queue_seek(console& term, const client::cluster& cluster,
                                           const client::queue_description& queue, seek_target target) {
   if (target.topics.empty()) target.topics = queue.topics();
@@ -29,7 +29,7 @@ client::result<seek_plan> plan_queue_seek(console& term, const client::cluster& 
   PESSOA_TRY(auto plan, plan_seek(cluster, {}, target, warn, [] { return false; }));
   for (const auto& each : queue.partitions)
     if (const auto change = plan.find(each.at); change != plan.end() && each.start >= 0)
-      change->second.before = each.start;
+      change->second.before = each.counts.unfinished() > 0 ? each.start : each.end;
   return plan;
 }
 
@@ -72,7 +72,29 @@ void revive_dead_jobs(console& term, const client::cluster& cluster, const clien
     term.say("the seek has put back " + number_of(*retried, "dead job"));
 }
 
+// A seek that does not go back passes all jobs that wait below its offset. Empty: there are none.
+std::string describe_passed_jobs(const client::queue_description& queue,
+                                 const std::map<client::topic_partition, int64_t>& offsets) {
+  int64_t passed = 0;
+  bool may_be_more = false;
+  for (const auto& each : queue.partitions) {
+    const auto sought = offsets.find(each.at);
+    if (sought == offsets.end() || sought->second < each.end) continue;
+    const bool passes_all = sought->second >= each.high_watermark;
+    passed += each.counts.scheduled - (passes_all ? 0 : each.scheduled_unread);
+    may_be_more = may_be_more || !each.has_counted_jobs
+                  || (!passes_all && sought->second > each.next && each.scheduled_unread > 0);
+  }
+  if (passed == 0 && !may_be_more) return {};
+  return number_of(passed, "scheduled job") + (may_be_more ? ", and perhaps more that are not counted" : "");
+}
+
+// After a seek to a time, the queue is as it was then. The node takes its own clock for any later time.
+int64_t keeping_time_of(const place& to) { return to.of == place::kind::time ? to.number : INT64_MAX; }
+
 int seek_queue(console& term, const queue_seek_options& o) {
+  if (o.keeps_scheduled && o.drops_scheduled)
+    return term.refuse(exit_usage, "--keep-scheduled contradicts --drop-scheduled", "leave out one of them");
   auto cluster = connect(o.connection, term);
   if (!cluster) return fail(term, cluster.error());
   const client::queue_admin admin{*cluster};
@@ -88,11 +110,20 @@ int seek_queue(console& term, const queue_seek_options& o) {
   if (!plan) return fail(term, plan.error());
   if (plan->empty())
     return term.refuse(exit_failed, "queue " + o.name + " has no topics", "name one with --topic");
+  const auto offsets = new_offsets(*plan);
+  const auto dropped = o.keeps_scheduled ? "" : describe_passed_jobs(*queue, offsets);
+  if (!dropped.empty() && !o.drops_scheduled)
+    return term.refuse(exit_failed, "the seek would drop " + dropped,
+                       "add --keep-scheduled or --drop-scheduled");
   if (!o.dry_run) {
     announce(term, *cluster);
-    if (auto done = admin.seek(o.name, new_offsets(*plan)); !done) return fail_for_queue(term, done.error());
-    revive_dead_jobs(term, *cluster, *queue, new_offsets(*plan));
+    const auto done = o.keeps_scheduled
+                          ? admin.seek_keeping_jobs(o.name, offsets, keeping_time_of(o.target.to))
+                          : admin.seek(o.name, offsets);
+    if (!done) return fail_for_queue(term, done.error());
+    revive_dead_jobs(term, *cluster, *queue, offsets);
   }
+  if (!dropped.empty()) term.warn((o.dry_run ? "the seek would drop " : "the seek drops ") + dropped);
   show_seek_plan(term, *plan, o.as_json);
   return exit_ok;
 }
@@ -110,6 +141,9 @@ void add_queue_seek(command queue, invocation& inv) {
       .required();
   app.add_texts("--topic", o->target.topics, "Only this topic; may be repeated (all of the queue)");
   add_partitions(app, o->target.partitions);
+  app.add_flag("--keep-scheduled", o->keeps_scheduled,
+               "Jobs before the offset still run if they are due after now, or after the time in --to");
+  app.add_flag("--drop-scheduled", o->drops_scheduled, "Scheduled jobs before the offset never run");
   app.add_flag("--dry-run", o->dry_run, "Only show what would change");
   add_output(app, o->as_json);
   add_connection(app, o->connection);

@@ -74,6 +74,7 @@ int run_jobs(console& term, const queue_work_options& o, const client::cluster& 
   const auto counts = worker.counts();
   term.say(joined(counts.accepted, " accepted, ", counts.released, " released, ", counts.rejected,
                   " rejected", counts.lost > 0 ? joined(", ", counts.lost, " lost") : ""));
+  if (cause.is == empty) watch.tell_of_scheduled_jobs();
   if (cause.is == failed && cause.failure.code == ec::invalid_config)
     return fail_at_runtime(term, cause.failure);
   if (cause.is == failed) return fail_for_queue(term, cause.failure);

@@ -1,5 +1,6 @@
 // pessoa produce TOPIC: records from stdin or files. Exit status 0 means that every record was acknowledged.
 #include "schema/base/text.hpp"
+#include "schema/due_time.hpp"
 #include "schema/id_headers.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
@@ -11,6 +12,7 @@
 #include "services/common/schemas/record_schemas.hpp"
 #include "services/common/schemas/text_encoder.hpp"
 #include "tools/cli/records/atomic_write.hpp"
+#include "tools/cli/records/conditional_write.hpp"
 #include "tools/cli/records/delivery_log.hpp"
 #include "tools/cli/records/keyless_spread.hpp"
 #include "tools/cli/records/load_description.hpp"
@@ -41,6 +43,9 @@ struct produce_options {
   std::string codec = "none";
   bool create = false;
   atomic_options atomic;
+  condition_options condition;
+  std::optional<std::chrono::milliseconds> delay;
+  std::optional<timestamp> due;
   schema_flags schemas;
   std::optional<double> rate;
   std::optional<record_printer> report;
@@ -86,6 +91,7 @@ public:
     return {};
   }
   delivery_log& log() { return log_; }
+  std::optional<conditional_write>& conditional() { return conditional_; }
   client::producer& producer() { return producer_; }
   [[nodiscard]] uint64_t records() const { return records_; }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
@@ -215,6 +221,8 @@ private:
     if (encoders_.values) drop_id_header(headers_, false);
     out.headers = headers_;
     if (from.record.time != no_timestamp) out.timestamp_ms = from.record.time.value();
+    out.delay = o_.delay;
+    if (o_.due) out.due_ms = o_.due->value();
     if (o_.partition)
       out.partition = static_cast<int32_t>(*o_.partition);
     else if (from.partition)
@@ -224,6 +232,7 @@ private:
     PESSOA_CHECK(encode(from, out));
     if (!out.partition && !out.key) out.partition = spread_.next_partition(out.value.value_or("").size());
     bytes_ += (out.key ? out.key->size() : 0) + (out.value ? out.value->size() : 0);
+    if (conditional_) return conditional_->add(out, log_.expect(as_given));
     return producer_.send(o_.topic, out, log_.expect(as_given));
   }
 
@@ -276,6 +285,7 @@ private:
   size_t partitions_;
   keyless_spread spread_;
   delivery_log log_;
+  std::optional<conditional_write> conditional_;
   topic_encoders encoders_;
   load_description description_;
   csv_row_encoder rows_;
@@ -300,6 +310,7 @@ struct summary {
   uint64_t bytes = 0;
   double seconds = 0;
   bool wrote_prefix = false;
+  std::optional<int64_t> key_offset; // of the key's newest record, after a conditional write
 };
 
 // Tells how it went and returns the exit status.
@@ -310,6 +321,7 @@ int conclude(console& term, const produce_options& o, const summary& s, const st
         {"records", s.records}, {"acknowledged", s.acknowledged}, {"bytes", s.bytes}, {"seconds", s.seconds}};
     out["error"] = e ? json(client::to_string(*e)) : json{};
     out["errorReason"] = e ? json(e->reason_name()) : json{};
+    if (o.condition.is_given()) out["offset"] = s.key_offset ? json(*s.key_offset) : json{};
     term.line(print(out));
     term.flush();
   }
@@ -326,8 +338,9 @@ int conclude(console& term, const produce_options& o, const summary& s, const st
                            "continues from there",
                            done));
   } else if (term.error_is_terminal()) {
-    term.say(fmt::format("{} records, {} in {:.2f} s", format_count(s.acknowledged),
-                         format_bytes(static_cast<double>(s.bytes)), s.seconds));
+    term.say(fmt::format("{} records, {} in {:.2f} s{}", format_count(s.acknowledged),
+                         format_bytes(static_cast<double>(s.bytes)), s.seconds,
+                         s.key_offset ? fmt::format("; the key is at offset {}", *s.key_offset) : ""));
   }
   return status;
 }
@@ -399,6 +412,30 @@ client::error terminated(ec code, std::string_view awaited) {
   return why;
 }
 
+std::optional<std::string_view> find_index_contradiction(const produce_options& o) {
+  if (o.delay && o.due) return "--delay and --at both say when the records are due: give one of them";
+  if (o.condition.offset && o.condition.absent) return "--if-offset and --if-absent contradict each other";
+  if (o.condition.is_given() && (o.atomic.enabled || o.partition || o.acks != "all" || o.skip > 0))
+    return "a conditional write is atomic, synced and in its key's partition: leave out --atomic, --acks, -p "
+           "and --skip";
+  return std::nullopt;
+}
+
+std::map<std::string, std::string> settings_needed_by(const produce_options& o) {
+  std::map<std::string, std::string> out;
+  if (o.delay || o.due) out.emplace(index_due_setting, "true");
+  if (o.condition.is_given()) out.insert({{std::string{index_keys_setting}, "true"}, {"retention.ms", "-1"}});
+  return out;
+}
+
+// The records are stored only if the whole input was read.
+void end_conditional_write(produce_run& run, bool is_complete, summary& s) {
+  if (!run.conditional() || !is_complete || run.log().first_error()) return;
+  const auto appended = run.conditional()->append();
+  s.key_offset = appended ? *appended : appended.error().present_offset;
+  if (!appended) run.log().refused(appended.error());
+}
+
 int produce(console& term, produce_options& o) {
   if (o.files.empty()) o.files.emplace_back("-");
   o.input.is_typed_later = o.schemas.encode.values.has_value();
@@ -417,6 +454,7 @@ int produce(console& term, produce_options& o) {
       && !o.format->reads('k'))
     return term.usage("--encode-keys needs keys: give --key-field, -k, or a format with %k",
                       "pessoa produce");
+  if (const auto why = find_index_contradiction(o)) return term.usage(*why, "pessoa produce");
   if (auto usable = o.atomic.complete(o.acks); !usable)
     return term.usage(usable.error().message, "pessoa produce");
   auto begun = steady::now();
@@ -442,7 +480,7 @@ int produce(console& term, produce_options& o) {
   };
   auto producer = create();
   if (!producer) return ended(producer.error(), status_of(producer.error().code));
-  auto topic = find_topic_to_write(term, *cluster, *producer, o.topic, o.create);
+  auto topic = find_topic_to_write(term, *cluster, *producer, o.topic, o.create, settings_needed_by(o));
   if (!topic) return ended(topic.error(), status_of(topic.error().code));
   if (const auto writable = check_not_mirror(*topic); !writable && !left.limited())
     return ended(writable.error(), exit_unhealthy);
@@ -460,9 +498,15 @@ int produce(console& term, produce_options& o) {
 
   interrupts signals;
   produce_run run{term, o, *cluster, *producer, *topic, std::move(schemas->encoders)};
+  if (o.condition.is_given()) {
+    auto keyed = client::keyed_topic::open(*cluster, o.topic);
+    if (!keyed) return ended(keyed.error(), status_of(keyed.error().code));
+    run.conditional().emplace(std::move(*keyed), o.condition.offset);
+  }
   std::optional<termination_watch> watch;
   watch.emplace(signals, [&producer] { producer->close(std::chrono::milliseconds{0}); });
   auto read = run.send_all(signals);
+  end_conditional_write(run, read && run.read_to_the_end(), s);
   // Every record accepted is answered by its delivery timeout; the flush waits a little longer than that.
   auto flushed =
       producer->flush(o.delivery_timeout.value_or(std::chrono::seconds{120}) + std::chrono::seconds{5});
@@ -502,10 +546,12 @@ int produce(console& term, produce_options& o) {
   if (!committed)
     return conclude(term, o, s, committed.error(),
                     committed.error().in_doubt() ? exit_unhealthy : exit_failed);
-  if (signals.signal() == SIGTERM && !run.read_to_the_end())
-    return conclude(term, o, s,
-                    client::error{ec::shutting_down, "ended by SIGTERM before the input was read"},
-                    exit_failed);
+  if ((signals.signal() == SIGTERM || o.condition.is_given()) && !run.read_to_the_end())
+    return conclude(
+        term, o, s,
+        client::error{ec::shutting_down, fmt::format("ended by {} before the input was read",
+                                                     signals.signal() == SIGTERM ? "SIGTERM" : "a signal")},
+        exit_failed);
   if (run.read_to_the_end() && run.skipped() < o.skip)
     term.warn(
         fmt::format("--skip {} leaves nothing to write: the input has {} records", o.skip, run.skipped()));
@@ -612,6 +658,16 @@ void add_produce(command parent, invocation& inv) {
   add_encode_options(app, o->schemas.encode);
   add_registry_options(app, o->schemas.registry);
   add_atomic_options(app, o->atomic);
+  add_condition_options(app, o->condition);
+  app.add_parsed("--delay", o->delay, parse_duration,
+                 "Queues deliver the records only after this time, such as 90s; the topic needs index.due");
+  app.add_parsed(
+      "--at", o->due,
+      [](const std::string& t) -> result<timestamp> {
+        auto time = parse_due_time(t);
+        return time ? time : error{ec::invalid_argument, pessoa::quoted(t) + ' ' + time.error().message};
+      },
+      "Or no earlier than this time, such as 2027-03-01T09:00:00Z");
   app.add_flag("--create", o->create, "Create the topic if it does not exist");
   app.add_parsed("--rate", o->rate, parse_rate, "At most this many records per second");
   app.add_parsed(

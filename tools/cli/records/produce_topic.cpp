@@ -22,9 +22,15 @@ std::string suggest_topic(const client::cluster& cluster, const std::string& nam
 
 client::result<client::topic_info> find_topic_to_write(console& term, const client::cluster& cluster,
                                                        const client::producer& producer,
-                                                       const std::string& name, bool create) {
+                                                       const std::string& name, bool create,
+                                                       const std::map<std::string, std::string>& needed) {
   auto topic = cluster.topic(name);
   if (topic || topic.error().code != ec::unknown_topic) return topic;
+  if (!create && !needed.empty()) {
+    client::error why{ec::unknown_topic, topic.error().message + suggest_topic(cluster, name)};
+    why.hint = "--create creates it with the index that these flags need";
+    return why;
+  }
   if (!create) {
     topic = producer.topic(name);
     if (topic)
@@ -32,7 +38,7 @@ client::result<client::topic_info> find_topic_to_write(console& term, const clie
                 + suggest_topic(cluster, name));
     return topic;
   }
-  auto created = create_topic(term, cluster, {name, {}, {}, {}});
+  auto created = create_topic(term, cluster, {name, {}, {}, needed});
   // Another client has created it in the meantime.
   if (!created && created.error().code == ec::topic_exists) return cluster.topic(name);
   return created;

@@ -1,12 +1,15 @@
-// POST topics/T/records. The whole body is checked before the first record is sent.
+// POST topics/T/records and topics/T/keys/K. The whole body is checked before the first record is sent.
 #include "schema/base/joined.hpp"
 #include "schema/base/json_io.hpp"
+#include "schema/due_time.hpp"
 #include "schema/id_headers.hpp"
 #include "schema/topic_config.hpp"
 #include "services/common/formats/record_input.hpp"
+#include "services/common/program/values.hpp"
 #include "services/common/reports/mirror_status.hpp"
 #include "services/common/schemas/schema_options.hpp"
 #include "services/common/schemas/text_encoder.hpp"
+#include "tools/console/api/key_routes.hpp"
 #include "tools/console/api/routes.hpp"
 
 #include <latch>
@@ -92,12 +95,30 @@ result<warning_list> for_each_parsed_record(const request& from, const record_si
   }
 }
 
+// The parameters `delay` and `at`, as the fields of a record.
+result<client::record_ref> timing_parameters(const request& from) {
+  client::record_ref out;
+  if (const auto text = text_parameter(from, "delay")) {
+    PESSOA_TRY(out.delay, parse_duration(*text));
+  }
+  if (const auto text = text_parameter(from, "at")) {
+    const auto time = parse_due_time(*text);
+    if (!time || out.delay)
+      return error{ec::invalid_argument, time ? "give one of delay and at" : "at " + time.error().message};
+    out.due_ms = time->value();
+  }
+  return out;
+}
+
 // The parameters `key` and `partition` apply to records that have none.
 result<warning_list> for_each_posted_record(const request& from, const record_sink& take) {
   const auto key = text_parameter(from, "key");
   PESSOA_TRY(const auto partitions, partition_parameters(from));
   if (partitions.size() > 1) return error{ec::invalid_argument, "the parameter partition is given twice"};
+  PESSOA_TRY(const auto timing, timing_parameters(from));
   const auto take_with_defaults = [&](posted_record record) {
+    record.delay = timing.delay;
+    record.due_ms = timing.due_ms;
     if (!record.key && key) record.key = *key;
     if (!record.partition && !partitions.empty()) record.partition = static_cast<int32_t>(partitions.front());
     take(record);
@@ -257,10 +278,29 @@ reply produce_records(const call& c) {
   return report->wait(*warnings);
 }
 
+reply append_records(const call& c) {
+  warning_list warnings;
+  PESSOA_TRY(const auto encoders, find_encoders(c, warnings));
+  auto keyed = c.http;
+  keyed.query.emplace("key", c.names[1]);
+  std::vector<client::record> records;
+  PESSOA_TRY(const auto of_input,
+             for_each_encoded_record(keyed, encoders, [&records](const client::record_ref& record) {
+               auto& copy = records.emplace_back(client::to_record(record));
+               copy.partition.reset();
+             }));
+  warnings.insert(warnings.end(), of_input.begin(), of_input.end());
+  auto key = c.names[1];
+  if (encoders.keys) PESSOA_CHECK(encode_key(*encoders.keys, c.names[1], key));
+  return append_to_key(c, key, std::move(records), warnings);
+}
+
 } // namespace
 
 void add_produce_route(route_table& routes) {
-  name_list parameters{"key", "partition", "encode", "encodeKeys", "message", "literalTimes"};
+  name_list parameters{"encode", "encodeKeys", "message", "literalTimes", "delay", "at"};
+  routes.push_back({"POST", "topics/{topic}/keys/{key}", append_records, parameters});
+  parameters.insert(parameters.end(), {"key", "partition"});
   parameters.insert(parameters.end(), format_parameters.begin(), format_parameters.end());
   routes.push_back({"POST", "topics/{topic}/records", produce_records, parameters});
 }

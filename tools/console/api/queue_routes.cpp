@@ -1,4 +1,4 @@
-// queues, queues/Q, queues/Q/dead and queues/Q/retry.
+// queues, queues/Q, queues/Q/dead, queues/Q/retry and queues/Q/discard.
 #include "services/common/reports/dead_job_json.hpp"
 #include "services/common/reports/queue_report.hpp"
 #include "tools/console/api/routes.hpp"
@@ -45,7 +45,7 @@ reply list_dead_jobs(const call& c) {
   return json_response(dead_jobs_as_json(page));
 }
 
-reply retry_dead_letters(const call& c) {
+reply submit_dead_letters(const call& c, bool discards) {
   std::optional<int32_t> seconds;
   std::vector<int64_t> letters;
   if (!c.http.body.empty()) {
@@ -59,6 +59,12 @@ reply retry_dead_letters(const call& c) {
     return !*c.http.cancelled && std::chrono::steady_clock::now() < deadline
            && so_far.expired.size() < expired_letters_wanted;
   };
+  if (discards) {
+    PESSOA_TRY(const auto report,
+               letters.empty() ? queue_admin_of(c).discard(c.name(), options)
+                               : client::discard_dead_jobs(c.caller->cluster, c.name(), letters, options));
+    return json_response(discard_as_json(report));
+  }
   PESSOA_TRY(const auto report, letters.empty()
                                     ? queue_admin_of(c).retry(c.name(), options)
                                     : client::retry_dead_jobs(c.caller->cluster, c.name(), letters, options));
@@ -72,7 +78,10 @@ void add_queue_routes(route_table& routes) {
   routes.push_back({"GET", "queues/{queue}", describe_queue});
   routes.push_back({"DELETE", "queues/{queue}", delete_queue});
   routes.push_back({"GET", "queues/{queue}/dead", list_dead_jobs, {"from", "limit"}});
-  routes.push_back({"POST", "queues/{queue}/retry", retry_dead_letters});
+  routes.push_back(
+      {"POST", "queues/{queue}/retry", [](const call& c) { return submit_dead_letters(c, false); }});
+  routes.push_back(
+      {"POST", "queues/{queue}/discard", [](const call& c) { return submit_dead_letters(c, true); }});
 }
 
 } // namespace pessoa::cli::web

@@ -64,6 +64,7 @@ router::router(console_settings settings, session_store& sessions, const std::sh
   add_usage_routes(routes_);
   add_read_route(routes_);
   add_produce_route(routes_);
+  add_key_routes(routes_);
   add_query_route(routes_);
   add_subject_routes(routes_);
   add_group_routes(routes_);

@@ -52,6 +52,7 @@ void add_application_routes(route_table& routes);
 void add_cluster_routes(route_table& routes);
 void add_dev_routes(route_table& routes, const std::shared_ptr<dev_commands>& commands);
 void add_group_routes(route_table& routes);
+void add_key_routes(route_table& routes);
 void add_mirror_route(route_table& routes);
 void add_produce_route(route_table& routes);
 void add_query_route(route_table& routes);

@@ -158,6 +158,14 @@ client::result<client::producer> session::producer() {
   return *producer_;
 }
 
+client::result<client::keyed_topic> session::keyed_topic(const std::string& name) {
+  PESSOA_TRY(const auto opened, client::keyed_topic::open(cluster, name));
+  const std::lock_guard lock{producer_mutex_};
+  auto& kept = keyed_topics_.try_emplace(name, opened).first->second;
+  if (kept.id() != opened.id() || kept.partitions() != opened.partitions()) kept = opened;
+  return kept;
+}
+
 result<std::unique_ptr<session_store>> session_store::make(const target& to, service served) {
   const auto given = settings_for(to);
   auto store = std::make_unique<session_store>();

@@ -4,6 +4,7 @@
 // so the cluster decides about access. The credentials that the console was started with are never used.
 #pragma once
 
+#include "pessoa/keyed_topic.hpp"
 #include "services/common/program/connection.hpp"
 #include "services/registry/store/store.hpp"
 #include "tools/console/http/message.hpp"
@@ -38,6 +39,8 @@ public:
   topic_rows stale_topics();
   void forget_topics();
   client::result<client::producer> producer();
+  // Of the topic that has this name now. It is kept, so that appends share their producer ids.
+  client::result<client::keyed_topic> keyed_topic(const std::string& name);
 
   client::cluster cluster;
   const std::string user;       // empty on an open cluster
@@ -49,6 +52,7 @@ private:
   topic_rows topics_, stale_topics_;
   std::chrono::steady_clock::time_point topics_expire_at_;
   std::optional<client::producer> producer_;
+  std::map<std::string, client::keyed_topic> keyed_topics_; // under producer_mutex_
 };
 
 enum class service : uint8_t { console, registry };

@@ -27,10 +27,12 @@ std::string_view reason_phrase(int status) {
                                                        {405, "Method Not Allowed"},
                                                        {408, "Request Timeout"},
                                                        {409, "Conflict"},
+                                                       {412, "Precondition Failed"},
                                                        {413, "Content Too Large"},
                                                        {415, "Unsupported Media Type"},
                                                        {421, "Misdirected Request"},
                                                        {422, "Unprocessable Content"},
+                                                       {428, "Precondition Required"},
                                                        {431, "Request Header Fields Too Large"},
                                                        {503, "Service Unavailable"},
                                                        {504, "Gateway Timeout"}};
@@ -76,6 +78,8 @@ int http_status_of(ec code) {
   case ec::topic_exists:
   case ec::topic_restoring:
     return 409;
+  case ec::condition_failed:
+    return 412;
   case ec::message_too_large:
     return 413;
   case ec::offset_out_of_range:

@@ -20,9 +20,9 @@ export function withQuery(base, query = {}) {
 export const apiUrl = (route, query) => withQuery('api/v1/' + route, query);
 
 // `body` is sent as JSON, unless it is a Blob. Returns the response, or throws an ApiError.
-export async function request(method, route, {query, body, signal} = {}) {
+export async function request(method, route, {query, body, headers, signal} = {}) {
   const content = body === undefined || body instanceof Blob ? body : new Blob([JSON.stringify(body)], {type: 'application/json'});
-  const response = await fetch(apiUrl(route, query), {method, body: content, signal}).catch(error => {
+  const response = await fetch(apiUrl(route, query), {method, body: content, headers, signal}).catch(error => {
     if (signal?.aborted) throw error;
     throw new ApiError(0, {message: 'The console does not answer', hint: "check that 'pessoa console' is still running"});
   });

@@ -49,9 +49,10 @@ export function produceRecord(topic, done) {
       checkbox('tombstone', 'No value: a tombstone'),
       encodingFields(topic),
       field('Headers', h('textarea', {name: 'headers', rows: 2, placeholder: 'name=value'}), 'One on each line'),
+      field('Delay', input('delay', {placeholder: 'none'}), 'For queues, such as 90s; the topic needs index.due'),
     ],
-    command: values => produceCommand(topic, typedRecord(values), encodingFlags(values)),
-    submit: values => store(topic, typedRecord(values), done, encodingOf(values)),
+    command: values => produceCommand(topic, typedRecord(values), [encodingFlags(values), values.delay && ['--delay', values.delay]]),
+    submit: values => store(topic, typedRecord(values), done, {...encodingOf(values), delay: values.delay}),
   });
 }
 

@@ -64,6 +64,16 @@ const retryLetter = (name, {letter, topic, partition, offset}, done) => formDial
   submit: () => send('POST', path`queues/${name}/retry`, {letters: [letter]}).then(showRetry).finally(done),
 });
 
+// Without a letter, all of them.
+const discardLetters = (name, letter, done) => formDialog({
+  title: letter === null ? 'Discard the dead jobs' : `Discard letter ${letter}`, action: 'Discard', danger: true,
+  fields: h('p', 'A discarded job no longer counts as dead, and no retry runs it. Its letter stays in its topic.'),
+  command: () => queueCommand('discard', name, letter === null ? '--all' : ['--letter', letter]),
+  submit: () => send('POST', path`queues/${name}/discard`, letter === null ? {} : {letters: [letter]})
+    .then(({discarded, left}) => toast(`${plural(discarded, 'dead job')} discarded` + (left > 0 ? `, ${count(left)} left: discard again` : '')))
+    .finally(done),
+});
+
 const deleteQueue = name => confirmDeletion({
   title: 'Delete the queue', name, warning: 'This deletes the progress and the settings of the queue. Its topics and dead letters stay.',
   command: () => queueCommand('delete', name, '--yes'),
@@ -81,6 +91,7 @@ function queueStats(queue) {
     stat('Workers', count(queue.workers), `on ${plural(queue.topics.length + queue.hiddenTopics, 'topic')}`),
     stat('Held', count(queue.held), 'by workers now'),
     stat('Delayed', count(queue.delayed), 'wait for another delivery'),
+    queue.scheduled > 0 && stat('Scheduled', count(queue.scheduled), `the next for ${dateTime(queue.nextDueMs)}`),
     stat('Ready', count(queue.ready), 'read, and not delivered yet'),
     stat('Dying', count(queue.dying), 'wait for their dead letters'),
     stat('Dead', count(queue.dead), 'and not put back', alarm(queue.dead)),
@@ -115,7 +126,8 @@ function deadJobs(page, name, {error, letterTopic, jobs, next, dead, from}, refr
         job.valueStart != null && h('div.clip.key', h('code', job.valueStart))],
       'Died': [job => [dateTime(job.diedMs).replace(/\.\d+$/, ''), h('small.block', `at delivery ${job.deliveries}`)], job => job.diedMs],
       'Reason': job => h('pre', job.reason),
-      '': job => !page.session.readOnly && button('Retry this', () => retryLetter(name, job, refresh), 'small'),
+      '': job => !page.session.readOnly && [button('Retry this', () => retryLetter(name, job, refresh), 'small'), ' ',
+        button('Discard', () => discardLetters(name, job.letter, refresh), 'small')],
     }, jobs)),
     from === 0 && next === null && dead > jobs.length && h('p.placeholder', `${plural(dead - jobs.length, 'dead record')} without a letter in this topic.`),
     (from > 0 || next !== null) && h('footer.pager', from > 0 && button('Oldest', () => goTo(0), 'small'), next !== null && button('Newer', () => goTo(next), 'small'))];
@@ -123,7 +135,9 @@ function deadJobs(page, name, {error, letterTopic, jobs, next, dead, from}, refr
 
 function lettersCard(page, queue, found, refresh) {
   const topic = queue.config[LETTER_TOPIC];
-  return card('Dead jobs', topic && !page.session.readOnly && button('Retry all', () => retryLetters(queue.name, refresh), 'primary'),
+  return card('Dead jobs', topic && !page.session.readOnly && h('div',
+    queue.dead > 0 && button('Discard all', () => discardLetters(queue.name, null, refresh)), ' ',
+    button('Retry all', () => retryLetters(queue.name, refresh), 'primary')),
     found && deadJobs(page, queue.name, found, refresh),
     h('p.placeholder', topic ? [queue.dead === 0 && 'No job is dead now. ', 'All letters, also the retried ones, are in the topic ', link(path`topics/${topic}`, topic), '.']
       : 'The queue has no dead-letter topic, so its dead records are only counted.'));

@@ -4,6 +4,7 @@ import {columnsTab} from './columns.js';
 import {h} from './dom.js';
 import {BY_OFFSETS, bytes, count, pessoa, placeOf, plural, recordCount, sum} from './format.js';
 import {consumersTab} from './groups.js';
+import {keysTab} from './keys.js';
 import {mirrorNotice} from './mirrors.js';
 import {importRecords, produceRecord} from './produce.js';
 import {recordsTab} from './records.js';
@@ -125,11 +126,13 @@ function topicLoader(name, signal) {
 }
 
 export function topicPage(page) {
-  const name = page.names[0], tab = ['columns', 'partitions', 'consumers', 'settings'].includes(page.names[1]) ? page.names[1] : 'records';
+  const name = page.names[0], tab = ['keys', 'columns', 'partitions', 'consumers', 'settings'].includes(page.names[1]) ? page.names[1] : 'records';
   const details = {partitions: partitionsTab, settings: settingsTab}[tab];
-  const tabs = () => h('nav.tabs', {'aria-label': 'Parts of the topic'}, ['Records', 'Columns', 'Partitions', 'Consumers', 'Settings'].map(title =>
+  const titles = ({config}) => ['Records', config['index.keys'] === 'true' && 'Keys', 'Columns', 'Partitions', 'Consumers', 'Settings'].filter(Boolean);
+  const tabs = topic => h('nav.tabs', {'aria-label': 'Parts of the topic'}, titles(topic).map(title =>
     h('a', {href: path`#/topics/${name}/${title.toLowerCase()}`, 'aria-current': title.toLowerCase() === tab && 'page'}, title)));
-  const holder = h('div', tab === 'consumers' && consumersTab(name, page.signal), tab === 'columns' && columnsTab(name, page.signal));
+  const holder = h('div', tab === 'consumers' && consumersTab(name, page.signal), tab === 'columns' && columnsTab(name, page.signal),
+    tab === 'keys' && keysTab(page, name));
   const loadTopic = topicLoader(name, page.signal);
   let records;
   const summary = live(page.signal, async () => {
@@ -137,7 +140,7 @@ export function topicPage(page) {
     if (tab === 'records' && !records) holder.append(records = recordsTab(page, topic));
     records?.setTopic(topic);
     const mirror = isMirrored(topic) && await mirrorNotice(name, page.signal);
-    return [mirror, topicStats(topic), tabs(), details?.(page, topic, summary.refresh)];
+    return [mirror, topicStats(topic), tabs(topic), details?.(page, topic, summary.refresh)];
   }, 3000);
   const produced = () => {
     summary.refresh();

@@ -1,0 +1,40 @@
+#include "protocol/metadata/index_rules.hpp"
+
+#include "schema/index_settings.hpp"
+
+namespace pessoa::protocol {
+
+namespace {
+
+const std::string unchecked_key{keys_unchecked_setting};
+
+} // namespace
+
+result<void> prepare_index_settings(std::string_view name, topic_settings_text& config, bool has_records,
+                                    const metadata_image& image) {
+  config.erase(unchecked_key);
+  PESSOA_TRY(const auto wanted, topic_config::from(config));
+  PESSOA_CHECK(check_index_settings(name, config, wanted));
+  if (wanted.index_keys && has_records) config[unchecked_key] = std::to_string(image.last().value());
+  return {};
+}
+
+result<void> prepare_index_settings(const topic_state& topic, topic_settings_text& config,
+                                    const alter_topic_request& request, const metadata_image& image) {
+  config.erase(unchecked_key);
+  PESSOA_TRY(const auto wanted, topic_config::from(config));
+  const auto& present = topic.settings;
+  PESSOA_CHECK(
+      check_index_change(topic.name, present, wanted, request.partitions > std::ssize(topic.partitions)));
+  PESSOA_CHECK(check_index_settings(topic.name, config, wanted));
+  if (!wanted.index_keys) return {};
+  auto since = present.index_keys ? present.index_keys_unchecked : image.last().value();
+  const auto checked = request.config.find(unchecked_key);
+  if (present.index_keys && !topic.restore.running && checked != request.config.end()
+      && checked->second == std::to_string(since))
+    since = -1;
+  if (since >= 0) config[unchecked_key] = std::to_string(since);
+  return {};
+}
+
+} // namespace pessoa::protocol

@@ -1,0 +1,34 @@
+// Reads the records of one key from a topic's index, in place of a scan.
+#pragma once
+
+#include "client/scan.hpp"
+#include "pessoa/keyed_topic.hpp"
+
+namespace pessoa::cli {
+
+class key_reader {
+public:
+  // It reads within `ranges`; without them up to the key's newest record. None: the topic has no index, or that cannot answer now.
+  static std::optional<key_reader> open(const client::cluster& cluster, const client::topic_info& topic,
+                                        std::string key, std::optional<client::partition_ranges> ranges);
+
+  [[nodiscard]] bool is_done() const { return is_done_; }
+  // Passes on one page. Error also: offset_out_of_range, if unread records were deleted.
+  client::result<void> read(const std::function<void(const client::received&)>& visit);
+
+private:
+  key_reader(client::keyed_topic index, client::topic_info topic, std::string key,
+             std::optional<client::partition_ranges> ranges, client::history_page first)
+      : index_(std::move(index)), topic_(std::move(topic)), key_(std::move(key)), ranges_(std::move(ranges)),
+        page_(std::move(first)) {}
+  [[nodiscard]] bool is_beyond_end(const client::keyed_record& record) const;
+
+  client::keyed_topic index_;
+  client::topic_info topic_;
+  std::string key_;
+  std::optional<client::partition_ranges> ranges_;
+  client::history_page page_; // not yet passed on
+  bool is_done_ = false;
+};
+
+} // namespace pessoa::cli
