@@ -77,7 +77,7 @@ std::string storage_world::lose_file(const std::string& folder) {
     if (each != "identity" && disk.content(joined(folder, "/", each)))
       files.push_back(joined(folder, "/", each));
   if (files.empty()) return "nothing was lost";
-  const auto kind = losses.below(folder == "data" ? 3 : 5);
+  const auto kind = losses.below(folder == "data" ? 3 : 7);
   if (kind == 4) {
     disk.remove(folder);
     return folder + " was deleted";
@@ -90,6 +90,8 @@ std::string storage_world::lose_file(const std::string& folder) {
         disk.content(index))
       disk.remove(index);
   }
+  // Its loss shows only in a log whose start has moved, so it is drawn more often.
+  if (const auto state = folder + "/state"; kind >= 5 && disk.content(state)) file = state;
   if (kind >= 2) {
     disk.remove(file);
     return file + " was deleted";

@@ -209,7 +209,7 @@ class DueTimes(CommandWorld):
 
     def test_all_reports_count_due_jobs_as_lag_from_their_time(self):
         def lags():
-            found = metrics(self.node)
+            found = metrics(self.nodes[0])
             listed, = self.ok("queue", "list", "--output", "json").json()
             labels = '{queue="mail",topic="jobs"}'
             return [listed["lag"], found.get("pessoa_queue_lag_records" + labels), found.get("pessoa_queue_lag_seconds" + labels)]
