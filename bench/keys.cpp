@@ -74,7 +74,7 @@ private:
   }
 
   client::keyed_topic topic_;
-  std::vector<std::optional<int64_t>> offsets_{busy_keys};
+  std::vector<std::optional<int64_t>> offsets_ = decltype(offsets_)(busy_keys);
   bool appends_ = false, has_failed_ = false;
   double end_ = 0;
   size_t answers_ = 0;

@@ -36,6 +36,21 @@ int free_port() {
   return ntohs(address.sin_port);
 }
 
+// A request that comes before it gets no answer.
+void await_election(const std::string& log_path) {
+  constexpr int looks_max = 60;
+  for (int look = 0; look < looks_max; ++look) {
+    std::ifstream log{log_path};
+    bool has_leader = false;
+    for (std::string line; !has_leader && std::getline(log, line);)
+      has_leader = line.find("new metadata leader") != std::string::npos
+                   || line.find("is new JetStream cluster metadata leader") != std::string::npos;
+    std::this_thread::sleep_for(std::chrono::seconds{1});
+    if (has_leader) return;
+  }
+  throw std::runtime_error("NATS has elected no leader");
+}
+
 } // namespace
 
 nats_store::nats_store(const std::string& server, const std::string& directory, size_t keys,
@@ -57,7 +72,7 @@ nats_store::nats_store(const std::string& server, const std::string& directory, 
         << routes << "] }\n";
     servers_.emplace_back(std::vector<std::string>{server, "-c", path + ".conf"}, path + ".log");
   }
-  std::this_thread::sleep_for(std::chrono::seconds{5}); // for the election
+  await_election(directory + "/nats0.log");
   connect_to(clients[0]);
   publish(
       "$JS.API.STREAM.CREATE.KV_b", 0, "",
