@@ -18,7 +18,7 @@ RENAMED = {"producer::create": "Cluster.producer", "consumer::create": "Cluster.
            "queue_admin::seek": "Admin.seek_queue", "queue_admin::remove": "Admin.delete_queue", "queue_admin::retry": "Admin.retry_queue",
            "bucket_admin::status": "Admin.bucket_status", "bucket_admin::claim": "Admin.claim_bucket",
            "bucket_admin::purge": "Admin.purge_bucket", "queue_admin::discard": "Admin.discard_queue",
-           "keyed_topic::open": "Cluster.keyed_topic"}
+           "keyed_topic::open": "Cluster.keyed_topic", "queue_admin::seek_keeping_jobs": "Admin.seek_queue"}
 NOT_NEEDED = {"consumer::error": "a loop raises its error", "consumer::internals": "the library's own state",
               "bucket_admin::status_after_survey": "for the restore, which Python does not offer",
               "keyed_topic::id": "Admin.describe_topic has it", "keyed_topic::partitions": "likewise"}
