@@ -77,6 +77,7 @@ struct index_answered { // INTERNAL
 
 struct proposal_answered { // INTERNAL, the controller has answered, or the request was dropped
   result<controller_outcome> outcome;
+  std::optional<int64_t> query_round = {}; // it was an epoch query of this round
 };
 
 // -- to a replica ---

@@ -2,6 +2,7 @@
 #include "actors/controller/controller_state.hpp"
 
 #include "actors/type_ids.hpp"
+#include "protocol/partition/in_sync_set.hpp"
 
 namespace pessoa::actors {
 
@@ -43,11 +44,14 @@ void controller_state::ask(const controller_command& command) {
     return command.reply->answer(error{ec::overloaded, "too many changes of metadata wait"});
   const auto* change = std::get_if<change_in_sync_request>(&command.what);
   auto epoch = change != nullptr && !change->candidate ? std::optional{change->epoch} : std::nullopt;
-  auto answer = [reply = command.reply, epoch](const error& refused, const controller_outcome& outcome) {
+  const bool is_query = epoch && change->partition_epoch == protocol::epoch_query_mark;
+  auto answer = [reply = command.reply, epoch, is_query](const error& refused,
+                                                         const controller_outcome& outcome) {
     // A leader whose disk hangs stores no metadata, so only this record tells it of its successor.
     const bool deposed = refused.code == ec::fenced_leader_epoch && epoch && outcome.partition
                          && outcome.partition->epoch > *epoch;
-    if (refused.code != ec::none && !deposed) return reply->answer(refused);
+    const bool has_state = is_query && refused.code == ec::fenced_leader_epoch;
+    if (refused.code != ec::none && !deposed && !has_state) return reply->answer(refused);
     reply->answer(outcome);
   };
   waiting_.push_back(

@@ -86,8 +86,10 @@ void leader_state::read_finished(const follower_read& done) {
 }
 
 void leader_state::answered(const proposal_answered& answer) {
-  carry_out(leader_->proposal_answered(answer.outcome ? answer.outcome->partition : std::nullopt,
-                                       env_->time->now()));
+  const auto committed = answer.outcome ? answer.outcome->partition : std::nullopt;
+  const auto now = env_->time->now();
+  carry_out(answer.query_round ? leader_->epoch_query_answered(*answer.query_round, committed, now)
+                               : leader_->proposal_answered(committed, now));
 }
 
 // The caller ends with carry_out().
@@ -224,11 +226,20 @@ void leader_state::perform(protocol::propose_in_sync& proposal) {
     env_->log->warn("partition", to_string(leader_->key())
                                      + ": the disk has finished no write within replica-lag-max, so another "
                                        "replica is asked to lead; check the disk");
+  ask_controller(std::move(proposal.request), std::nullopt);
+}
+
+void leader_state::perform(protocol::query_epoch& query) {
+  ask_controller(std::move(query.request), query.round);
+}
+
+void leader_state::ask_controller(change_in_sync_request request, std::optional<int64_t> query_round) {
   auto command = std::make_shared<controller_command>();
-  command->what = std::move(proposal.request);
+  command->what = std::move(request);
   command->reply = make_responder<controller_outcome>(
-      [me = leader_actor{self}](result<controller_outcome> outcome) {
-        caf::anon_send(me, std::make_shared<proposal_answered>(proposal_answered{std::move(outcome)}));
+      [me = leader_actor{self}, query_round](result<controller_outcome> outcome) {
+        caf::anon_send(
+            me, std::make_shared<proposal_answered>(proposal_answered{std::move(outcome), query_round}));
       },
       {ec::unknown_result, "the request was lost on its way to the controller"});
   if (env_->ask_controller) env_->ask_controller(std::move(command));

@@ -145,6 +145,8 @@ private:
   [[nodiscard]] offset copied_end() const;
   void perform(protocol::tell_follower& word);
   void perform(protocol::propose_in_sync& proposal);
+  void perform(protocol::query_epoch& query);
+  void ask_controller(change_in_sync_request request, std::optional<int64_t> query_round);
   void perform(protocol::append_marker& decided);
   void perform(transaction_message& message);
   // To a follower that has to begin anew.

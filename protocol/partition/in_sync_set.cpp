@@ -127,20 +127,46 @@ void in_sync_set::compacted(node_id node, offset end) {
 }
 
 void in_sync_set::confirms(node_id node, int64_t round) {
-  auto& known = followers_.at(node).round;
-  known = round == peer::no_round ? std::numeric_limits<int64_t>::max() : std::max(known, round);
+  auto& follower = followers_.at(node);
+  if (round == peer::no_round) round = std::numeric_limits<int64_t>::max();
+  if (round <= follower.round) return;
+  follower.round = round;
+  follower.overdue = false;
+}
+
+void in_sync_set::round_timed_out(int64_t round) {
+  for (auto& [node, follower] : followers_)
+    follower.overdue = follower.round < round;
 }
 
 // -- what follows ---
 
+// A successor comes from the set, unless the set is too small and other replicas are eligible.
+bool in_sync_set::may_succeed(node_id node) const { return !enough() || has(counted_, node); }
+
+// One silent candidate is too many: once elected, it can replace the other replicas, or have min.insync.replicas lowered.
 bool in_sync_set::confirmed(int64_t round) const {
-  auto silent = [&](node_id node) { return followers_.at(node).round < round; };
-  // A successor comes from the set, unless the set is too small and other replicas are eligible.
-  if (enough() && std::none_of(counted_.begin(), counted_.end(), silent)) return true;
-  if (proposal_ && proposal_->swap) return false; // it may have lowered min.insync.replicas
-  // A successor commits nothing with fewer than min.insync.replicas, so one slow member delays nobody.
-  return std::count_if(followers_.begin(), followers_.end(), [&](auto& entry) { return silent(entry.first); })
-         < needed();
+  return round <= controller_round_ || std::ranges::none_of(followers_, [&](const auto& entry) {
+           return entry.second.round < round && may_succeed(entry.first);
+         });
+}
+
+bool in_sync_set::needs_controller_for(int64_t round) const {
+  return !confirmed(round) && std::ranges::any_of(followers_, [&](const auto& entry) {
+    const auto& [node, follower] = entry;
+    return follower.round < round && may_succeed(node)
+           && (follower.overdue || !alive(node) || !reaches(node));
+  });
+}
+
+change_in_sync_request in_sync_set::epoch_query() const {
+  const auto life = committed_.lives.find(self_);
+  change_in_sync_request request;
+  request.key = key_;
+  request.leader = {self_, life == committed_.lives.end() ? incarnation{} : life->second};
+  request.epoch = epoch_;
+  request.partition_epoch = epoch_query_mark;
+  return request;
 }
 
 bool in_sync_set::enough() const {

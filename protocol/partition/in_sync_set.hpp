@@ -16,6 +16,7 @@
 #include "schema/records/controller_requests.hpp"
 #include "schema/seams/clock.hpp"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <vector>
@@ -30,6 +31,10 @@ struct committed_partition {
   std::vector<node_id> full = {}; // the replicas whose node has reported a full disk
 };
 
+// A proposal with this partition epoch only asks for the partition's state. Controllers of all releases refuse it as stale, and
+// send that state once they have confirmed their own term.
+inline constexpr int32_t epoch_query_mark = -1;
+
 class in_sync_set {
 public:
   struct follower {
@@ -38,6 +43,7 @@ public:
     offset log_start{0};     // likewise; the largest there is, if its release does not say
     offset local_start{0};   // likewise; 0: it has not evicted any record
     int64_t round = 0;       // the newest that it has confirmed; the largest there is, if its release cannot
+    bool overdue = false;    // it has let a round time out, and has confirmed none since
     bool fetched = false;    // its log was found to match in this epoch
     offset compacted_end{0}; // reported likewise; its durable end, if its release does not say
     offset owed{0};          // reported by earlier incarnations in this epoch: less than that is a loss
@@ -81,11 +87,17 @@ public:
   void compacted(node_id node, offset end);
   // After hear(): it followed this epoch when that round reached it.
   void confirms(node_id node, int64_t round);
+  void round_timed_out(int64_t round);
+  // The controller has named this epoch as the present one, in answer to an epoch_query() sent in that round.
+  void controller_confirms(int64_t round) { controller_round_ = std::max(controller_round_, round); }
 
   // -- what follows ---
   [[nodiscard]] node_id self() const { return self_; }
-  // Whether the followers' answers prove that no later epoch had committed a record when this round began.
+  // Whether the answers prove that no later epoch had committed a record when this round began.
   [[nodiscard]] bool confirmed(int64_t round) const;
+  // Whether the round lacks the answer of a follower that is down, unreachable or overdue.
+  [[nodiscard]] bool needs_controller_for(int64_t round) const;
+  [[nodiscard]] change_in_sync_request epoch_query() const;
   // Has the committed set enough members for acks=all?
   [[nodiscard]] bool enough() const;
   // Whether a follower's disk is full, and the members with space are too few. This node counts as having space.
@@ -126,6 +138,7 @@ private:
   [[nodiscard]] bool alive(node_id node) const { return committed_.lives.contains(node); }
   [[nodiscard]] bool reaches(node_id node) const { return !links_.unreachable.contains(node); }
   [[nodiscard]] std::optional<node_id> successor(offset own_end, duration lag_max, instant now) const;
+  [[nodiscard]] bool may_succeed(node_id node) const;
   [[nodiscard]] bool lost_records(node_id node) const;
   [[nodiscard]] bool lags(node_id node, offset own_end, duration lag_max, instant now) const;
   // May it join the set? Nothing of [log_start, needed) may be missing, and nothing below may be there.
@@ -144,6 +157,7 @@ private:
   std::vector<node_id> counted_;              // the others, of the committed and the proposed set
   std::map<node_id, follower> followers_;     // every other replica, heard of or not
   std::optional<change_in_sync_request> proposal_;
+  int64_t controller_round_ = 0;
   reachability links_;
   int hand_overs_left_ = 0; // proposals of a successor, until the links change again
 };

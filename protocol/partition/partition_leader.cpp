@@ -145,6 +145,8 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
           {ec::not_leader, "the followers of " + to_string(key_) + " have not confirmed this leader yet"});
       for (const auto& [follower, known] : in_sync_.followers())
         ask_to_confirm(out, follower);
+      may_query_epoch_ = true;
+      ask_controller_to_confirm(out);
       return out;
     }
     PESSOA_PROBE("out_of_order_refused");

@@ -202,9 +202,14 @@ struct propose_in_sync { // ask the controller; then say proposal_answered()
   change_in_sync_request request;
 };
 
-using effect =
-    std::variant<append_batch, answer_produce, read_log, answer_fetch, tell_offsets, read_for_follower,
-                 tell_follower, propose_in_sync, append_marker, peer::transaction_message, read_evicted>;
+struct query_epoch { // ask the controller; then say epoch_query_answered()
+  change_in_sync_request request;
+  int64_t round = 0;
+};
+
+using effect = std::variant<append_batch, answer_produce, read_log, answer_fetch, tell_offsets,
+                            read_for_follower, tell_follower, propose_in_sync, append_marker,
+                            peer::transaction_message, read_evicted, query_epoch>;
 using effects = std::vector<effect>;
 
 // The committed part of a log at one moment.
@@ -231,8 +236,8 @@ public:
   // `bytes_min` above `bytes_max` counts as `bytes_max`. If one of `nearby` can serve it, it is named at once. Errors: not_leader, fenced_leader_epoch,
   // unknown_leader_epoch, offset_out_of_range (below the log start, above the log end).
   effects fetch(const fetch_input& input, instant now);
-  // Exactly one tell_offsets follows for `id`: ok as soon as this leader serves() and the followers have
-  // confirmed its epoch anew, else leader_not_available at the deadline, or not_leader.
+  // Exactly one tell_offsets follows for `id`: ok as soon as this leader serves() and the followers or the
+  // controller have confirmed its epoch anew, else leader_not_available at the deadline, or not_leader.
   effects await_offsets(request_id id, instant deadline, instant now);
   // The client of a parked fetch has gone. No effect follows for it any more. No-op when it is not parked.
   void forget_fetch(request_id id);
@@ -292,6 +297,8 @@ public:
   // The controller's answer to a proposal, with the committed record if there is one. The proposal counts,
   // and is repeated, until a higher partition epoch is known.
   effects proposal_answered(const std::optional<partition_changed>& committed, instant now);
+  // The controller's answer to a query_epoch; nullopt if it has failed.
+  effects epoch_query_answered(int64_t round, const std::optional<partition_changed>& committed, instant now);
 
   // -- time ---
   [[nodiscard]] bool is_hand_over_due(instant now) const {
@@ -406,6 +413,7 @@ private:
   // Answers the requests for offsets that are confirmed, and asks the followers about the others.
   void confirm_epoch(effects& out);
   void ask_to_confirm(effects& out, node_id follower) const;
+  void ask_controller_to_confirm(effects& out);
   // Something waits for the followers: ends their delay, and tells the nodes of those that are silent.
   void summon_followers(effects& out);
   // Answers followers that are due, and proposes what the in-sync set should be.
@@ -460,9 +468,11 @@ private:
     int64_t round = 0; // the first that begins after the request
   };
   std::map<request_id, offsets_request> waiting_offsets_;
-  int64_t round_ = 0;      // the newest that the followers were asked to confirm
-  instant repeat_round_{}; // a link that breaks loses messages
-  bool asking_ = false;    // the controller has not answered the outstanding proposal
+  int64_t round_ = 0;           // the newest that the followers were asked to confirm
+  instant repeat_round_{};      // a link that breaks loses messages
+  bool asking_ = false;         // the controller has not answered the outstanding proposal
+  bool querying_epoch_ = false; // likewise, a query_epoch
+  bool may_query_epoch_ = true; // false after a failed one, until the round is repeated
   std::optional<instant> ask_again_;
 
   appended_bytes appended_;

@@ -180,6 +180,25 @@ void partition_leader::ask_to_confirm(effects& out, node_id follower) const {
     out.push_back(tell_follower{follower, peer::replica_confirm{key_, epoch_, known.life, round_}});
 }
 
+void partition_leader::ask_controller_to_confirm(effects& out) {
+  if (querying_epoch_ || !may_query_epoch_ || !in_sync_.needs_controller_for(round_)) return;
+  querying_epoch_ = true;
+  out.push_back(query_epoch{in_sync_.epoch_query(), round_});
+}
+
+effects partition_leader::epoch_query_answered(int64_t round,
+                                               const std::optional<partition_changed>& committed,
+                                               instant now) {
+  now_ = now;
+  querying_epoch_ = false;
+  effects out;
+  if (ended_) return out;
+  may_query_epoch_ = committed && committed->epoch == epoch_;
+  if (may_query_epoch_) in_sync_.controller_confirms(round);
+  confirm_epoch(out);
+  return out;
+}
+
 // The message names no incarnation, so it is only for the follower's node.
 void partition_leader::summon_followers(effects& out) {
   if (!std::exchange(followers_may_be_late_, false)) return;
@@ -204,13 +223,18 @@ void partition_leader::confirm_epoch(effects& out) {
       ++at;
     }
   }
+  if (waiting_offsets_.empty()) return;
   // All requests that arrive during one round share the next.
-  if (waiting_offsets_.empty() || (now_ < repeat_round_ && !(wants_round && in_sync_.confirmed(round_))))
-    return;
-  if (wants_round) ++round_;
-  repeat_round_ = now_ + confirm_retry + 4 * settings_.round_trip;
-  for (auto& [follower, known] : in_sync_.followers())
-    ask_to_confirm(out, follower);
+  const bool is_confirmed = in_sync_.confirmed(round_);
+  if (now_ >= repeat_round_ || (wants_round && is_confirmed)) {
+    if (!is_confirmed) in_sync_.round_timed_out(round_);
+    if (wants_round) ++round_;
+    repeat_round_ = now_ + confirm_retry + 4 * settings_.round_trip;
+    may_query_epoch_ = true;
+    for (auto& [follower, known] : in_sync_.followers())
+      ask_to_confirm(out, follower);
+  }
+  ask_controller_to_confirm(out);
 }
 
 void partition_leader::feed(effects& out) {

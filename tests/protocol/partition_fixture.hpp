@@ -47,6 +47,7 @@ struct partition_fixture {
   std::map<request_id, result<void>> offset_answers;
   std::vector<read_for_follower> follower_reads;
   std::vector<tell_follower> told;
+  std::vector<query_epoch> epoch_queries;
   std::vector<change_in_sync_request> proposals;
   std::vector<written> log; // decided, in order of offset
   offset written_end{0};
@@ -189,6 +190,7 @@ private:
     FAIL("a message without a transaction");
   }
   void note_one(const tell_follower& e) { told.push_back(e); }
+  void note_one(const query_epoch& e) { epoch_queries.push_back(e); }
   void note_one(const propose_in_sync& e) { proposals.push_back(e.request); }
 
   std::map<request_id, batch_facts> asked_;

@@ -70,6 +70,7 @@ TEST_CASE_METHOD(replicated_fixture,
   join_all();
   CHECK(reads.contains(patient));
   confirm(2, 1);
+  confirm(3, 1);
   REQUIRE(offset_answers.contains(900));
   CHECK(offset_answers.at(900).ok());
 }
@@ -85,13 +86,48 @@ TEST_CASE_METHOD(replicated_fixture,
   CHECK(std::get<peer::replica_confirm>(told[0].what).round == 1);
   report(2, 0);
   CHECK(offset_answers.empty());
-  SECTION("one of two is enough, and a round serves only earlier requests") {
+  const auto controller_says = [&](leader_epoch epoch) {
+    partition_changed state;
+    state.epoch = epoch;
+    note(leader->epoch_query_answered(epoch_queries.back().round, state, now));
+  };
+  SECTION("each member has to answer, and a round serves only earlier requests") {
     confirm(2, 1);
+    CHECK(offset_answers.empty());
+    confirm(3, 1);
     CHECK(offset_answers.at(900).ok());
     CHECK_FALSE(offset_answers.contains(901));
     CHECK(std::get<peer::replica_confirm>(told.back().what).round == 2);
+    confirm(2, 2);
     confirm(3, 2);
     CHECK(offset_answers.at(901).ok());
+    CHECK(epoch_queries.empty());
+  }
+  SECTION("a silent member may have replaced all others, also if all must be in sync") {
+    partition.state.min_in_sync = 3;
+    set_in_sync(partition.state.isr);
+    confirm(2, 1);
+    pass(300);
+    REQUIRE(epoch_queries.size() == 1);
+    controller_says(leader_epoch{4});
+    CHECK(epoch_queries.size() == 1);
+    CHECK(offset_answers.empty());
+  }
+  SECTION("the controller answers for a slow member, at once from the second round on") {
+    confirm(2, 1);
+    pass(300);
+    REQUIRE(epoch_queries.size() == 1);
+    note(leader->await_offsets(902, now + 1s, now));
+    controller_says(leader_epoch{3});
+    CHECK(offset_answers.at(901).ok());
+    CHECK_FALSE(offset_answers.contains(902));
+    REQUIRE(epoch_queries.size() == 2);
+    controller_says(leader_epoch{3});
+    CHECK(offset_answers.at(902).ok());
+    confirm(3, 3);
+    confirm(2, 3);
+    note(leader->await_offsets(903, now + 1s, now));
+    CHECK(epoch_queries.size() == 2);
   }
   SECTION("a leader that is cut off asks again, and then refuses") {
     pass(300);
@@ -113,6 +149,7 @@ TEST_CASE_METHOD(replicated_fixture,
   }
   SECTION("a follower of an earlier release is not asked") {
     confirm(2, peer::no_round);
+    confirm(3, peer::no_round);
     CHECK(offset_answers.at(901).ok());
     CHECK(told.size() == 2);
   }
@@ -649,7 +686,9 @@ TEST_CASE_METHOD(cut_fixture, "replication: a leader that is cut off does not re
   cut({});
   REQUIRE_FALSE(leader->cut_off());
   CHECK(error_of(produce(batch_of(7, 0, 5))) == ec::not_leader);
-  confirm(2, std::get<peer::replica_confirm>(told.back().what).round);
+  const auto round = std::get<peer::replica_confirm>(told.back().what).round;
+  confirm(2, round);
+  confirm(3, round);
   CHECK(error_of(produce(batch_of(7, 0, 5))) == ec::out_of_order_sequence);
 }
 

@@ -641,6 +641,8 @@ private:
     }
     send(node, e.to, std::move(e.what));
   }
+  // The query is lost, which a leader has to allow for.
+  void perform(world_node&, query_epoch&, finished_reads&) {}
   void perform(world_node& node, propose_in_sync& e, finished_reads&) {
     ++proposals;
     questions.push_back({node.id, node.life, std::move(e.request), false, std::nullopt});
