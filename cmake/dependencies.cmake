@@ -91,6 +91,20 @@ foreach(needed "libpq;libpq-dev" "libcurl;libcurl4-openssl-dev" "pugixml;libpugi
   endif()
 endforeach()
 
+# Apache Arrow is optional: the system's, or else the libraries that scripts/setup has taken from Arrow's wheel.
+pkg_check_modules(parquet QUIET IMPORTED_TARGET parquet>=21)
+set(arrow_folder ${PROJECT_SOURCE_DIR}/third_party/arrow/pyarrow)
+file(GLOB PESSOA_ARROW_LIBRARIES ${arrow_folder}/libparquet.so.* ${arrow_folder}/libarrow.so.*)
+if(parquet_FOUND)
+  set(PESSOA_ARROW_LIBRARIES "")
+  add_library(pessoa_arrow INTERFACE)
+  target_link_libraries(pessoa_arrow INTERFACE PkgConfig::parquet)
+elseif(PESSOA_ARROW_LIBRARIES)
+  add_library(pessoa_arrow INTERFACE)
+  target_include_directories(pessoa_arrow SYSTEM INTERFACE ${arrow_folder}/include)
+  target_link_libraries(pessoa_arrow INTERFACE ${PESSOA_ARROW_LIBRARIES})
+endif()
+
 if(PESSOA_CAF_PREFIX)
   if(NOT EXISTS ${PESSOA_CAF_PREFIX}/stamp)
     message(FATAL_ERROR "There is no CAF core in ${PESSOA_CAF_PREFIX}: run scripts/setup --tsan")

@@ -7,6 +7,10 @@ include(CMakePackageConfigHelpers)
 if(TARGET pessoa)
   install(TARGETS pessoa pessoa-streams pessoa-console RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT command)
   install(TARGETS pessoa-connect RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT connect)
+  if(TARGET pessoa_parquet)
+    install(TARGETS pessoa_parquet LIBRARY DESTINATION lib/pessoa COMPONENT connect)
+    install(FILES ${PESSOA_ARROW_LIBRARIES} DESTINATION lib/pessoa COMPONENT connect)
+  endif()
   install(TARGETS pessoa_faults LIBRARY DESTINATION lib/pessoa COMPONENT command) # where `pessoa dev` looks
 endif()
 

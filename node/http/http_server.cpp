@@ -83,6 +83,12 @@ private:
     auto parsed = parse_http_request(std::string_view{head_}.substr(0, head_bytes));
     if (auto* refusal = std::get_if<http_reply>(&parsed)) return to_text(*refusal, false);
     auto& request = std::get<http_request>(parsed);
+    if (handlers_.other_page && request.path.starts_with("/v1/")
+        && (request.method == "GET" || request.method == "HEAD"))
+      return handlers_.other_page(request).then(
+          [head_only = request.method == "HEAD"](const http_reply& reply) {
+            return to_text(reply, head_only);
+          });
     if (request.path != "/metrics" || !handlers_.admit_to_metrics) return answer_admitted(std::move(request));
     return handlers_.admit_to_metrics(request, origin_)
         .then([this, request](const std::optional<http_reply>& refusal) -> kj::Promise<std::string> {

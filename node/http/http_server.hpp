@@ -24,6 +24,8 @@ struct http_handlers {
   // The refusal of a request for /metrics, or none; may be empty.
   std::function<kj::Promise<std::optional<http_reply>>(const http_request&, const acceptor::connection&)>
       admit_to_metrics;
+  // Answers GET and HEAD for paths below /v1/; may be empty.
+  std::function<kj::Promise<http_reply>(const http_request&)> other_page;
 };
 
 struct http_server_options {

@@ -3,6 +3,7 @@ pessoa_library(pessoa_connect_state
   SOURCES
     runtime/connector.cpp
     runtime/stored_state.cpp
+    runtime/topic_patterns.cpp
   LINK pessoa_client_worker pessoa_json)
 target_include_directories(pessoa_connect_state PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 
@@ -19,6 +20,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/source_runner.cpp
     runtime/table_topics.cpp
     runtime/task.cpp
+    runtime/topic_staging.cpp
     runtime/worker.cpp
     runtime/output_watch.cpp
     runtime/missed_deletions.cpp
@@ -75,6 +77,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/file/file_tracker.cpp
     connectors/file/fingerprint.cpp
     connectors/file/rotated_names.cpp
+    connectors/file/synced_files.cpp
     connectors/file/tailed_file.cpp
     connectors/http/bulk_answer.cpp
     connectors/http/elasticsearch_sink.cpp
@@ -122,6 +125,59 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
   PRIVATE_LINK ${CMAKE_DL_LIBS} PkgConfig::zlib PkgConfig::zstd)
 target_include_directories(pessoa_connectors SYSTEM PRIVATE ${libpq_INCLUDE_DIRS}) # it loads libpq when that is first needed
 
+# The format of Iceberg tables, without I/O.
+pessoa_library(pessoa_iceberg_format PRECOMPILED pessoa_cli_headers
+  SOURCES
+    connectors/iceberg/avro_file.cpp
+    connectors/iceberg/manifest.cpp
+    connectors/iceberg/merge_plan.cpp
+    connectors/iceberg/record_rows.cpp
+    connectors/iceberg/scalars.cpp
+    connectors/iceberg/schema_evolution.cpp
+    connectors/iceberg/schema_json.cpp
+    connectors/iceberg/snapshot_plan.cpp
+    connectors/iceberg/table_metadata.cpp
+    connectors/iceberg/topic_offsets.cpp
+  LINK pessoa_connect_state pessoa_cli_schemas pessoa_sql_columns
+  PRIVATE_LINK PkgConfig::zlib)
+
+pessoa_library(pessoa_iceberg PRECOMPILED pessoa_cli_headers
+  SOURCES
+    connectors/iceberg/bucket_store.cpp
+    connectors/iceberg/catalog_routes.cpp
+    connectors/iceberg/data_reader.cpp
+    connectors/iceberg/data_writer.cpp
+    connectors/iceberg/file_catalog.cpp
+    connectors/iceberg/file_rewriter.cpp
+    connectors/iceberg/folder_store.cpp
+    connectors/iceberg/iceberg_sink.cpp
+    connectors/iceberg/key_changes.cpp
+    connectors/iceberg/key_index.cpp
+    connectors/iceberg/lake.cpp
+    connectors/iceberg/lake_command.cpp
+    connectors/iceberg/lake_reports.cpp
+    connectors/iceberg/parquet_loader.cpp
+    connectors/iceberg/rest_catalog.cpp
+    connectors/iceberg/spill_file.cpp
+    connectors/iceberg/table.cpp
+    connectors/iceberg/table_comparison.cpp
+    connectors/iceberg/table_content.cpp
+    connectors/iceberg/table_writer.cpp
+  LINK pessoa_iceberg_format pessoa_connectors
+  PRIVATE_LINK ${CMAKE_DL_LIBS})
+
+# The program loads it from its own directory, or from lib/pessoa when it is installed.
+if(TARGET pessoa_arrow)
+  add_library(pessoa_parquet MODULE connectors/iceberg/parquet_module.cpp)
+  target_include_directories(pessoa_parquet PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(pessoa_parquet PRIVATE pessoa_arrow)
+  set_target_properties(pessoa_parquet PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR} CXX_VISIBILITY_PRESET hidden
+    INSTALL_RPATH "$ORIGIN")
+endif()
+
 add_executable(pessoa-connect main.cpp)
-target_link_libraries(pessoa-connect PRIVATE -Wl,--as-needed pessoa_connectors)
+target_link_libraries(pessoa-connect PRIVATE -Wl,--as-needed pessoa_iceberg)
+if(TARGET pessoa_parquet)
+  add_dependencies(pessoa-connect pessoa_parquet)
+endif()
 set_target_properties(pessoa-connect PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

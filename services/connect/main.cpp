@@ -1,6 +1,7 @@
-// The program behind `pessoa connect`.
+// The program behind `pessoa connect` and `pessoa lake`.
 #include "services/connect/command/verbs.hpp"
 #include "services/connect/connectors/built_in.hpp"
+#include "services/connect/connectors/iceberg/lake_command.hpp"
 #include "services/connect/connectors/schema_conversion.hpp"
 #include "services/connect/select/select_setting.hpp"
 
@@ -11,10 +12,14 @@ int main(int argc, char** argv) {
       .sinks = {{"elasticsearch", make_elasticsearch_sink},
                 {"file", make_file_sink},
                 {"http", make_http_sink},
+                {"iceberg", make_iceberg_sink},
                 {"postgres", make_postgres_sink},
                 {"s3", make_s3_sink}}};
-  return run_command(argc, argv, types, [](settings& given, definition& into) {
+  const extension_reader read_extensions = [](settings& given, definition& into) {
     into.make_conversion = read_conversion(given, into.is_source());
     read_select(given, into);
-  });
+  };
+  if (std::string_view{argv[0]} == "pessoa lake")
+    return iceberg::run_lake_command(argc, argv, types, read_extensions);
+  return run_command(argc, argv, types, read_extensions);
 }

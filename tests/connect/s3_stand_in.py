@@ -91,6 +91,8 @@ class S3StandIn(StandIn, Bucket):
             return refusal(400, "InvalidRequest")
         if headers["If-None-Match"] == "*" and key in objects:
             return refusal(412, "PreconditionFailed")
+        if headers["If-Match"] and (key not in objects or objects[key].etag != headers["If-Match"]):
+            return refusal(412, "PreconditionFailed")
         metadata = {name: value for name, value in headers.items() if name.lower().startswith("x-amz-meta-")}
         objects[key] = Stored(request.body, f'"{hashlib.md5(request.body).hexdigest()}"', metadata)
         return 200, "", {"ETag": objects[key].etag}

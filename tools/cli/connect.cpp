@@ -1,4 +1,4 @@
-// pessoa connect: runs pessoa-connect with the same arguments. A separate package, so that a node does not need libpq.
+// pessoa connect and pessoa lake: they run pessoa-connect with the same arguments. A separate package, so that a node does not need libpq.
 #include "tools/cli/command/sibling.hpp"
 
 namespace pessoa::cli {
@@ -9,6 +9,10 @@ void add_connect(command root, invocation& inv) {
                "Move records between topics and files, PostgreSQL, S3, Elasticsearch or HTTP",
                "pessoa connect is not installed",
                "install the package pessoa-connect; in a source tree, scripts/build pessoa-connect"});
+  add_sibling(root, inv,
+              {"lake", "pessoa-connect", "Keep topics as Iceberg tables for DuckDB, pandas, Spark and Trino",
+               "pessoa lake is not installed",
+               "install the package pessoa-connect; in a source tree, scripts/build --lake"});
 }
 
 } // namespace pessoa::cli

@@ -5,6 +5,7 @@
 #include "services/common/reports/application_conditions.hpp"
 #include "services/common/reports/mirror_status.hpp"
 #include "services/connect/command/description.hpp"
+#include "services/connect/runtime/topic_patterns.hpp"
 #include "tools/status/examination.hpp"
 
 #include <algorithm>
@@ -34,7 +35,8 @@ bool is_present_task(const connect::description& of, const std::string& task) {
   if (task == connect::setup_task) return true;
   for (int32_t number = 0; number < of.source_tasks; ++number)
     if (task == std::to_string(number)) return true;
-  if (of.group.members.empty()) // a sink's tasks are named TOPIC-PARTITION
+  // A sink's tasks are named TOPIC-PARTITION. The owner of a staged sink has all, also of no topic at all.
+  if (of.group.members.empty() || of.owner_of({}) != nullptr)
     return std::count(of.state.topics.begin(), of.state.topics.end(), task.substr(0, task.rfind('-'))) > 0;
   for (const auto& member : of.group.members)
     for (const auto& at : member.assignment)
@@ -53,6 +55,10 @@ std::optional<trouble> connector_trouble(const connect::description& of) {
       return trouble{status_severity::failed,
                      joined("has no workers, and was ", state, " when they ended: ", reported.status.error)};
     }
+  for (const auto& [task, reported] : of.state.tasks)
+    if (has_workers && reported.status.gauges.contains(connect::behind_gauge) && is_present_task(of, task))
+      return trouble{status_severity::warning,
+                     "is behind: records of " + task + " have waited more than two intervals for a commit"};
   // A sink without workers shows by its lag, which the cluster does not know for a source.
   if (!has_workers && of.source_tasks > 0) return trouble{status_severity::warning, "has no workers"};
   return std::nullopt;
@@ -69,7 +75,7 @@ find_connector_troubles(const client::cluster& cluster, const std::string& name,
   for (const auto& warning : of.state.warnings())
     out.push_back({status_severity::warning, "may have a wrong copy: " + warning});
   for (const auto& topic : of.state.topics) {
-    if (listed_topics.contains(topic)) continue;
+    if (listed_topics.contains(topic) || connect::is_topic_pattern(topic)) continue;
     // The list also lacks hidden topics, and new ones.
     const auto found = cluster.topic(topic);
     if (found || is_denial(found.error())) continue;

@@ -10,8 +10,10 @@ namespace pessoa::cli {
 
 class metrics_page {
 public:
+  // For paths below /v1/. It runs on a thread of its own, one request at a time, and may block.
+  using page_maker = std::function<node::http_reply(const node::http_request&)>;
   // Errors: those of listening.
-  static result<std::unique_ptr<metrics_page>> start(const host_port& address);
+  static result<std::unique_ptr<metrics_page>> start(const host_port& address, page_maker other_page = {});
 
   [[nodiscard]] const std::string& address() const { return server_->address(); }
   // `not_ready`: the reason; empty if the worker is ready. From any thread.
@@ -21,6 +23,7 @@ private:
   std::mutex mutex_;
   std::string metrics_, not_ready_ = "starting";
   std::unique_ptr<network> network_ = make_system_network();
+  std::shared_ptr<io_loop> page_loop_;                                 // null without other pages
   std::shared_ptr<io_loop> loop_ = network_->make_loop("pessoa-http"); // ends before the texts go
   std::unique_ptr<node::http_server> server_;
 };

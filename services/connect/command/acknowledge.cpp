@@ -6,6 +6,7 @@
 #include "services/connect/command/verbs.hpp"
 #include "services/connect/runtime/replaced_input.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
+#include "services/connect/runtime/topic_patterns.hpp"
 
 #include <algorithm>
 #include <string>
@@ -30,7 +31,9 @@ result<std::vector<std::string>> accept_replaced_inputs(const client::cluster& c
   PESSOA_TRY(auto writer, client::producer::create(cluster, client::settings{}));
   const auto& stored = known.state.positions;
   std::vector<std::string> accepted;
-  for (const auto& name : of.topics) {
+  PESSOA_TRY(const auto names, expand_patterns(of.topics, cluster));
+  for (const auto& name : names) {
+    if (is_topic_pattern(name)) continue;
     const auto found = cluster.topic(name);
     if (!found && found.error().code == ec::unknown_topic) continue;
     PESSOA_CHECK(found);

@@ -10,6 +10,7 @@
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/setup.hpp"
 #include "services/connect/runtime/table_topics.hpp"
+#include "services/connect/runtime/topic_patterns.hpp"
 
 #include <algorithm>
 
@@ -64,7 +65,9 @@ public:
   }
 
   // False for a problem.
-  bool check(cli::console& term, const definition& of) {
+  bool check(cli::console& term, definition of) {
+    if (cluster_ != nullptr)
+      if (auto names = expand_patterns(of.topics, *cluster_)) of.topics = std::move(*names);
     const auto instance =
         make_connector(with_positions(with_descriptions(of, cluster_),
                                       [this](const std::string& name) { return expected_positions(name); }));
@@ -246,9 +249,10 @@ private:
   result<void> find_partitions(const definition& of, const std::string& name,
                                const client::group_description& group, check_context& context,
                                check_report& report) const {
-    const auto topic = cluster_->topic(name);
+    const auto topic = is_topic_pattern(name) ? missing_input(name) : cluster_->topic(name);
     if (!topic && topic.error().code == ec::unknown_topic) {
-      if (knows_all_topics_ && !writers_.contains(name)) return missing_input(name);
+      const auto is_written = [&name](const auto& entry) { return matches_topic(name, entry.first); };
+      if (knows_all_topics_ && std::ranges::none_of(writers_, is_written)) return missing_input(name);
       report.notes.push_back("topic " + name
                              + " does not exist yet; the sink waits until a source has created it");
       return {};

@@ -11,10 +11,12 @@
 #include "services/common/program/files.hpp"
 #include "services/common/program/values.hpp"
 #include "services/common/worker/expression_tokens.hpp"
+#include "services/connect/command/description.hpp"
 #include "services/connect/command/expressions.hpp"
 #include "services/connect/command/repeat_setting.hpp"
 #include "services/connect/command/syntax_advice.hpp"
 #include "services/connect/runtime/describable_sink.hpp"
+#include "services/connect/runtime/staged_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 
 #include <algorithm>
@@ -120,6 +122,9 @@ std::map<std::string, uint32_t> routing_digest(const entries& given) {
   // Other types may have settings of these names, whose checksums are stored.
   if (const auto type = given.find("type"); type != given.end() && plain_text(type->second) == "s3")
     local.insert({"credentials_from", "profile", "encryption", "kms_key"});
+  if (const auto type = given.find("type"); type != given.end() && plain_text(type->second) == "iceberg")
+    local.insert({"credentials_from", "profile", "encryption", "kms_key", "login", "keep_snapshots",
+                  "rewrite_limit", "skip_gaps", "file_size"});
   std::map<std::string, uint32_t> digest;
   for (const auto& [key, each] : given)
     if (const auto text = plain_text(each); text && !local.contains(key.substr(0, key.find('.'))))
@@ -157,7 +162,7 @@ find_maker(const std::map<std::string, std::function<std::unique_ptr<Connector>(
 
 // Whether a key's later record may replace its earlier one.
 bool keeps_rows(const definition& of) {
-  return of.type.ends_with(" postgres") || of.type == "sink elasticsearch";
+  return of.type.ends_with(" postgres") || of.type == "sink elasticsearch" || of.type == "sink iceberg";
 }
 
 bool only_appends(const definition& of) { return of.type.ends_with(" file") || of.type == "sink s3"; }
@@ -189,9 +194,12 @@ result<definition> define(settings given, const std::string& section, const regi
     std::unique_ptr<sink> first;
     PESSOA_TRY(out.make_sink, find_maker(types.sinks, given, first));
     out.topics = given.texts("topics");
+    out.is_staged = dynamic_cast<staged_sink*>(first.get()) != nullptr;
   }
   for (const auto& topic : out.topics) {
-    if (const auto valid = check_topic_name(topic); !valid)
+    auto name = topic;
+    if (out.is_staged) std::ranges::replace(name, '*', '_');
+    if (const auto valid = check_topic_name(name); !valid)
       given.refuse("topics", "has a wrong name: " + valid.error().message);
     if (topic == state_topic_of(out.name) || topic == dead_letter_topic_of(out.name))
       given.refuse("topics", "has a topic that this connector writes");
@@ -247,11 +255,8 @@ result<void> add_connectors(const std::string& path, const std::string& section,
       respell_type(given, types.sources);
     else
       respell_type(given, types.sinks);
-    settings own{path, section, name, std::move(given)};
-    PESSOA_TRY(auto made, define(own, section, types, read_extensions, out.warnings));
-    if (own.has("key") && cli::find_column_uses(own.text("key")).reads_value) out.keyed_by_value.insert(name);
-    warn_of_stale_rows(made, own, out);
-    out.connectors.push_back(std::make_shared<definition>(std::move(made)));
+    PESSOA_CHECK(
+        add_connector({path, section, name, std::move(given)}, section, types, read_extensions, out));
   }
   return {};
 }
@@ -290,8 +295,21 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
 
 } // namespace
 
+result<void> add_connector(settings given, const std::string& section, const registry& types,
+                           const extension_reader& read_extensions, config_file& into) {
+  PESSOA_TRY(auto made, define(given, section, types, read_extensions, into.warnings));
+  if (given.has("key") && cli::find_column_uses(given.text("key")).reads_value)
+    into.keyed_by_value.insert(given.name());
+  warn_of_stale_rows(made, given, into);
+  into.connectors.push_back(std::make_shared<definition>(std::move(made)));
+  return {};
+}
+
 std::string config_file::with_path(std::string text) const {
   constexpr std::string_view placeholder = "FILE";
+  for (const auto& [usual, own] : commands)
+    for (auto at = text.find(usual); at != std::string::npos; at = text.find(usual, at + own.size()))
+      text.replace(at, usual.size(), own);
   if (path.empty()) return text;
   const auto word = shell_word(path);
   for (const auto* verb : {"reset", "snapshot", "acknowledge"}) {
@@ -364,6 +382,17 @@ definition with_descriptions(definition of, const client::cluster* cluster) {
     return made;
   };
   return of;
+}
+
+definition with_cluster(const definition& of, const client::cluster& cluster) {
+  auto out = with_positions(with_descriptions(of, &cluster), committed_positions(cluster));
+  if (out.make_conversion) out.conversion = out.make_conversion(cluster);
+  if (out.make_selection) {
+    out.selection = out.make_selection(cluster, out.conversion);
+    out.transform = [selection = out.selection](const auto& record) { return selection->apply(record); };
+  }
+  if (out.make_repeat_filter) out.passes_repeat = out.make_repeat_filter(cluster);
+  return out;
 }
 
 std::unique_ptr<connector> make_connector(const definition& of) {

@@ -17,6 +17,8 @@ struct config_file {
   std::map<std::string, std::string>
       table_warnings; // by sink; for one that turns out to read a compacted topic
   std::string path;   // absolute; empty if it cannot be read again
+  std::map<std::string, std::string>
+      commands; // without a file: what to advise in place of a command that needs one
 
   // Connectors write FILE into the commands that they advise. This puts the path there, for those that the file has.
   [[nodiscard]] std::string with_path(std::string text) const;
@@ -30,6 +32,10 @@ using extension_reader = std::function<void(settings& given, definition& into)>;
 result<config_file> load_config(const std::string& path, const registry& types,
                                 const extension_reader& read_extensions);
 
+// `section` is "source" or "sink". Error: invalid_config.
+result<void> add_connector(settings given, const std::string& section, const registry& types,
+                           const extension_reader& read_extensions, config_file& into);
+
 // Flags win over the file's `bootstrap`, and that over the environment.
 result<client::cluster> connect_as_configured(const config_file& config, cli::connection_options flags,
                                               cli::console& term);
@@ -39,6 +45,9 @@ definition with_positions(definition of, const position_reader& read);
 
 // Likewise for a sink that reads descriptions. `cluster` may be null, and must outlive the result.
 definition with_descriptions(definition of, const client::cluster* cluster);
+
+// The same connector, ready to run on this cluster, which must outlive the result.
+definition with_cluster(const definition& of, const client::cluster& cluster);
 
 // An object for check() or reset().
 std::unique_ptr<connector> make_connector(const definition& of);

@@ -5,6 +5,7 @@
 #include "client/worker/topic_access.hpp"
 #include "pessoa/consumer.hpp"
 #include "schema/topic_config.hpp"
+#include "services/connect/runtime/topic_patterns.hpp"
 
 namespace pessoa::connect {
 
@@ -73,6 +74,13 @@ position_reader committed_positions(const client::cluster& cluster) {
   };
 }
 
+const client::group_member* description::owner_of(const client::topic_partition& at) const {
+  for (const auto& member : group.members)
+    for (const auto& each : member.assignment)
+      if (each == at || (source_tasks == 0 && each.topic == group.group.id)) return &member;
+  return nullptr;
+}
+
 result<description> describe_connector(const client::cluster& cluster, const std::string& name) {
   const auto missing =
       client::with_remedy(ec::not_found, "no connector " + pessoa::quoted(name) + " has run on this cluster",
@@ -83,6 +91,7 @@ result<description> describe_connector(const client::cluster& cluster, const std
   description out;
   PESSOA_CHECK(
       read_partition(cluster, {topic->name, 0}, [&](const auto& record) { return out.state.apply(record); }));
+  PESSOA_TRY(out.state.topics, expand_patterns(out.state.topics, cluster));
   if (out.state.type.starts_with("source")) out.source_tasks = static_cast<int32_t>(topic->partitions.size());
   auto group = client::admin{cluster}.describe_group(topic->name);
   if (!group && group.error().code != ec::not_found) return group.error();

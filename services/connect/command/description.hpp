@@ -9,6 +9,9 @@ struct description {
   stored_state state;
   int32_t source_tasks = 0;
   client::group_description group;
+
+  // The member that runs the task of this partition; null if none does. That of a staged sink has the state topic instead.
+  [[nodiscard]] const client::group_member* owner_of(const client::topic_partition& at) const;
 };
 
 // Error: not_found, if no worker has ever started it.

@@ -7,7 +7,9 @@
 #include "services/connect/command/call_thread.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/prometheus.hpp"
+#include "services/connect/command/serving_sink.hpp"
 #include "services/connect/command/verbs.hpp"
+#include "services/connect/runtime/topic_patterns.hpp"
 #include "services/connect/runtime/worker.hpp"
 
 #include <sys/resource.h>
@@ -40,17 +42,7 @@ public:
           [this, each, &connectors, &config, share = config.memory_bytes / connectors.size()] {
             if (connectors.front()->is_source()) await_topics(*each);
             warn_of_tables(*each, config);
-            const auto of = std::make_shared<definition>(
-                with_positions(with_descriptions(*each, &cluster_), committed_positions(cluster_)));
-            if (of->make_conversion) of->conversion = of->make_conversion(cluster_);
-            if (of->make_selection) {
-              of->selection = of->make_selection(cluster_, of->conversion);
-              of->transform = [selection = of->selection](const auto& record) {
-                return selection->apply(record);
-              };
-            }
-            if (of->make_repeat_filter) of->passes_repeat = of->make_repeat_filter(cluster_);
-            work(of, share, config);
+            work(std::make_shared<definition>(with_cluster(*each, cluster_)), share, config);
           });
   }
 
@@ -63,7 +55,7 @@ private:
   void await_topics(const definition& of) const {
     const auto until = home_.core->now() + std::chrono::seconds{3};
     for (const auto& name : of.topics)
-      while (!stopped() && home_.core->now() < until && !cluster_.topic(name))
+      while (!stopped() && !is_topic_pattern(name) && home_.core->now() < until && !cluster_.topic(name))
         std::this_thread::sleep_for(std::chrono::milliseconds{100});
   }
 
@@ -137,6 +129,26 @@ private:
   std::optional<error> failure_;
 };
 
+// Empty if no sink has pages.
+cli::metrics_page::page_maker pages_of_sinks(cli::console& term, const config_file& config,
+                                             const client::cluster& cluster, const host_port& address) {
+  std::vector<std::shared_ptr<sink>> sinks;
+  std::vector<serving_sink*> servers;
+  for (const auto& each : config.connectors) {
+    if (!each->is_staged) continue;
+    auto* server =
+        dynamic_cast<serving_sink*>(sinks.emplace_back(with_descriptions(*each, &cluster).make_sink()).get());
+    if (server == nullptr) continue;
+    for (const auto& warning : server->listen_on(address))
+      term.warn(each->name + ": " + warning);
+    servers.push_back(server);
+  }
+  if (servers.empty()) return {};
+  return [sinks, servers](const node::http_request& request) {
+    return servers.front()->serve(request, servers);
+  };
+}
+
 } // namespace
 
 int run_connectors(cli::console& term, const command_options& o, const config_file& config) {
@@ -145,12 +157,14 @@ int run_connectors(cli::console& term, const command_options& o, const config_fi
   if (!cluster) return cli::fail(term, cluster.error());
   std::unique_ptr<cli::metrics_page> page;
   if (o.http_address) {
-    auto started = cli::metrics_page::start(*o.http_address);
+    auto started =
+        cli::metrics_page::start(*o.http_address, pages_of_sinks(term, config, *cluster, *o.http_address));
     if (!started) return term.fail(started.error());
     page = std::move(*started);
     term.say("metrics at http://" + page->address() + "/metrics");
   }
   cli::announce(term, *cluster);
+  if (o.introduce) o.introduce(*cluster, page ? page->address() : "");
   worker_threads workers{term, *cluster, page.get(), o.ends};
   const cli::interrupts signals;
   const cli::end_watch watch{signals, -1, [&workers] { workers.stop(); }};

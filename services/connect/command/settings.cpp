@@ -46,6 +46,8 @@ settings::settings(std::string file, std::string section, std::string name,
 
 error settings::mistake(const std::string& key, const std::string& why) const {
   const auto found = entries_.find(key);
+  if (file_.empty())
+    return blocked(why.starts_with("has no") ? "the " + section_ + ' ' + why : why, ""); // from flags
   return blocked(joined(file_, found == entries_.end() ? "" : joined(" line ", found->second.line), ": [",
                         section_, '.', name_, "] ", why),
                  "docs/reference/connectors.md lists each connector's settings");
@@ -152,7 +154,7 @@ std::chrono::milliseconds settings::duration(const std::string& key, std::chrono
 }
 
 std::string settings::directory() const {
-  return std::filesystem::absolute(file_).parent_path().lexically_normal();
+  return std::filesystem::absolute(file_.empty() ? "flags" : file_).parent_path().lexically_normal();
 }
 
 std::string settings::path(const std::string& key) {

@@ -9,6 +9,7 @@
 #include "services/common/reports/record_counts.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
+#include "services/connect/runtime/topic_patterns.hpp"
 
 #include <algorithm>
 
@@ -30,8 +31,7 @@ task_row row_for(const description& of, const std::string& task, const client::t
   if (const auto reported = of.state.tasks.find(task); reported != of.state.tasks.end())
     row.status = reported->second.status;
   row.status.gauges.erase("lag");
-  for (const auto& member : of.group.members)
-    if (std::ranges::find(member.assignment, at) != member.assignment.end()) row.owner = &member;
+  row.owner = of.owner_of(at);
   if (row.owner == nullptr) row.status.state = "stopped";
   return row;
 }
@@ -52,6 +52,7 @@ result<task_table> tasks_of(const client::cluster& cluster, const std::string& n
   client::partition_ranges unwritten;
   std::map<client::topic_partition, size_t> row_numbers;
   for (const auto& topic : of.state.topics) {
+    if (is_topic_pattern(topic)) continue; // nothing matches it
     const auto input = client::admin{cluster}.describe_topic(topic);
     if (!input && input.error().code == ec::unknown_topic) {
       out.missing_topics.push_back(topic);

@@ -12,6 +12,8 @@ struct command_options {
   std::vector<std::string> tables;
   std::optional<host_port> http_address;
   bool ends = false, yes = false, as_json = false, all_rows = false;
+  // Before the connectors run. The address of the HTTP listener may be empty.
+  std::function<void(const client::cluster&, const std::string& http_address)> introduce;
 };
 
 // run_command() for a program that knows schemas and SQL.

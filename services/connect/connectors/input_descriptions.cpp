@@ -6,7 +6,8 @@
 namespace pessoa::connect {
 
 input_descriptions::input_descriptions(settings& given)
-    : open_registry_(read_decoded_parts(given).values ? read_registry_opener(given) : nullptr) {}
+    : open_registry_(read_decoded_parts(given).values ? read_registry_opener(given) : nullptr),
+      is_decoding_optional_(read_decoded_parts(given).is_optional) {}
 
 result<input_description> input_descriptions::find(const std::string& topic, bool needs_schema) {
   input_description out;
@@ -21,13 +22,16 @@ result<input_description> input_descriptions::find(const std::string& topic, boo
     schemas_.reset();
     const auto message =
         joined("the schema of topic ", topic, " cannot be read: ", registered.error().message);
-    if (needs_schema)
+    if (needs_schema && (!is_decoding_optional_ || pessoa::registry::is_outage(registered.error())))
       return pessoa::registry::is_outage(registered.error()) ? unavailable(message)
                                                              : blocked(message, registered.error().hint);
   } else if (*registered) {
     found = std::move(*registered);
   }
-  if (found) out.records = std::move(found->description);
+  if (!found) return out;
+  out.records = std::move(found->description);
+  out.publisher = std::move(found->publisher);
+  out.is_from_registry = found->is_from_registry;
   return out;
 }
 

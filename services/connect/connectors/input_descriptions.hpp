@@ -10,6 +10,8 @@ struct input_description {
   std::optional<sql::record_description> records;
   std::optional<client::topic_info> topic; // as it was just before; none: it does not exist
   notes warnings;
+  std::string publisher;
+  bool is_from_registry = false;
 };
 
 class input_descriptions {
@@ -32,6 +34,7 @@ private:
 
   std::optional<client::cluster> cluster_;
   registry_opener open_registry_; // empty: the sink does not decode values
+  bool is_decoding_optional_;
   std::shared_ptr<pessoa::registry::schema_source> schemas_;
 };
 

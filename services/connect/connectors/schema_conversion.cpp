@@ -89,6 +89,7 @@ public:
 
   // Records name their schemas by id, so a missing subject proves no fault.
   result<notes> check_input(const std::string& topic) override {
+    if (of_.decoded.is_optional) return notes{};
     PESSOA_CHECK(open());
     const auto subject = topic + (of_.decoded.values ? "-value" : "-key");
     const auto found = source_->latest(subject);
@@ -153,14 +154,28 @@ private:
     return blocked(message, of_.other ? "check the connector's setting registry" : why.hint);
   }
 
+  // A number in big-endian bytes begins as a key with a schema id does.
+  result<bool> has_key_subject(std::string_view topic) {
+    auto known = key_subjects_.find(topic);
+    if (known != key_subjects_.end()) return known->second;
+    const auto found = source_->latest(joined(topic, "-key"));
+    if (!found && schemas::is_outage(found.error())) return unreadable(found.error());
+    return key_subjects_.emplace(topic, found.ok()).first->second;
+  }
+
   result<std::optional<std::string>> decode_part(const client::received& record, bool is_key) {
     const auto& bytes = is_key ? record.key : record.value;
     if (!bytes || !(is_key ? of_.decoded.keys : of_.decoded.values)) return std::optional<std::string>{bytes};
     PESSOA_CHECK(open());
+    if (is_key && of_.decoded.is_optional && bytes->starts_with('\0')) {
+      PESSOA_TRY(const bool has_schema, has_key_subject(record.topic));
+      if (!has_schema) return std::optional<std::string>{bytes};
+    }
     std::string json;
     const auto decoded = decoder_->decode(schemas::record_part::of(record, is_key), json);
     if (decoded) return std::optional{*decoded ? std::move(json) : std::string{*bytes}};
     if (!schemas::is_bad_record(decoded.error())) return unreadable(decoded.error());
+    if (of_.decoded.is_optional) return std::optional<std::string>{bytes};
     return {ec::invalid_record,
             joined("its ", is_key ? "key" : "value", " cannot be decoded: ", decoded.error().message)};
   }
@@ -209,12 +224,14 @@ private:
   std::unique_ptr<schemas::record_decoder> decoder_;
   std::map<std::string, encoders> encoders_; // by topic
   std::set<std::string> written_topics_;
+  std::map<std::string, bool, std::less<>> key_subjects_; // by topic
 };
 
 } // namespace
 
 record_parts read_decoded_parts(settings& given) {
-  if (!given.has("decode")) return {};
+  if (const bool is_default = given.text("type", "") == "iceberg"; !given.has("decode"))
+    return {is_default, is_default, is_default};
   if (const auto* flag = find_flag(given, "decode")) return {*flag, *flag};
   const auto chosen = is_text_setting(given, "decode") ? given.text("decode", "") : "";
   if (chosen != "keys" && chosen != "values") given.refuse("decode", R"(must be true, "keys" or "values")");

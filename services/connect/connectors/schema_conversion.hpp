@@ -12,6 +12,8 @@ namespace pessoa::connect {
 
 struct record_parts {
   bool keys = false, values = false;
+  // Nobody has asked for it, so bytes that only look as if they had a schema id stay as they are.
+  bool is_optional = false;
 };
 record_parts read_decoded_parts(settings& given);
 record_parts read_encoded_parts(settings& given);

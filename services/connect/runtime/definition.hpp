@@ -35,6 +35,7 @@ struct definition {
   selection_maker make_selection = {};                // may be empty
   std::shared_ptr<record_selection> selection = {};   // from that; `transform` applies it
   bool changes_keys = false;
+  bool is_staged = false; // a staged_sink, whose `topics` may have patterns
 
   [[nodiscard]] bool is_source() const { return make_source != nullptr; }
 };

@@ -6,6 +6,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/row_headers.hpp"
 #include "services/connect/runtime/key_digest.hpp"
+#include "services/connect/runtime/topic_patterns.hpp"
 
 namespace pessoa::connect {
 
@@ -146,6 +147,9 @@ result<void> check_state_topic(const client::topic_info& topic, const stored_sta
 }
 
 error missing_input(const std::string& topic) {
+  if (is_topic_pattern(topic))
+    return client::with_remedy(ec::unknown_topic, "no topic matches " + topic,
+                               "pessoa topic list shows the topics");
   return client::with_remedy(ec::unknown_topic, "topic " + topic + " does not exist",
                              "check its name, or create it: pessoa topic create " + topic);
 }
@@ -228,9 +232,23 @@ routine<stored_state> register_connector(context& shared) {
   co_return stored;
 }
 
+routine<std::vector<std::string>> find_input_names(context& shared) {
+  const auto& names = shared.of().topics;
+  if (std::ranges::none_of(names, is_topic_pattern)) co_return names;
+  auto listing = shared.cluster.call<std::vector<client::known_topic>>(
+      [](client::engine& core) { return core.all_topics(); });
+  PESSOA_AWAIT_TRY(const auto all, std::move(listing));
+  std::vector<std::string> existing;
+  for (const auto& each : all)
+    existing.push_back(each.info.name);
+  co_return expand_patterns(names, existing);
+}
+
 routine<std::map<client::topic_partition, int64_t>> find_input_ends(context& shared) {
   std::vector<client::place_question> questions;
-  for (const auto& name : shared.of().topics) {
+  PESSOA_AWAIT_TRY(const auto names, find_input_names(shared));
+  for (const auto& name : names) {
+    if (is_topic_pattern(name)) co_return missing_input(name);
     PESSOA_AWAIT(const auto found, find_topic(shared.cluster, name));
     if (!found && found.error().code == ec::unknown_topic) co_return missing_input(name);
     if (!found) co_return found.error();

@@ -24,6 +24,8 @@ routine<void> check_sole_source(context& shared, std::string topic, std::string 
 routine<void> find_writers(context& shared, const client::known_topic& topic, std::set<std::string>& writers);
 
 error missing_input(const std::string& topic);
+// The topics of a sink, with its patterns expanded.
+routine<std::vector<std::string>> find_input_names(context& shared);
 // Finds the topics of a sink; with -e, also the high watermark of each partition. Error, beside the cluster's: unknown_topic.
 routine<std::map<client::topic_partition, int64_t>> find_input_ends(context& shared);
 

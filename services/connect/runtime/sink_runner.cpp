@@ -4,10 +4,10 @@
 #include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/id_headers.hpp"
 #include "schema/row_headers.hpp"
 #include "services/connect/runtime/appending_sink.hpp"
 #include "services/connect/runtime/comparing_sink.hpp"
+#include "services/connect/runtime/input_transform.hpp"
 #include "services/connect/runtime/missed_deletions.hpp"
 #include "services/connect/runtime/replaced_input.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
@@ -21,6 +21,8 @@ namespace {
 
 // So many equal records show that a destination and a partition have one history, also if some values repeat.
 constexpr size_t compared_records_min = 100;
+constexpr std::chrono::seconds commit_time_allowed{10};
+constexpr std::chrono::minutes offset_renewal_interval{10};
 
 // A call of the sink that also takes its events, whatever the outcome.
 template <class Call>
@@ -41,17 +43,6 @@ uint64_t take_filtered(sink_events& events, size_t offered) {
 template <class Record>
 size_t payload_of(const Record& record) {
   return (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
-}
-
-// Expressions see the decoded record. The error invalid_record means a bad record.
-result<std::optional<key_and_value>> transform_input(const definition& of, const client::received& record) {
-  if (!of.conversion) return of.transform(record);
-  PESSOA_TRY(auto decoded, of.conversion->decode(record));
-  if (!of.transform) return std::optional{std::move(decoded)};
-  auto readable = record;
-  readable.key = decoded.key;
-  readable.value = decoded.value;
-  return of.transform(readable);
 }
 
 bool is_repeated_row(const client::received& record) {
@@ -125,12 +116,7 @@ struct sink_runner::buffer {
     out.reserve(indexes.size());
     for (const auto index : indexes) {
       auto& added = out.emplace_back(*entries[index].record);
-      if (const auto* output = entries[index].changed) {
-        if (output->key != added.key) drop_id_header(added.headers, true);
-        if (output->value != added.value) drop_id_header(added.headers, false);
-        added.key = output->key;
-        added.value = output->value;
-      }
+      if (const auto* output = entries[index].changed) replace_payload(added, *output);
     }
     return out;
   }
@@ -141,7 +127,10 @@ struct sink_runner::session {
   session(std::shared_ptr<sink_share> of, const task* by) : share(std::move(of)), owner(by) {}
   session(const session&) = delete;
   session& operator=(const session&) = delete;
-  ~session() { clear(); }
+  ~session() {
+    clear();
+    if (staging) staging->leave(partition->index);
+  }
 
   void clear() {
     share->gathering.erase(owner);
@@ -168,6 +157,12 @@ struct sink_runner::session {
   std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
   size_t bytes = 0, payload_bytes = 0;
   std::optional<instant> since;
+  // -- of a staged sink ---
+  std::shared_ptr<topic_staging> staging;
+  uint64_t generation = 0;
+  int64_t group_offset = -1; // as last committed
+  instant renew_offset_at{}; // offsets of a topic that the group does not subscribe to expire
+  int64_t awaited_end = 0;   // the task is behind if it does not reach this offset in time
 };
 
 std::string sink_runner::describe(int64_t offset) const {
@@ -175,24 +170,72 @@ std::string sink_runner::describe(int64_t offset) const {
 }
 
 routine<void> sink_runner::serve() {
-  auto& cluster = context_.cluster;
   session at{share_, this};
   PESSOA_AWAIT_CHECK(open(at));
   is_open_ = true;
+  PESSOA_AWAIT(auto outcome, copy_records(at));
+  if (!staging_) co_return outcome;
+  // Also after a failure: the records before a bad one are stored.
+  PESSOA_AWAIT(auto stored, commit_staged(at));
+  co_return outcome ? stored : outcome;
+}
+
+routine<void> sink_runner::copy_records(session& at) {
+  auto& cluster = context_.cluster;
   for (;;) {
+    if (staging_) PESSOA_CO_CHECK(staging_->check(at.generation));
     PESSOA_CO_TRY(const bool advanced, gather(at));
     PESSOA_AWAIT_CHECK(check_deletions(at));
     const bool flushes = is_due(at);
     if (flushes) PESSOA_AWAIT_CHECK(flush(at));
-    if (at.at_end && at.from == at.next) attempts_.succeeded();
+    if (staging_ && !closing()) PESSOA_AWAIT_CHECK(follow_staging(at));
+    if (at.at_end && at.from == at.next && (!staging_ || staging_->has_committed())) attempts_.succeeded();
     // A sink that was moved to the end is not done before a fetch has told what it has missed.
     const bool is_checked = at.at_end || at.deletions.read_end(at.next) >= at.next;
     if (!attempts_.failing() && is_checked) attempts_.status.state = "running";
-    attempts_.status.gauges["lag"] = std::max<int64_t>(0, at.reader->end() - at.from);
+    attempts_.status.gauges["lag"] =
+        std::max<int64_t>(0, at.reader->end() - (staging_ ? at.group_offset : at.from));
     if (closing() && at.from == at.next) co_return result<void>{};
     const duration until_due = at.since ? *at.since + share_->limits.wait - cluster.now() : duration::max();
     PESSOA_AWAIT_CHECK(cluster.yield(advanced || flushes ? duration::zero() : until_due));
   }
+}
+
+// -- a staged sink ---
+
+routine<void> sink_runner::follow_staging(session& at) {
+  auto& cluster = context_.cluster;
+  PESSOA_CO_CHECK(staging_->check(at.generation));
+  const auto end = share_->ends.find(at_);
+  const bool has_arrived =
+      end != share_->ends.end() ? at.from >= end->second : at.at_end && at.from == at.next;
+  staging_->note_progress(at_.partition, std::max<int64_t>(0, at.reader->end() - at.from), has_arrived);
+  if (staging_->is_commit_due()) PESSOA_AWAIT_CHECK(staging_->commit(at.generation));
+  const auto durable = staging_->durable_offset(at_.partition);
+  if (durable >= at.awaited_end) {
+    at.awaited_end = at.reader->end();
+    behind_at_.reset();
+  }
+  if (durable < at.awaited_end && !behind_at_)
+    behind_at_ = cluster.now() + 2 * staging_->interval() + commit_time_allowed;
+  if (durable != at.group_offset || cluster.now() >= at.renew_offset_at) {
+    if (durable > at.group_offset && staging_->has_committed()) attempts_.succeeded();
+    PESSOA_AWAIT_CHECK(commit(at, at.from));
+    at.group_offset = durable;
+    at.renew_offset_at = cluster.now() + offset_renewal_interval;
+    cluster.step_within(duration::zero());
+  }
+  if (staging_->until_commit() > duration::zero()) cluster.step_within(staging_->until_commit());
+  co_return staging_->check(at.generation);
+}
+
+// A commit that is under way may lack this task's last batch, so it can take two.
+routine<void> sink_runner::commit_staged(session& at) {
+  PESSOA_CO_CHECK(staging_->check(at.generation));
+  while (staging_->durable_offset(at_.partition) < at.from)
+    PESSOA_AWAIT_CHECK(staging_->commit(at.generation));
+  if (at.from != at.group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
+  co_return result<void>{};
 }
 
 // -- opening ---
@@ -204,6 +247,10 @@ routine<void> sink_runner::open(session& at) {
   PESSOA_AWAIT_TRY(const auto group_offset, find_group_offset(at));
   at.partition = std::make_shared<sink_partition>(
       sink_partition{as_sinks_know(std::move(topic.info)), at_.partition, group_offset});
+  if (staging_) {
+    at.staging = staging_;
+    PESSOA_AWAIT_TRY(at.generation, staging_->join(at.partition->topic, at_.partition));
+  }
   bool resumes = false;
   if (dynamic_cast<resuming_sink*>(share_->destination.get()) != nullptr) {
     PESSOA_AWAIT_TRY(resumes, has_passed_records(at.partition->topic));
@@ -220,8 +267,23 @@ routine<void> sink_runner::open(session& at) {
   PESSOA_AWAIT_CHECK(judge_replaced_input(context_, share_, at.partition));
   if (context_.of().selection) PESSOA_AWAIT_CHECK(open_selection(at));
   at.from = at.next = stored.value_or(group_offset);
+  const bool starts_over = staging_ && !stored; // the destination is new, whatever the group has read
+  if (starts_over) {
+    PESSOA_AWAIT_TRY(const auto log_start, find_log_start());
+    at.from = at.next = std::min(group_offset, log_start);
+    at.epoch = -1;
+    at.deletions = client::deletion_watch::resume(std::nullopt);
+  }
   PESSOA_AWAIT_CHECK(check_position(at, stored.has_value()));
-  if (at.has_foreign_offset) {
+  if (staging_) {
+    PESSOA_CO_CHECK(staging_->check(at.generation));
+    staging_->note_opened(at_.partition, at.from);
+    at.group_offset = staging_->durable_offset(at_.partition);
+    at.renew_offset_at = context_.cluster.now() + offset_renewal_interval;
+  }
+  if (starts_over) {
+    at.has_foreign_offset = false;
+  } else if (at.has_foreign_offset) {
     if (!stored) at.deletions.note_move(1, at.from); // it is only known to have read a record
   } else if (at.from < group_offset) {
     at.deletions.note_move(group_offset, at.from); // the destination was set back
@@ -394,14 +456,19 @@ routine<int64_t> sink_runner::find_group_offset(session& at) {
       recover_mark(at, offsets.front().offset, offsets.front().offset == 0);
     co_return offsets.front().offset;
   }
-  PESSOA_AWAIT_TRY(const auto places,
-                   cluster.call<std::vector<client::place_found>>([partition = at_](client::engine& core) {
-                     return client::find_places(core, {{partition, client::at_start{}}});
-                   }));
-  const auto start = places.front().offset.value_or(0);
+  PESSOA_AWAIT_TRY(const auto start, find_log_start());
   recover_mark(at, start, true);
   PESSOA_AWAIT_CHECK(commit(at, start));
   co_return start;
+}
+
+routine<int64_t> sink_runner::find_log_start() {
+  PESSOA_AWAIT_TRY(
+      const auto places,
+      context_.cluster.call<std::vector<client::place_found>>([partition = at_](client::engine& core) {
+        return client::find_places(core, {{partition, client::at_start{}}});
+      }));
+  co_return places.front().offset.value_or(0);
 }
 
 // A group's offsets can expire or be deleted while the destination keeps its keys. So the state topic has a copy of the mark.
@@ -446,7 +513,10 @@ routine<bool> sink_runner::has_passed_records(const client::topic_info& topic) {
   co_return false;
 }
 
+// A staged sink's offset goes only as far as its commits.
 pending<bool> sink_runner::commit(const session& at, int64_t offset) {
+  if (at.group_offset >= 0)
+    offset = staging_->check(at.generation) ? staging_->durable_offset(at_.partition) : at.group_offset;
   const client::group_position position{at_, at.topic, offset, false, at.epoch, at.deletions.to_metadata()};
   return context_.cluster.call<bool>([group = context_.group.shared_from_this(), position](client::engine&) {
     return group->commit({position});
@@ -587,6 +657,7 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
   PESSOA_AWAIT_CHECK(set_aside(at, first, last));
 
   const auto next = std::min(limit, last < entries.size() ? entries[last].record->offset : at.next);
+  if (staging_) PESSOA_CO_CHECK(staging_->check(at.generation));
   const auto events = std::make_shared<sink_events>();
   auto write =
       with_events(share_->destination, events,
@@ -596,6 +667,8 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
   PESSOA_AWAIT(auto written, context_.call<rejections>(write));
   const auto dropped = take_filtered(*events, offered.size());
   context_.report(*events);
+  if (staging_ && !written) staging_->fail(at.generation, written.error());
+  if (staging_) PESSOA_CO_CHECK(staging_->check(at.generation));
   PESSOA_CO_TRY(const auto refused, std::move(written));
   for (const auto& [index, reason] : refused) {
     if (index.value_or(0) >= offered.size())
@@ -615,6 +688,10 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
     if (entries[i].is != buffer::fate::set_aside) continue;
     ++counts.bad;
     counts.last_bad = describe(entries[i].record->offset) + ": " + gathered.reasons.at(i);
+  }
+  if (staging_) {
+    staging_->note_staged(at_.partition, at.from, counts);
+    co_return last;
   }
   context_.count(counts);
   PESSOA_AWAIT_CHECK(commit(at, at.from));

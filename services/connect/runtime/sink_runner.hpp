@@ -1,7 +1,9 @@
-// A sink's task: one partition, one batch in flight. The group's offset is committed after the write.
+// A sink's task: one partition, one batch in flight. The group's offset is committed after the write, or for a
+// staged sink after its commit.
 #pragma once
 
 #include "services/connect/runtime/task.hpp"
+#include "services/connect/runtime/topic_staging.hpp"
 
 namespace pessoa::connect {
 
@@ -18,8 +20,11 @@ struct sink_share {
 
 class sink_runner final : public task {
 public:
-  sink_runner(context& shared, std::shared_ptr<sink_share> share, const client::topic_partition& at)
-      : task(shared, to_string(at)), share_(std::move(share)), at_(at) {}
+  sink_runner(context& shared, std::shared_ptr<sink_share> share, const client::topic_partition& at,
+              std::shared_ptr<topic_staging> staging = nullptr)
+      : task(shared, to_string(at)), share_(std::move(share)), staging_(std::move(staging)), at_(at) {}
+
+  [[nodiscard]] const std::shared_ptr<topic_staging>& staging() const { return staging_; }
 
 private:
   struct session;
@@ -27,6 +32,10 @@ private:
 
   routine<void> serve() override;
   routine<void> open(session& at);
+  routine<void> copy_records(session& at);
+  routine<void> follow_staging(session& at);
+  routine<void> commit_staged(session& at);
+  routine<int64_t> find_log_start();
   routine<void> open_selection(session& at);
   routine<int64_t> find_group_offset(session& at);
   routine<void> save_mark(session& at);
@@ -52,6 +61,7 @@ private:
   [[nodiscard]] std::string describe(int64_t offset) const;
 
   std::shared_ptr<sink_share> share_;
+  std::shared_ptr<topic_staging> staging_; // null unless the sink is staged
   client::topic_partition at_;
 };
 

@@ -18,6 +18,8 @@ struct task_status {
 
 // The status of what a worker does before it has tasks.
 inline constexpr const char* setup_task = "setup";
+// A gauge of a staged sink's task; 1 or absent.
+inline constexpr const char* behind_gauge = "behind_tasks";
 
 // The key of the worker's own request for a snapshot, followed by the name of a topic that has lost records.
 inline constexpr std::string_view loss_prefix = "request/lost/";

@@ -41,6 +41,8 @@ public:
   [[nodiscard]] bool closing() const { return closing_; }
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] const attempts& progress() const { return attempts_; }
+  // Records have waited much longer for a commit than they should.
+  [[nodiscard]] bool is_behind() const { return behind_at_ && context_.cluster.now() >= *behind_at_; }
 
 protected:
   // One opening. Ends without an error only when the task is closing.
@@ -50,6 +52,7 @@ protected:
   attempts attempts_;
   bool is_open_ = false;
   bool stopped_at_bad_record_ = false; // it is not offered again until the worker restarts
+  std::optional<instant> behind_at_;
 
 private:
   routine<void> live();

@@ -3,6 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "services/connect/runtime/setup.hpp"
 #include "services/connect/runtime/source_runner.hpp"
+#include "services/connect/runtime/topic_patterns.hpp"
 
 #include <algorithm>
 
@@ -13,7 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr duration stop_time_max = 10s, status_pause = 250ms, source_status_interval = 5s,
-                   end_check_pause = 50ms, topic_pause_max = 500ms;
+                   end_check_pause = 50ms, input_check_pause = 3s, topic_pause_max = 500ms;
 
 client::client_config config_for_connector(const worker_options& options) {
   auto config = options.client;
@@ -31,6 +32,12 @@ client::client_config config_for_connector(const worker_options& options) {
   return config;
 }
 
+task_status status_of(const task& running) {
+  auto status = running.progress().status;
+  if (running.is_behind()) status.gauges[behind_gauge] = 1;
+  return status;
+}
+
 } // namespace
 
 worker::worker(const std::shared_ptr<client::engine>& core, call_queue& calls, const worker_options& options)
@@ -44,6 +51,7 @@ worker::worker(const std::shared_ptr<client::engine>& core, call_queue& calls, c
 }
 
 worker::~worker() {
+  inputs_.reset();
   tasks_.clear();
   context_.release(std::move(sink_->destination));
 }
@@ -79,7 +87,8 @@ routine<void> worker::live() {
   PESSOA_AWAIT_CHECK(set_up());
   // A bundle is assigned without offsets, and so without a wait for the former owner's open transaction.
   cluster_.core()->loop().post([group = group_.shared(), of = context_.options.of] {
-    of->is_source() ? group->subscribe_bundles({{state_topic_of(of->name)}}) : group->subscribe(of->topics);
+    of->is_source() || of->is_staged ? group->subscribe_bundles({{state_topic_of(of->name)}})
+                                     : group->subscribe(of->topics);
   });
   joined_ = true;
   for (auto watching = watch();;) {
@@ -91,6 +100,7 @@ routine<void> worker::live() {
     }
     if (stop_by_ && tasks_.empty()) break;
     follow_group();
+    if (inputs_ && !stop_by_) inputs_->poll();
     if (const auto trouble = cluster_.take_trouble()) context_.options.log("waiting: " + *trouble);
     PESSOA_AWAIT_CHECK(cluster_.yield());
   }
@@ -135,7 +145,13 @@ void worker::follow_group() {
   if (std::ranges::any_of(changes_, &client::group_change::lost)) std::erase_if(tasks_, is_closing);
   for (; !changes_.empty() && !stop_by_; changes_.pop_front()) {
     const auto& change = changes_.front();
-    for (const auto& at : change.given_up) {
+    auto given_up = change.given_up;
+    if (context_.of().is_staged && !given_up.empty()) {
+      inputs_.reset();
+      for (const auto& [at, each] : tasks_)
+        given_up.push_back(at);
+    }
+    for (const auto& at : given_up) {
       if (change.lost) tasks_.erase(at);
       if (const auto found = tasks_.find(at); found != tasks_.end() && !found->second->closing()) {
         found->second->close();
@@ -148,16 +164,66 @@ void worker::follow_group() {
     for (const auto& position : change.taken_up) {
       const auto& at = position.at;
       if (tasks_.contains(at)) continue;
-      if (!context_.of().is_source())
+      if (context_.of().is_staged)
+        inputs_.emplace(follow_inputs());
+      else if (!context_.of().is_source())
         tasks_[at] = std::make_unique<sink_runner>(context_, sink_, at);
       else if (at.partition < context_.of().tasks)
         tasks_[at] = std::make_unique<source_runner>(context_, at.partition);
     }
     std::erase_if(published_, [](const auto& entry) { return entry.first != setup_task; });
+    if (inputs_) continue;
     context_.options.log(
         tasks_.empty() ? "this worker stands by"
                        : joined("this worker has ", tasks_.size(), tasks_.size() == 1 ? " task" : " tasks"));
   }
+}
+
+// The group assigns only the state topic of a staged sink, so its owner looks for topics and partitions itself.
+routine<void> worker::follow_inputs() {
+  for (;;) {
+    PESSOA_AWAIT(const auto wanted, find_input_partitions());
+    if (wanted) run_staged_tasks(*wanted);
+    if (!wanted) context_.cluster.note_trouble(wanted.error().message);
+    PESSOA_AWAIT_CHECK(cluster_.sleep(input_check_pause));
+  }
+}
+
+routine<std::set<client::topic_partition>> worker::find_input_partitions() {
+  std::set<client::topic_partition> out;
+  for (const auto& [at, end] : sink_->ends)
+    out.insert(at);
+  if (context_.options.ends_when_caught_up) co_return out;
+  PESSOA_AWAIT_TRY(const auto names, find_input_names(context_));
+  for (const auto& name : names) {
+    if (is_topic_pattern(name)) continue;
+    PESSOA_AWAIT(const auto found, find_topic(cluster_, name));
+    if (!found && found.error().code == ec::unknown_topic) continue;
+    // The task of a topic that cannot be described says why.
+    for (size_t index = 0; index < (found ? found->info.partitions.size() : 1); ++index)
+      out.insert({name, static_cast<int32_t>(index)});
+    for (const auto& [at, each] : tasks_)
+      if (!found && at.topic == name) out.insert(at);
+  }
+  co_return out;
+}
+
+void worker::run_staged_tasks(const std::set<client::topic_partition>& wanted) {
+  std::map<std::string, std::shared_ptr<topic_staging>> stagings;
+  for (const auto& [at, each] : tasks_) {
+    stagings[at.topic] = dynamic_cast<const sink_runner&>(*each).staging();
+    if (!wanted.contains(at)) each->close();
+  }
+  const auto count_before = tasks_.size();
+  for (const auto& at : wanted) {
+    if (tasks_.contains(at)) continue;
+    auto& staging = stagings[at.topic];
+    if (!staging) staging = std::make_shared<topic_staging>(context_, sink_->destination, at.topic);
+    tasks_[at] = std::make_unique<sink_runner>(context_, sink_, at, staging);
+  }
+  if (tasks_.size() > count_before)
+    context_.options.log(joined("this worker has ", tasks_.size(), tasks_.size() == 1 ? " task" : " tasks"));
+  cluster_.step_within(duration::zero());
 }
 
 void worker::poll_tasks() {
@@ -197,7 +263,8 @@ routine<bool> worker::all_caught_up() {
   if (!of.is_source()) {
     // Before the offsets are read, because a task that opens can set its offset back.
     const auto is_running = [](const auto& entry) {
-      return entry.second->progress().status.state == "running";
+      const auto& staging = dynamic_cast<const sink_runner&>(*entry.second).staging();
+      return entry.second->progress().status.state == "running" && (!staging || staging->has_caught_up());
     };
     if (!std::ranges::all_of(tasks_, is_running)) co_return false;
     const auto task_count = tasks_.size();
@@ -246,6 +313,7 @@ routine<void> worker::publish() {
       const auto& [last, at] = before->second;
       const bool finishes = context_.options.ends_when_caught_up && last.caught_up != status.caught_up;
       if (last.state == status.state && last.error_ms == status.error_ms && !finishes
+          && last.gauges.contains(behind_gauge) == status.gauges.contains(behind_gauge)
           && !(repeats && cluster_.now() >= at + source_status_interval))
         return;
     }
@@ -254,7 +322,7 @@ routine<void> worker::publish() {
   };
   add(setup_task, setup_.status, false);
   for (const auto& [at, each] : tasks_)
-    add(each->name(), each->progress().status, context_.of().is_source());
+    add(each->name(), status_of(*each), context_.of().is_source());
   PESSOA_AWAIT(const auto written, context_.writer.write(context_.state_topic.info.name, std::move(records)));
   if (!written) published_.clear();
   co_return written;
@@ -271,7 +339,7 @@ metrics worker::current_metrics() const {
   };
   add(setup_.status);
   for (const auto& [at, each] : tasks_)
-    add(each->progress().status);
+    add(status_of(*each));
   return out;
 }
 

@@ -38,6 +38,9 @@ private:
   void fail(const error& why);
   void follow_group();
   void poll_tasks();
+  routine<void> follow_inputs();
+  routine<std::set<client::topic_partition>> find_input_partitions();
+  void run_staged_tasks(const std::set<client::topic_partition>& wanted);
   routine<void> watch();
   routine<bool> all_caught_up();
   routine<void> keep_publishing();
@@ -55,6 +58,7 @@ private:
   bool joined_ = false;
   std::optional<instant> stop_by_;
   std::optional<error> failure_;
+  std::optional<routine<void>> inputs_; // while this worker has all partitions of a staged sink
   routine<void> life_, publishing_;
 };
 

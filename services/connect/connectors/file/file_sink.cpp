@@ -1,11 +1,9 @@
 // A chain of files: write, sync, link, sync the directory. The next offset is an extended attribute.
-#include "services/common/program/console.hpp"
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/chain_sink.hpp"
+#include "services/connect/connectors/file/synced_files.hpp"
 #include "services/connect/connectors/file/tailed_file.hpp"
 
-#include <fcntl.h>
-#include <random>
 #include <sys/resource.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -15,47 +13,6 @@ namespace pessoa::connect {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr const char* next_offset_attribute = "user.pessoa.next-offset";
-constexpr std::string_view temporary_prefix = ".writing-";
-
-result<void> sync_directory(const fs::path& path) {
-  const kj::AutoCloseFd directory{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-  if (directory.get() < 0 || ::fsync(directory) != 0) return file_failure("cannot sync", path);
-  return {};
-}
-
-result<void> make_synced_directories(const fs::path& path) {
-  if (::access(path.c_str(), F_OK) == 0) return {};
-  if (path != path.parent_path()) PESSOA_CHECK(make_synced_directories(path.parent_path()));
-  if (::mkdir(path.c_str(), 0777) != 0 && errno != EEXIST) return file_failure("cannot create", path);
-  return sync_directory(path.parent_path());
-}
-
-class temporary_file {
-public:
-  explicit temporary_file(const fs::path& directory)
-      : path_(directory / (std::string{temporary_prefix} + std::to_string(std::random_device{}()))) {}
-  temporary_file(const temporary_file&) = delete;
-  temporary_file& operator=(const temporary_file&) = delete;
-  ~temporary_file() { ::unlink(path_.c_str()); }
-
-  result<void> write(std::string_view content, std::optional<int64_t> next_offset) const {
-    PESSOA_CHECK(make_synced_directories(path_.parent_path()));
-    const kj::AutoCloseFd file{::open(path_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666)};
-    if (file.get() < 0) return file_failure("cannot create a file in", path_.parent_path());
-    if (const auto text = std::to_string(next_offset.value_or(0));
-        next_offset && ::fsetxattr(file, next_offset_attribute, text.data(), text.size(), 0) != 0)
-      return file_failure("cannot set an extended attribute in", path_.parent_path());
-    errno = cli::write_all(file, content);
-    if (errno != 0 || ::fsync(file) != 0) return file_failure("cannot write in", path_.parent_path());
-    return {};
-  }
-  [[nodiscard]] const char* path() const { return path_.c_str(); }
-
-private:
-  fs::path path_;
-};
 
 class directory_store final : public object_store {
 public:
@@ -77,37 +34,15 @@ public:
     if (rlimit limit{}; ::getrlimit(RLIMIT_FSIZE, &limit) == 0 && content.size() > limit.rlim_cur)
       return {ec::message_too_large, "a file of " + std::to_string(content.size())
                                          + " bytes is above the process's limit (ulimit -f)"};
-    const auto path = root_ / name;
-    const temporary_file written{path.parent_path()};
-    PESSOA_CHECK(written.write(content, next_offset));
-    if (::link(written.path(), path.c_str()) != 0) {
-      if (errno == EEXIST || errno == ENOENT) return false; // or a successor has removed the temporary file
-      return file_failure("cannot link", path);
-    }
-    PESSOA_CHECK(sync_directory(path.parent_path()));
-    return true;
+    return create_synced_file(root_ / name, content, next_offset);
   }
 
   result<void> replace(const std::string& name, std::string_view content) override {
-    const auto path = root_ / name;
-    const temporary_file written{path.parent_path()};
-    PESSOA_CHECK(written.write(content, std::nullopt));
-    if (::rename(written.path(), path.c_str()) != 0) return file_failure("cannot write", path);
-    return sync_directory(path.parent_path());
+    return replace_synced_file(root_ / name, content);
   }
 
   result<std::optional<std::string>> read(const std::string& name) override {
-    const auto path = root_ / name;
-    const kj::AutoCloseFd file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-    if (file.get() < 0 && errno == ENOENT) return std::optional<std::string>{};
-    if (file.get() < 0) return file_failure("cannot open", path);
-    std::string content, piece(1 << 16, '\0');
-    for (;;) {
-      const auto count = ::read(file, piece.data(), piece.size());
-      if (count == 0) return std::optional{std::move(content)};
-      if (count < 0 && errno != EINTR) return file_failure("cannot read", path);
-      if (count > 0) content.append(piece, 0, static_cast<size_t>(count));
-    }
+    return read_whole_file(root_ / name);
   }
 
   result<void> list(const std::string& directory,

@@ -19,6 +19,7 @@ public:
 
   // Also remembers it, to keep it out of messages.
   result<std::string> reveal(const secret& hidden);
+  void conceal(const std::string& text) { revealed_.insert(text); }
   result<http_response> send(const http_request& request);
   // Connects, with TLS if the URL says so, and sends nothing.
   result<void> reach(const std::string& url);

@@ -1,5 +1,6 @@
 #include "services/connect/connectors/s3/s3_client.hpp"
 
+#include "schema/base/crypto.hpp"
 #include "schema/base/text.hpp"
 #include "schema/http/request_retries.hpp"
 #include "schema/topic_config.hpp"
@@ -46,9 +47,16 @@ bool read_host_addressing(settings& given, const std::string& url) {
 
 } // namespace
 
-s3_client::s3_client(settings& given)
+s3_client::headers read_encryption(settings& given) {
+  const auto kind = given.choice("encryption", {"none", "AES256", "aws:kms", "aws:kms:dsse"});
+  const auto key = given.text("kms_key", "");
+  if (!key.empty() && !kind.starts_with("aws:kms")) given.refuse("kms_key", "needs encryption = \"aws:kms\"");
+  return s3_encryption_headers(kind == "none" ? "" : kind, key);
+}
+
+s3_client::s3_client(settings& given, const std::string& bucket)
     : client_(given), region_(read_plain_name(given, "region", "us-east-1")),
-      bucket_(read_plain_name(given, "bucket", "")),
+      bucket_(bucket.empty() ? read_plain_name(given, "bucket", "") : bucket),
       url_(read_base_url(given, s3_endpoint::amazon_url(region_))),
       access_key_(given.text_or_secret("access_key")), secret_key_(given.secret("secret_key")),
       session_token_(given.secret("session_token")), login_(read_login(given, region_, url_)),
@@ -119,6 +127,23 @@ result<http_response> s3_client::send(const char* method, const std::string& key
       return answer;
     }
   }
+}
+
+// Other services than S3 sign the path encoded once more.
+result<void> s3_client::sign(http_request& request, const std::string& service) {
+  PESSOA_TRY(const auto login, credentials());
+  PESSOA_TRY(const auto parsed, parse_http_url(request.url));
+  if (!login)
+    return blocked("there are no credentials to sign with",
+                   "set credentials_from, or access_key and secret_key");
+  const auto url = request.url;
+  const auto path = url.find('/', url.find("://") + 3), query = std::min(url.find('?'), url.size());
+  request.url.replace(path, query - path, percent_encode(url.substr(path, query - path), "/"));
+  sign_s3_request(request, *login,
+                  {parsed.host_header, region_, digest_of(digest_kind::sha256, request.body.value_or("")),
+                   clock_->wall(), service});
+  request.url = url;
+  return {};
 }
 
 notes s3_client::take_warnings() {

@@ -14,7 +14,8 @@ inline constexpr const char* next_offset_header = "x-amz-meta-next-offset";
 class s3_client {
 public:
   // Reads url, region, bucket, addressing, access_key, secret_key, session_token, credentials_from, profile and ca_file.
-  explicit s3_client(settings& given);
+  // `bucket` takes the place of that setting.
+  explicit s3_client(settings& given, const std::string& bucket = {});
 
   using headers = std::vector<std::pair<std::string, std::string>>;
   // Repeats a read whose failure may pass.
@@ -27,6 +28,9 @@ public:
   result<std::vector<s3_object>> list_page(const std::string& prefix, std::string& token);
   // None: the object has no such header.
   result<std::optional<int64_t>> next_offset(const std::string& key);
+
+  // Signs a request to another service of AWS with the same credentials. Requires: its URL has a path.
+  result<void> sign(http_request& request, const std::string& service);
 
   // Adds what keeps it from listing the prefix. True: nothing does.
   bool check(const std::string& prefix, check_report& report);
@@ -49,5 +53,8 @@ private:
   s3_endpoint endpoint_;
   std::unique_ptr<pessoa::clock> clock_ = make_system_clock();
 };
+
+// The headers of uploads for the settings encryption and kms_key.
+s3_client::headers read_encryption(settings& given);
 
 } // namespace pessoa::connect

@@ -12,13 +12,6 @@ namespace {
 constexpr size_t key_bytes_max = 1024;
 constexpr size_t read_range_bytes = 8 << 20;
 
-s3_client::headers read_encryption(settings& given) {
-  const auto kind = given.choice("encryption", {"none", "AES256", "aws:kms", "aws:kms:dsse"});
-  const auto key = given.text("kms_key", "");
-  if (!key.empty() && !kind.starts_with("aws:kms")) given.refuse("kms_key", "needs encryption = \"aws:kms\"");
-  return s3_encryption_headers(kind == "none" ? "" : kind, key);
-}
-
 class bucket_store final : public object_store {
 public:
   explicit bucket_store(settings& given)

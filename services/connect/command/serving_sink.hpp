@@ -1,0 +1,23 @@
+// A sink that has pages on the worker's HTTP listener.
+#pragma once
+
+#include "node/http/http_request.hpp"
+#include "pessoa/connect/connector.hpp"
+#include "schema/host_port.hpp"
+
+#include <vector>
+
+namespace pessoa::connect {
+
+// A second base class of such a sink. The object that serves is not the one that writes.
+class serving_sink {
+public:
+  virtual ~serving_sink() = default;
+  // Returns warnings.
+  virtual notes listen_on(const host_port& address) = 0;
+  // Answers for all serving sinks of the worker. It may block, and gets one request at a time.
+  virtual node::http_reply serve(const node::http_request& request,
+                                 const std::vector<serving_sink*>& all) = 0;
+};
+
+} // namespace pessoa::connect

@@ -1,0 +1,20 @@
+// A table's offsets across topics that are restored or replaced. Topics are as sinks know them. Pure.
+#pragma once
+
+#include "services/connect/connectors/iceberg/table_metadata.hpp"
+
+#include <optional>
+
+namespace pessoa::connect::iceberg {
+
+// The stored offset of a partition, also under the id of a topic that it was restored from. Error: blocked, if the table has
+// records that the restore lacks.
+result<std::optional<int64_t>> find_offset(const table_offsets& offsets, const sink_partition& partition);
+
+// Moves the partition's offset past the batch, and marks the ids of other topics as former ones.
+void advance_offset(table_offsets& offsets, const sink_batch& batch);
+
+// Whether the table has had records of another topic with this name.
+[[nodiscard]] bool has_former_topic(const table_offsets& offsets, const client::topic_info& topic);
+
+} // namespace pessoa::connect::iceberg

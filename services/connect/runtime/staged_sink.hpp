@@ -1,0 +1,27 @@
+// A sink that stages the batches of all partitions of a topic, and stores them with one commit.
+//
+// One worker has all its partitions. write() need not be durable, and the group's offsets follow the commits. After an error of
+// write() or commit(), the topic is opened again.
+#pragma once
+
+#include "pessoa/connect/connector.hpp"
+
+#include <chrono>
+#include <string>
+
+namespace pessoa::connect {
+
+// A second base class of such a sink. Its open() returns the staged offset, or none to begin at the oldest record.
+class staged_sink {
+public:
+  virtual ~staged_sink() = default;
+  [[nodiscard]] virtual std::chrono::milliseconds commit_interval() const = 0;
+  // Before its partitions are opened; drops what is staged. `memory_bytes` is for all topics together.
+  virtual result<void> open_topic(const client::topic_info& topic, size_t memory_bytes) = 0;
+  // Makes all staged batches durable, or none. It is called in each interval, also if nothing is staged.
+  virtual result<void> commit(const std::string& topic) = 0;
+  // Drops what is staged.
+  virtual void close_topic(const std::string& topic) = 0;
+};
+
+} // namespace pessoa::connect

@@ -1,0 +1,162 @@
+#include "services/connect/runtime/topic_staging.hpp"
+
+#include "schema/base/joined.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace pessoa::connect {
+
+namespace {
+
+constexpr std::chrono::seconds progress_interval{5};
+
+} // namespace
+
+topic_staging::topic_staging(context& shared, std::shared_ptr<sink> destination, std::string topic)
+    : context_(shared), destination_(std::move(destination)), topic_(std::move(topic)),
+      interval_(dynamic_cast<staged_sink&>(*destination_).commit_interval()) {}
+
+topic_staging::~topic_staging() {
+  context_.calls.post(
+      [to = std::move(destination_), topic = topic_] { dynamic_cast<staged_sink&>(*to).close_topic(topic); });
+}
+
+// -- calls of the sink ---
+
+template <class Call>
+routine<void> topic_staging::call_sink(Call call) {
+  const auto events = std::make_shared<sink_events>();
+  const std::function<result<void>()> work = [to = destination_, events, call] {
+    auto outcome = without_exceptions([&] { return call(dynamic_cast<staged_sink&>(*to)); });
+    *events = to->take_events();
+    return outcome;
+  };
+  const auto generation = generation_;
+  PESSOA_AWAIT(const auto outcome, context_.call<void>(work));
+  context_.report(*events);
+  if (!outcome) fail(generation, outcome.error());
+  co_return check(generation);
+}
+
+// A failure shows as a new generation.
+routine<void> topic_staging::finish_call() {
+  while (call_ && !call_->poll())
+    PESSOA_AWAIT_CHECK(context_.cluster.yield());
+  if (call_) context_.cluster.step_within(duration::zero());
+  call_.reset();
+  co_return result<void>{};
+}
+
+routine<void> topic_staging::run_opening(client::topic_info topic) {
+  const auto open = [topic, memory_bytes = context_.options.memory_bytes](staged_sink& to) {
+    return to.open_topic(topic, memory_bytes);
+  };
+  PESSOA_AWAIT_CHECK(call_sink(open));
+  topic_id_ = topic.id;
+  commit_at_ = context_.cluster.now() + interval_;
+  report_at_ = context_.cluster.now() + progress_interval;
+  co_return result<void>{};
+}
+
+// A batch whose write is under way may be committed too. Its offset follows with the next commit.
+routine<void> topic_staging::run_commit() {
+  const auto included = progress_;
+  const auto counts = std::exchange(uncommitted_, {});
+  const bool is_complete = have_all_arrived();
+  was_idle_ = !has_staged();
+  const auto store = [topic = topic_](staged_sink& to) { return to.commit(topic); };
+  PESSOA_AWAIT_CHECK(call_sink(store));
+  for (const auto& [partition, then] : included)
+    progress_.at(partition).durable = then.staged;
+  context_.count(counts);
+  commit_at_ = context_.cluster.now() + interval_;
+  has_committed_ = true;
+  if (is_complete && !std::exchange(has_caught_up_, true))
+    context_.options.log("topic " + topic_ + " has caught up");
+  co_return result<void>{};
+}
+
+// -- the tasks ---
+
+routine<uint64_t> topic_staging::join(client::topic_info topic, int32_t partition) {
+  const auto generation_before = generation_;
+  PESSOA_AWAIT_CHECK(finish_call());
+  PESSOA_CO_CHECK(check(generation_before));
+  if (topic_id_ != topic.id || members_.empty()) {
+    if (!topic_id_.empty()) fail(generation_, unavailable("topic " + topic_ + " is opened again"));
+    call_.emplace(run_opening(topic));
+  }
+  members_.insert(partition);
+  partition_count_ = topic.partitions.size();
+  const auto generation = generation_;
+  PESSOA_AWAIT_CHECK(finish_call());
+  PESSOA_CO_CHECK(check(generation));
+  co_return generation;
+}
+
+result<void> topic_staging::check(uint64_t generation) const {
+  return generation == generation_ ? result<void>{} : failure_;
+}
+
+void topic_staging::fail(uint64_t generation, const error& why) {
+  if (generation != generation_) return;
+  ++generation_;
+  failure_ = why;
+  topic_id_.clear();
+  progress_.clear();
+  uncommitted_ = {};
+  has_committed_ = has_caught_up_ = was_idle_ = false;
+  context_.cluster.step_within(duration::zero());
+}
+
+void topic_staging::note_opened(int32_t partition, int64_t offset) {
+  progress_.try_emplace(partition, partition_progress{offset, offset});
+}
+
+void topic_staging::note_staged(int32_t partition, int64_t next, const record_counts& counts) {
+  progress_.at(partition).staged = next;
+  uncommitted_.written += counts.written;
+  uncommitted_.filtered += counts.filtered;
+  uncommitted_.bad += counts.bad;
+  if (counts.bad > 0) uncommitted_.last_bad = counts.last_bad;
+}
+
+void topic_staging::note_progress(int32_t partition, int64_t remaining, bool has_arrived) {
+  auto& own = progress_.at(partition);
+  own.remaining = remaining;
+  own.has_arrived = has_arrived;
+  if (has_caught_up_ || context_.cluster.now() < report_at_) return;
+  report_at_ = context_.cluster.now() + progress_interval;
+  int64_t all = 0;
+  for (const auto& [index, each] : progress_)
+    all += each.remaining;
+  if (all > 0)
+    context_.options.log(joined("topic ", topic_, " is catching up: at most ", all, " records to go"));
+}
+
+bool topic_staging::have_all_arrived() const {
+  return progress_.size() >= partition_count_
+         && std::ranges::all_of(progress_, [](const auto& entry) { return entry.second.has_arrived; });
+}
+
+bool topic_staging::has_staged() const {
+  return std::ranges::any_of(progress_,
+                             [](const auto& entry) { return entry.second.staged > entry.second.durable; });
+}
+
+// Records that follow a start or an idle interval need not wait.
+bool topic_staging::is_commit_due() const {
+  if (call_) return false;
+  return context_.cluster.now() >= commit_at_
+         || ((!has_caught_up_ || was_idle_) && have_all_arrived() && (!has_caught_up_ || has_staged()));
+}
+
+routine<void> topic_staging::commit(uint64_t generation) {
+  PESSOA_CO_CHECK(check(generation));
+  if (!call_) call_.emplace(run_commit());
+  PESSOA_AWAIT_CHECK(finish_call());
+  co_return check(generation);
+}
+
+} // namespace pessoa::connect
