@@ -19,6 +19,7 @@ PROGRAMS = {"pessoa": "pessoa", "pessoa-streams": "pessoa", "pessoa-console": "p
 # The host has the C and C++ runtimes and OpenSSL. libcurl is the host's too, and is loaded at run time.
 FROM_HOST = re.compile(r"(ld-linux[\w-]*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+|ssl|crypto))\.so\.")
 LOADED_AT_RUN_TIME = "libpq.so.5"
+PARQUET_MODULE = "libpessoa_parquet.so"
 # Packages whose code is compiled into the programs.
 COMPILED_IN = ["libcli11-dev", "libtomlplusplus-dev", "nlohmann-json3-dev", "rapidjson-dev", "libprotobuf-c-dev", "libjs-chart.js",
                "libvalijson-dev"]
@@ -53,11 +54,12 @@ def private_name(soname: str) -> str:
 
 def add_libraries(folder: Path) -> list[Path]:
     """Copies the libraries of the folder's programs into it, and makes each file look there. Returns the originals."""
-    programs = [folder / name for name in PROGRAMS]
+    programs = [folder / name for name in [*PROGRAMS, PARQUET_MODULE]]
     libpq = Path(run("pkg-config", "--variable=libdir", "libpq").strip(), LOADED_AT_RUN_TIME).resolve(strict=True)
     libraries = {LOADED_AT_RUN_TIME: libpq}
     for file in [libpq, *programs]:
         libraries |= libraries_of(file)
+    libraries = {name: path for name, path in libraries.items() if path.parent != folder.resolve()}  # Arrow's, from its wheel
     copies = [Path(shutil.copyfile(original, folder / private_name(soname))) for soname, original in libraries.items()]
     for copy in copies:
         run("patchelf", "--set-soname", copy.name, copy)
@@ -87,7 +89,8 @@ def add_licences(folder: Path, libraries: list[Path]) -> None:
         "This archive contains code of the Debian packages below. PACKAGE.txt has the notices of each, and common-licenses/ the\n"
         "licence texts that they refer to. `apt-get source NAME=VERSION` on Debian gets their sources. The libraries in lib/pessoa\n"
         "differ from Debian's only in their sonames, the sonames that they need, their run path, and the version of\n"
-        f"std::condition_variable::wait that they ask for.\n\n{versions}")
+        "std::condition_variable::wait that they ask for.\n"
+        f"libarrow and libparquet are Apache Arrow's own builds; their notices are in share/doc/pessoa-connect/arrow.\n\n{versions}")
 
 
 def add_launchers(top: Path) -> None:
@@ -110,11 +113,11 @@ def add_units(stage: Path, top: Path) -> None:
 def make(stage: Path, archive: Path) -> None:
     top = stage / "archive" / archive.name.removesuffix(".tar.gz")
     private = top / "lib/pessoa"
-    shutil.copytree(stage / "pessoa/usr/lib/pessoa", private)
+    for package in "pessoa", "pessoa-connect":
+        shutil.copytree(stage / package / "usr/lib/pessoa", private, dirs_exist_ok=True)
+        shutil.copytree(stage / package / "usr/share", top / "share", dirs_exist_ok=True)
     for program, package in PROGRAMS.items():
         shutil.copy(stage / package / "usr/bin" / program, private)
-    for package in "pessoa", "pessoa-connect":
-        shutil.copytree(stage / package / "usr/share", top / "share", dirs_exist_ok=True)
     add_licences(top / "share/licences", add_libraries(private))
     fit_to_rhel_9(sorted(private.iterdir()))
     add_launchers(top)

@@ -288,6 +288,7 @@ std::string describe_identity(const credential_plan& plan) {
 std::optional<std::string> warn_of_other_identity(const aws_login& login, const credential_plan& plan,
                                                   std::string_view provider_setting) {
   if (!login.file.empty() || (!login.provider.empty() && login.provider != "profile")) return std::nullopt;
+  if (!plan.keys && !plan.issue) return std::nullopt; // the caller has credentials of its own, or none
   auto same_profile = login;
   if (!login.provider.empty())
     same_profile.profile = first_given(login.profile, first_given(aws_variable("AWS_PROFILE"), "default"));

@@ -18,5 +18,7 @@ foreach(part catalog faults records tables)
   add_test(NAME lake.${part} COMMAND ${PESSOA_LAKE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/lake_${part}_test.py)
   set_tests_properties(lake.${part} PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${paths}" TIMEOUT 900
     COST ${starts_early})
+  pessoa_starts(pessoa-connect lake.${part})
 endforeach()
 set_property(TEST lake.faults APPEND PROPERTY LABELS chaos)
+pessoa_limit_programs()

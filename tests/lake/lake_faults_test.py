@@ -99,11 +99,13 @@ class Run:
         self.change_rows(500)
         self.bucket = (Minio if is_full else S3StandIn)(cleanup.callback)
         self.catalog = ReferenceCatalog(cleanup.callback, self.bucket) if is_full else None
-        self.proxies = [FaultyProxy(cleanup.callback, each.url, self.faults, random.Random(seed)) for each in (self.bucket, self.catalog) if each]
+        self.proxies = [FaultyProxy(cleanup.callback, each.url, self.faults, random.Random(seed))
+                        for each in (self.bucket, self.catalog) if each]
         sink = {"type": "iceberg", "topics": ["shop.*"], "interval": "300ms", "keep_snapshots": "2s", "file_size": "256KiB"}
         s3 = {**self.bucket.settings(root / "secret"), "url": self.proxies[0].url, **sink}
         del s3["bucket"]
-        sections = {"source.shop": {"type": "postgres", "url": self.postgres.url("postgres"), "tables": ["t"], "topic": "shop.t", "partitions": 3},
+        sections = {"source.shop": {"type": "postgres", "url": self.postgres.url("postgres"), "tables": ["t"], "topic": "shop.t",
+                                    "partitions": 3},
                     "sink.folder": {**sink, "to": "lake"}, "sink.s3": {**s3, "to": "s3://bucket/lake"}}
         if is_full:
             sections["sink.catalog"] = {**s3, "catalog": self.proxies[1].url}

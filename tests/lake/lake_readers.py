@@ -3,6 +3,7 @@ import datetime
 import glob
 import os
 import uuid
+import warnings
 from pathlib import Path
 
 import duckdb
@@ -74,6 +75,7 @@ class Spark:
 
     def __init__(self):
         from pyspark.sql import SparkSession
+        warnings.simplefilter("ignore", ResourceWarning)  # its sockets
         if not Spark.session:
             os.environ.update(SPARK_LOCAL_IP="127.0.0.1", SPARK_LOCAL_HOSTNAME="localhost", AWS_EC2_METADATA_DISABLED="true", TZ="UTC",
                               AWS_REGION="us-east-1")

@@ -40,7 +40,8 @@ class Records(LakeWorld, SinkHistory):
         self.assertEqual(unused_files(self.lake / "shop_orders"), [])
 
     def test_types_are_inferred_and_no_value_is_lost(self):
-        self.produce("t", ['{"n": 9, "total": 9, "at": "2026-01-05T10:00:00Z", "day": "2026-01-05", "ok": true, "tags": [], "v": 1, "V": 2}',
+        self.produce("t",
+                     ['{"n": 9, "total": 9, "at": "2026-01-05T10:00:00Z", "day": "2026-01-05", "ok": true, "tags": [], "v": 1, "V": 2}',
                            '{"n": 10, "total": 121.50, "items": [{"sku": "a", "n": 1}, null, {"sku": "b"}], "who": {"name": "\\u00e9"}}',
                            '{"n": "n/a", "at": "2026-01-05T10:00:00.0000001Z", "_offset": 7, "ratio": 0.30000000000000004, "items": []}',
                            '{"n": 11, "n": 12, "who": {"name": [1]}, "with space.and dot": 1}'])
@@ -52,7 +53,8 @@ class Records(LakeWorld, SinkHistory):
             {"n": 10, "total": Decimal("121.5"), "items": [{"sku": "a", "n": 1}, None, {"sku": "b", "n": None}], "who": {"name": "é"}},
             {"at": at, "ratio": 0.30000000000000004, "items": []},
             {"n": 11, "who": {"name": None}, "with space.and dot": 1}])
-        self.assertEqual([row["_rest"] for row in rows], ['{"tags":[],"V":2}', None, '{"n":"n/a","at":"2026-01-05T10:00:00.0000001Z","_offset":7}',
+        self.assertEqual([row["_rest"] for row in rows],
+                         ['{"tags":[],"V":2}', None, '{"n":"n/a","at":"2026-01-05T10:00:00.0000001Z","_offset":7}',
                                                           '{"n":12,"who":{"name":[1]}}'])
         self.assertEqual(self.verify("t")["equal"], 4)
 
@@ -62,7 +64,8 @@ class Records(LakeWorld, SinkHistory):
                          ("k", "plain text"), ("k", None), ("k", "[1]"))
         self.assertIn("3 records written, 1 filtered out", self.fill("t"))
         rows = self.rows("t")
-        self.assertEqual(without_own(rows), [{"_value": b"\0\0\0\0\x07\xfe", "_key_bytes": b"\0\0\0\0\0\0\0\xff"}, {"_value": b"plain text"},
+        self.assertEqual(without_own(rows),
+                         [{"_value": b"\0\0\0\0\x07\xfe", "_key_bytes": b"\0\0\0\0\0\0\0\xff"}, {"_value": b"plain text"},
                                              {"_value": b"[1]"}])
         self.assertEqual(rows[0]["_headers"], [{"key": "h", "value": b"\xff"}, {"key": "h", "value": None}])
         self.assertEqual(rows[0]["_timestamp"], datetime.datetime.fromtimestamp(0.001, UTC))
@@ -105,7 +108,8 @@ class Records(LakeWorld, SinkHistory):
         self.fill("t")
         self.assertEqual([row["_rest"] for row in self.rows("t")], ['{"stray":1}', '{"price":"NaN"}'])
         files = set((self.lake / "t/data").iterdir())
-        wide = [{"name": "n", "type": "integer"}, {"name": "price", "type": "decimal", "precision": 20, "scale": 2}, {"name": "new", "type": "text"}]
+        wide = [{"name": "n", "type": "integer"}, {"name": "price", "type": "decimal", "precision": 20, "scale": 2},
+                {"name": "new", "type": "text"}]
         self.describe("t", *wide)
         self.fill("t")
         self.assertEqual(self.types("t"), {"n": "long", "price": "decimal(20, 2)", "new": "string"})

@@ -60,7 +60,8 @@ class CatalogStandIn(StandIn):
 
     def load(self, name):
         text = self.tables[name].model_dump_json()
-        return 200, json.dumps({"metadata-location": f"file:{self.warehouse}/{hash(text)}.json", "metadata": json.loads(text), "config": {}})
+        return 200,
+        json.dumps({"metadata-location": f"file:{self.warehouse}/{hash(text)}.json", "metadata": json.loads(text), "config": {}})
 
 
 class ReferenceCatalog(Server):
@@ -69,9 +70,11 @@ class ReferenceCatalog(Server):
     def __init__(self, on_exit, bucket=None):
         super().__init__(on_exit)
         self.url = f"http://127.0.0.1:{self.port}"
-        properties = {"type": "jdbc", "uri": f"jdbc:sqlite:{self.root}/catalog.db", "warehouse": f"file://{self.root}/tables", "clients": "1"}
+        properties = {"type": "jdbc", "uri": f"jdbc:sqlite:{self.root}/catalog.db", "warehouse": f"file://{self.root}/tables",
+                      "clients": "1"}
         if bucket:
-            properties.update({"warehouse": "s3://bucket/tables", "io-impl": "org.apache.iceberg.aws.s3.S3FileIO", "client.region": "us-east-1",
+            properties.update({"warehouse": "s3://bucket/tables", "io-impl": "org.apache.iceberg.aws.s3.S3FileIO",
+                               "client.region": "us-east-1",
                                "s3.path-style-access": "true", **s3_properties(bucket)})
         jars = Path(os.environ["PESSOA_CATALOG_JARS"])
         self.launch(["java", "-XX:TieredStopAtLevel=1", "-cp", f"{jars}/*:{jars}", "ReferenceCatalog", self.port,

@@ -57,7 +57,8 @@ class Tables(LakeWorld):
         self.create_table_topic("t", 2)
         for partition in (0, 1):
             self.put_records("t", *({"key": key, "value": value, "partition": partition, "timestamp": at} for key, value, at in (
-                [("a", '{"n": 2}', 2), ("b", None, 2), ("c", '{"n": 1}', 1)], [("a", '{"n": 1}', 1), ("b", '{"n": 1}', 1), ("c", None, 2)])[partition]))
+                [("a", '{"n": 2}', 2), ("b", None, 2), ("c", '{"n": 1}', 1)],
+                [("a", '{"n": 1}', 1), ("b", '{"n": 1}', 1), ("c", None, 2)])[partition]))
         self.assertIn("has a key in two partitions", self.fill("t"))
         self.assertEqual(self.by_key("t"), {"a": {"n": 2}})
         self.assertFalse(self.verify("t")["differs"])
@@ -91,7 +92,8 @@ class Tables(LakeWorld):
     def keep_changing(self, model, commits, meanwhile=lambda: None):
         """Until the table has had so many commits."""
         generator = random.Random(2)
-        producer = subprocess.Popen([BINARY, "produce", "t", "-f", "json"], stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, env=self.env, text=True)
+        producer = subprocess.Popen([BINARY, "produce", "t", "-f", "json"], stdin=subprocess.PIPE, stderr=subprocess.DEVNULL,
+                                    env=self.env, text=True)
         self.addCleanup(producer.kill)
         seen = set()
         for _ in range(100 * commits):
@@ -147,14 +149,16 @@ class Tables(LakeWorld):
     def test_verify_finds_a_missing_a_doubled_and_a_changed_row(self):
         self.create_table_topic("keyed")
         for name in ("keyed", "all"):
-            self.put_records(name, *({"key": str(n), "value": json.dumps({"n": n, "filler": os.urandom(500).hex()}), "partition": 0} for n in range(5)))
+            self.put_records(name, *({"key": str(n), "value": json.dumps({"n": n, "filler": os.urandom(500).hex()}), "partition": 0}
+                                     for n in range(5)))
             self.fill(name)
             (path,) = (self.lake / name / "data").iterdir()
             size, stored = path.stat().st_size, pyarrow.parquet.read_table(path)
             rows = stored.to_pylist()
             rows[1] = rows[0]
             rows[3]["n"] = 33
-            pyarrow.parquet.write_table(pyarrow.Table.from_pylist(rows, stored.schema), path, compression="zstd", store_schema=False, write_statistics=False)
+            pyarrow.parquet.write_table(pyarrow.Table.from_pylist(rows, stored.schema), path, compression="zstd", store_schema=False,
+                                        write_statistics=False)
             content = path.read_bytes()
             footer = len(content) - 8 - int.from_bytes(content[-8:-4], "little")
             path.write_bytes(content[:footer] + bytes(size - len(content)) + content[footer:])

@@ -55,7 +55,8 @@ class LakeWorld(ConnectWorld):
         return report
 
     def create_table_topic(self, name, partitions=1, *settings):
-        self.ok("topic", "create", name, "-p", str(partitions), *(word for each in ("cleanup.policy=compact", *settings) for word in ("-c", each)))
+        self.ok("topic", "create", name, "-p", str(partitions),
+                *(word for each in ("cleanup.policy=compact", *settings) for word in ("-c", each)))
 
     def put(self, topic, rows):
         """Of a dictionary by key; None is a tombstone."""

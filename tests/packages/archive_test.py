@@ -28,10 +28,10 @@ AS_USER = ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "en
 
 
 def readme_commands():
-    """Those that start a cluster on the first screen, and the two blocks of "Try it"."""
+    """Those that start a cluster on the first screen, and the three blocks of "Try it"."""
     page = (TREE / "README.md").read_text()
-    first, second = re.findall(r"```sh.*?\n(.*?)```", page.split("## Try it")[1], re.S)[:2]
-    return "".join(re.findall(r"(?m)^(?:pessoa dev up|seq 3) .*\n", page)), first, second
+    *trials, changes = re.findall(r"```sh.*?\n(.*?)```", page.split("## Try it")[1], re.S)[:3]
+    return "".join(re.findall(r"(?m)^(?:pessoa dev up|seq 3) .*\n", page)), "".join(trials), changes
 
 
 class Archive(unittest.TestCase):
@@ -78,6 +78,11 @@ class Archive(unittest.TestCase):
         with DIRECT.open("http://127.0.0.1:18883/", timeout=60) as page:
             self.assertIn(b"<html", page.read())
         self.ok(self.bare, changes)
+
+    def test_the_first_example_of_the_guide_to_tables_works(self):
+        self.up(self.bare, "pessoa dev up -n 1")
+        example = re.search(r"```sh\n(.*?)```", (TREE / "docs/lake.md").read_text(), re.S)[1]
+        self.assertIn("ok, 3 rows equal", self.ok(self.bare, "mkdir guide; cd guide; " + example))
 
     def test_faults_schemas_and_the_simulator_work(self):
         started = json.loads(self.up(self.bare, "pessoa dev up -n 3 --faults --console --output json 2>/dev/null"))

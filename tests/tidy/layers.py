@@ -47,7 +47,7 @@ SEES_ALL = {"simulations", "tests", "bench"}
 
 LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), "leveldb": ("leveldb/",),
              "re2": ("re2/",), "sqlite": ("sqlite3.h",), "libpq": ("libpq-fe.h",), "curl": ("curl/",), "boost": ("boost/",),
-             "pg_query": ("pg_query",), "cctz": ("cctz/",)}
+             "pg_query": ("pg_query",), "cctz": ("cctz/",), "arrow": ("arrow/", "parquet/")}
 
 # Libraries that a single source wraps for each purpose; no other file includes them.
 WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "services/sql/evaluator/patterns.cpp",
@@ -56,7 +56,7 @@ WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "services/sql/evaluato
               "libpq": ("services/connect/connectors/postgres/pg_connection.cpp",),
               "curl": ("schema/http/http_transport_posix.cpp",), "pg_query": ("services/sql/parser/parser.cpp",),
               "boost": ("tools/console/http/request_parser.cpp", "services/sql/values/decimal.cpp"),
-              "cctz": ("services/sql/text/time_zone.cpp",)}
+              "cctz": ("services/sql/text/time_zone.cpp",), "arrow": ("services/connect/connectors/iceberg/parquet_module.cpp",)}
 
 # Libraries a folder's files do not include themselves.
 NOT_DIRECTLY = {

@@ -144,9 +144,8 @@ cli::metrics_page::page_maker pages_of_sinks(cli::console& term, const config_fi
     servers.push_back(server);
   }
   if (servers.empty()) return {};
-  return [sinks, servers](const node::http_request& request) {
-    return servers.front()->serve(request, servers);
-  };
+  return
+      [sinks, servers](const cli::page_request& request) { return servers.front()->serve(request, servers); };
 }
 
 } // namespace

@@ -1,9 +1,9 @@
 // A sink that has pages on the worker's HTTP listener.
 #pragma once
 
-#include "node/http/http_request.hpp"
 #include "pessoa/connect/connector.hpp"
 #include "schema/host_port.hpp"
+#include "services/common/worker/page_types.hpp"
 
 #include <vector>
 
@@ -16,8 +16,7 @@ public:
   // Returns warnings.
   virtual notes listen_on(const host_port& address) = 0;
   // Answers for all serving sinks of the worker. It may block, and gets one request at a time.
-  virtual node::http_reply serve(const node::http_request& request,
-                                 const std::vector<serving_sink*>& all) = 0;
+  virtual cli::page_reply serve(const cli::page_request& request, const std::vector<serving_sink*>& all) = 0;
 };
 
 } // namespace pessoa::connect

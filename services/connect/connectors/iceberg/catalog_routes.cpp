@@ -12,15 +12,15 @@ namespace {
 
 constexpr char level_separator = '\x1f';
 
-node::http_reply json_reply(const json& body, int status = 200) {
+cli::page_reply json_reply(const json& body, int status = 200) {
   return {status, json_io::print(body, {.replaces_invalid_utf8 = true}), "application/json"};
 }
 
-node::http_reply error_reply(int status, const char* type, const std::string& message) {
+cli::page_reply error_reply(int status, const char* type, const std::string& message) {
   return json_reply({{"error", {{"message", message}, {"type", type}, {"code", status}}}}, status);
 }
 
-node::http_reply outage_reply(const error& why) {
+cli::page_reply outage_reply(const error& why) {
   return error_reply(503, "ServiceUnavailableException", why.message);
 }
 
@@ -32,14 +32,14 @@ std::string namespace_in(const std::string& encoded) {
 }
 
 // Clients ask for nothing else if the endpoints are listed.
-node::http_reply describe_catalog() {
+cli::page_reply describe_catalog() {
   auto endpoints = json::array();
   for (const auto* path : {"", "/{namespace}", "/{namespace}/tables", "/{namespace}/tables/{table}"})
     endpoints.push_back(joined("GET /v1/{prefix}/namespaces", path));
   return json_reply({{"defaults", json::object()}, {"overrides", json::object()}, {"endpoints", endpoints}});
 }
 
-node::http_reply list_namespaces(const std::string& query, const std::vector<served_tables*>& all) {
+cli::page_reply list_namespaces(const std::string& query, const std::vector<served_tables*>& all) {
   std::string parent;
   for (const auto& parameter : split_at(query, '&'))
     if (parameter.starts_with("parent=") && !parameter.ends_with('='))
@@ -51,7 +51,7 @@ node::http_reply list_namespaces(const std::string& query, const std::vector<ser
   return json_reply({{"namespaces", children}});
 }
 
-node::http_reply list_tables(const std::string& space, const std::vector<served_tables*>& sinks) {
+cli::page_reply list_tables(const std::string& space, const std::vector<served_tables*>& sinks) {
   auto identifiers = json::array();
   for (auto* each : sinks) {
     const auto names = each->table_names();
@@ -62,7 +62,7 @@ node::http_reply list_tables(const std::string& space, const std::vector<served_
   return json_reply({{"identifiers", identifiers}});
 }
 
-node::http_reply load_table(const std::string& name, const std::vector<served_tables*>& sinks) {
+cli::page_reply load_table(const std::string& name, const std::vector<served_tables*>& sinks) {
   for (auto* each : sinks) {
     const auto found = each->load(name);
     if (!found) return outage_reply(found.error());
@@ -76,8 +76,8 @@ node::http_reply load_table(const std::string& name, const std::vector<served_ta
 
 } // namespace
 
-node::http_reply answer_catalog_request(const node::http_request& request,
-                                        const std::vector<served_tables*>& all) {
+cli::page_reply answer_catalog_request(const cli::page_request& request,
+                                       const std::vector<served_tables*>& all) {
   const auto path = split_at(request.path.substr(1), '/');
   if (path.front() != "v1" || path.size() < 2)
     return {404, "no such page; there are /livez /readyz /metrics /v1/config\n"};

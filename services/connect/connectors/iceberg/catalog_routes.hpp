@@ -1,7 +1,7 @@
 // The five read-only routes of Iceberg's REST catalog.
 #pragma once
 
-#include "node/http/http_request.hpp"
+#include "services/common/worker/page_types.hpp"
 #include "services/connect/connectors/iceberg/lake.hpp"
 
 #include <optional>
@@ -15,7 +15,7 @@ class served_tables {
 public:
   virtual ~served_tables() = default;
   // Error: denied, with a message for the client.
-  virtual result<void> admit(const node::http_request& request) = 0;
+  virtual result<void> admit(const cli::page_request& request) = 0;
   [[nodiscard]] virtual const lake& place() const = 0;
   virtual result<std::vector<std::string>> table_names() = 0;
   // None: it is not one of these tables.
@@ -23,7 +23,7 @@ public:
 };
 
 // Blocks. A request sees the tables of those sinks that admit it.
-[[nodiscard]] node::http_reply answer_catalog_request(const node::http_request& request,
-                                                      const std::vector<served_tables*>& all);
+[[nodiscard]] cli::page_reply answer_catalog_request(const cli::page_request& request,
+                                                     const std::vector<served_tables*>& all);
 
 } // namespace pessoa::connect::iceberg

@@ -193,7 +193,7 @@ public:
         "its catalog is not served, because the listener is not on loopback; set serve_token to serve it"};
   }
 
-  node::http_reply serve(const node::http_request& request, const std::vector<serving_sink*>& all) override {
+  cli::page_reply serve(const cli::page_request& request, const std::vector<serving_sink*>& all) override {
     std::vector<served_tables*> lakes;
     for (auto* each : all)
       if (auto* other = dynamic_cast<iceberg_sink*>(each)) lakes.push_back(other);
@@ -299,7 +299,7 @@ private:
 
   // -- served_tables ---
 
-  result<void> admit(const node::http_request& request) override {
+  result<void> admit(const cli::page_request& request) override {
     if (lake_.has_catalog()) return {ec::denied, "the tables are in the catalog that the sink commits to"};
     if (!token_)
       return is_public_
