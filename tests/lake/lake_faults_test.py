@@ -177,7 +177,8 @@ class Run:
     def expected_rows(self):
         """In base64, because texts have line breaks."""
         cells = ", ".join(f"{name}::text" for name in self.columns)
-        lines = self.sql(f"SELECT replace(encode(convert_to(to_json(ARRAY[id::text, {cells}])::text, 'UTF8'), 'base64'), E'\\n', '') FROM t")
+        row = f"to_json(ARRAY[id::text, {cells}])::text"
+        lines = self.sql(f"SELECT replace(encode(convert_to({row}, 'UTF8'), 'base64'), E'\\n', '') FROM t")
         rows = (json.loads(base64.b64decode(line)) for line in lines)
         return {int(row[0]): {"id": int(row[0]), **{name: None if text is None else each[2](text)
                                                     for (name, each), text in zip(self.columns.items(), row[1:])}} for row in rows}
@@ -209,7 +210,8 @@ class Run:
         logs = "".join(worker.log.read_text() for worker in self.workers)
         if blocked := re.findall(r"(?m)^(?!shop).*: task .* is blocked.*", logs):
             raise Trouble(blocked[0])
-        print(f"faults: {dict(self.faults)}; snapshots in the folder: {open_table(self.root / 'lake/shop_t').metadata.last_sequence_number}")
+        snapshots = open_table(self.root / "lake/shop_t").metadata.last_sequence_number
+        print(f"faults: {dict(self.faults)}; snapshots in the folder: {snapshots}")
 
 
 def main():

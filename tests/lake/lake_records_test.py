@@ -42,9 +42,9 @@ class Records(LakeWorld, SinkHistory):
     def test_types_are_inferred_and_no_value_is_lost(self):
         self.produce("t",
                      ['{"n": 9, "total": 9, "at": "2026-01-05T10:00:00Z", "day": "2026-01-05", "ok": true, "tags": [], "v": 1, "V": 2}',
-                           '{"n": 10, "total": 121.50, "items": [{"sku": "a", "n": 1}, null, {"sku": "b"}], "who": {"name": "\\u00e9"}}',
-                           '{"n": "n/a", "at": "2026-01-05T10:00:00.0000001Z", "_offset": 7, "ratio": 0.30000000000000004, "items": []}',
-                           '{"n": 11, "n": 12, "who": {"name": [1]}, "with space.and dot": 1}'])
+                      '{"n": 10, "total": 121.50, "items": [{"sku": "a", "n": 1}, null, {"sku": "b"}], "who": {"name": "\\u00e9"}}',
+                      '{"n": "n/a", "at": "2026-01-05T10:00:00.0000001Z", "_offset": 7, "ratio": 0.30000000000000004, "items": []}',
+                      '{"n": 11, "n": 12, "who": {"name": [1]}, "with space.and dot": 1}'])
         self.assertRegex(self.fill("t"), "field 'n' in topic t fits no column exactly")
         rows = self.rows("t")
         at = datetime.datetime(2026, 1, 5, 10, tzinfo=UTC)
@@ -55,7 +55,7 @@ class Records(LakeWorld, SinkHistory):
             {"n": 11, "who": {"name": None}, "with space.and dot": 1}])
         self.assertEqual([row["_rest"] for row in rows],
                          ['{"tags":[],"V":2}', None, '{"n":"n/a","at":"2026-01-05T10:00:00.0000001Z","_offset":7}',
-                                                          '{"n":12,"who":{"name":[1]}}'])
+                          '{"n":12,"who":{"name":[1]}}'])
         self.assertEqual(self.verify("t")["equal"], 4)
 
     def test_bytes_stay_bytes(self):
@@ -66,7 +66,7 @@ class Records(LakeWorld, SinkHistory):
         rows = self.rows("t")
         self.assertEqual(without_own(rows),
                          [{"_value": b"\0\0\0\0\x07\xfe", "_key_bytes": b"\0\0\0\0\0\0\0\xff"}, {"_value": b"plain text"},
-                                             {"_value": b"[1]"}])
+                          {"_value": b"[1]"}])
         self.assertEqual(rows[0]["_headers"], [{"key": "h", "value": b"\xff"}, {"key": "h", "value": None}])
         self.assertEqual(rows[0]["_timestamp"], datetime.datetime.fromtimestamp(0.001, UTC))
         self.assertEqual(self.verify("t")["equal"], 3)
