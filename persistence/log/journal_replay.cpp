@@ -18,11 +18,10 @@ journal_tail journal_tail_from(offset log_end, const journal_frames& journal, co
     if (!head.ok() || head->base_offset < tail.end) continue;
     if (state.truncating && head->next_offset() > state.truncated_to) break;
     // A frame was journalled only when all before it was durable, so one behind a gap still counts here.
-    tail.durable_end = std::max(tail.durable_end, head->base_offset);
+    tail.durable_end = std::max(tail.durable_end, head->next_offset());
     gap = gap || head->base_offset != tail.end;
     if (gap) continue;
     tail.end = head->next_offset();
-    tail.durable_end = std::max(tail.durable_end, tail.end);
     tail.frames.push_back(entry.frame);
   }
   for (auto& lost : journal.lost) // frames of an older generation are in the segments, or were truncated

@@ -331,6 +331,7 @@ result<void> log_trimmer::move_to_empty_segment(const log_state& next, const pro
   }
   PESSOA_CHECK(writer_.add_segment(at));
   writer_.reset_tail({});
+  log_.record_extent();
   PESSOA_CHECK(log_.remove_segments_below(at));
   return {};
 }

@@ -310,7 +310,9 @@ result<void> log_writer::undo(const undo_point& before) {
     log_.epochs = before.epochs;
     log_.epochs_saved = false;
   }
-  return recovering_ ? result<void>{} : reload_producers();
+  if (recovering_) return {};
+  log_.record_extent();
+  return reload_producers();
 }
 
 // -- roll ---

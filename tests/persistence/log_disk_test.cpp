@@ -1,4 +1,5 @@
 // A log when the disk fails or is full, and the files that it holds open.
+#include "persistence/log/log_extents.hpp"
 #include "persistence/log/log_files.hpp"
 #include "persistence/log/open_segments.hpp"
 #include "tests/support/log_fixture.hpp"
@@ -189,6 +190,45 @@ TEST_CASE_METHOD(log_fixture, "log: a power loss while a write over several segm
   open();
   CHECK(report.loss.value_or("none") == "none");
   CHECK(log->log_end() >= offset{10});
+}
+
+TEST_CASE_METHOD(log_fixture, "log: its extent stays known when a write over several segments is undone",
+                 "[persistence][log][disk_full]") {
+  log_extents extents{disk.env(), "data"};
+  settings.extents = &extents;
+  settings.segment_bytes = 3000;
+  open();
+  append_synced(10);
+  disk.faults().inject({sim::disk_operation::write, sim::disk_fault::no_space, 4, 1, ".log"});
+  std::vector<frame_input> many(80);
+  for (size_t i = 0; i < many.size(); ++i)
+    many[i] = {make_batch(offset{10 + static_cast<int64_t>(i)}, leader_epoch{0}), timestamp{1000}};
+  CHECK_FALSE(log->write(many).ok());
+  CHECK(extents.find(key).value_or(log_extent{}).end == offset{10});
+  log.reset();
+}
+
+TEST_CASE_METHOD(log_fixture, "log: its extent is known when it begins anew", "[persistence][log]") {
+  log_extents extents{disk.env(), "data"};
+  settings.extents = &extents;
+  open();
+  log->begin_anew(offset{7}).value();
+  CHECK(extents.find(key).value_or(log_extent{}).end == offset{7});
+  log.reset();
+}
+
+TEST_CASE_METHOD(log_fixture, "log: a journalled frame at its start is a loss if it cannot be restored",
+                 "[persistence][log]") {
+  open();
+  append_synced(3);
+  log->remove_before(offset{2}).value();
+  const auto generation = static_cast<uint32_t>(log->generation());
+  crash();
+  for (const auto& name : disk.names_in(directory))
+    if (name.ends_with(segment_suffix) || name.ends_with(index_suffix))
+      disk.env().open_file(directory + "/" + name, open_mode::read_write).value()->truncate(0).value();
+  open(false, {.entries = {{{written.back(), timestamp{1000}}, generation}}});
+  CHECK(report.loss);
 }
 
 TEST_CASE_METHOD(log_fixture, "log: an idle log holds no open file and reads again", "[persistence][log]") {
