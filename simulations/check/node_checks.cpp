@@ -168,13 +168,15 @@ void node_checks::look_at_turns(const actors::leader_state& partition) {
 }
 
 void node_checks::look_at_stop() {
+  if (failed_.empty()) return;
+  // A replica that is deleted, or moves away and back, leaves no failed log.
+  const auto there = node_.disk().names_in(node_.settings().data + "/topics");
+  std::erase_if(failed_,
+                [&there](const auto& key) { return std::ranges::count(there, to_string(key)) == 0; });
   auto& stopped = node_.life()->stopped();
   if (!stopped || !stopped->ok()) return;
-  auto there = node_.disk().names_in(node_.settings().data + "/topics");
   for (auto& key : failed_)
-    if (std::find(there.begin(), there.end(), to_string(key))
-        != there.end()) // its topic was not deleted since
-      world_.fail("clean_means_closed", "a stop was clean, and the log of " + to_string(key) + " had failed");
+    world_.fail("clean_means_closed", "a stop was clean, and the log of " + to_string(key) + " had failed");
 }
 
 void node_checks::look_at_disk(const actors::leader_state& partition) {
