@@ -49,6 +49,7 @@ struct arguments {
   double calm_seconds = 0; // above 0: nothing else is done
   bool json = false;
   bool secured = false; // the native client has the secret
+  bool indexed = false;
 };
 
 enum class role : size_t { leader, follower, controller, both };
@@ -163,6 +164,7 @@ private:
     topic.name = kind_.name;
     topic.partitions = partitions_;
     topic.replicas = std::min(3, static_cast<int>(nodes_.ids().size()));
+    if (options_.indexed) topic.config["index.keys"] = "true";
     if (auto made = client::admin{cluster_}.create_topic(topic); !made)
       throw std::runtime_error("the topic cannot be created: " + explain(made.error()));
   }
@@ -410,10 +412,12 @@ int main(int argc, char** argv) {
        {"--librdkafka", "FILE", &o.librdkafka},
        {"--calm", "SECONDS", &o.calm_seconds},
        {"--security", "on", &o.secured},
+       {"--index", "on", &o.indexed},
        {"--output", "json", &o.json}},
       [&] {
         return o.nodes >= 1 && o.rounds >= 1 && (o.only.empty() || o.only == "kill" || o.only == "pause")
-               && (o.client == "native" || (o.client == "kafka" && o.only != "pause" && !o.secured));
+               && (o.client == "native"
+                   || (o.client == "kafka" && o.only != "pause" && !o.secured && !o.indexed));
       },
       [&] { return measure(o); });
 }

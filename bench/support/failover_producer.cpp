@@ -29,6 +29,7 @@ public:
 
   client::result<void> send(int partition, const std::string& value, on_delivery done) override {
     client::record_ref record;
+    record.key = std::string_view{value}.substr(0, value.find(' '));
     record.value = value;
     record.partition = partition;
     return producer_.try_send(topic_, record,
