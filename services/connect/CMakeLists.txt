@@ -138,7 +138,7 @@ pessoa_library(pessoa_iceberg_format PRECOMPILED pessoa_cli_headers
     connectors/iceberg/snapshot_plan.cpp
     connectors/iceberg/table_metadata.cpp
     connectors/iceberg/topic_offsets.cpp
-  LINK pessoa_connect_state pessoa_cli_schemas pessoa_sql_columns
+  LINK pessoa_connect_runtime pessoa_connect_state pessoa_cli_schemas pessoa_sql_columns
   PRIVATE_LINK PkgConfig::zlib)
 
 pessoa_library(pessoa_iceberg PRECOMPILED pessoa_cli_headers
