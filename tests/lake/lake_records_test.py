@@ -58,6 +58,32 @@ class Records(LakeWorld, SinkHistory):
                           '{"n":12,"who":{"name":[1]}}'])
         self.assertEqual(self.verify("t")["equal"], 4)
 
+    def test_no_two_fields_have_one_path(self):
+        for value in ({"log": {"level": "y"}, "l": [1], "a.b": 1}, {"Log.level": "x", "l.element": 2, "a": {"b": 2, "c": 3}}):
+            self.produce("t", [value])
+            self.fill("t")
+        rows = self.rows("t")
+        self.assertEqual(without_own(rows), [{"log": {"level": "y"}, "l": [1], "a.b": 1}, {"a": {"c": 3}}])
+        self.assertEqual(rows[1]["_rest"], '{"Log.level":"x","l.element":2,"a":{"b":2}}')
+        self.assertEqual(self.verify("t")["equal"], 2)
+
+    def test_sums_and_averages_of_a_query_are_numbers_and_dates_may_have_empty_cells(self):
+        self.ok("produce", "sales", "--create", "-f", "csv", "--number-column", "amount",
+                stdin=b"shop,amount,day\nPorto,121.50,2026-01-05\nFaro,9,\nPorto,300,\nPorto,8.50,\n")
+        self.spawn([BINARY, "sql", "INSERT INTO totals SELECT shop, sum(amount) AS total, avg(amount) AS mean FROM sales GROUP BY shop"])
+        self.until(lambda: b"430" in self.run_command("consume", "totals", "-o", "start", "-e").out, "the query has all sales")
+        self.fill("totals", "sales")
+        self.assertEqual(self.types("sales")["day"], "date")
+        self.assertEqual({row["shop"]: (row["total"], round(row["mean"], 10), row["_rest"]) for row in self.rows("totals")},
+                         {"Porto": (430, Decimal("143.3333333333"), None), "Faro": (9, 9, None)})
+
+    def test_days_out_of_order_share_their_files(self):
+        days = [datetime.date(2024, 1, 1) + datetime.timedelta(days=n * 37 % 100) for n in range(1000)]
+        self.produce("t", [{"day": each.isoformat()} for each in days])
+        self.fill("t", "--partition-by", "day(day)")
+        self.assertLessEqual(len(list((self.lake / "t/data").iterdir())), 200)
+        self.assertEqual(self.verify("t")["equal"], 1000)
+
     def test_bytes_stay_bytes(self):
         self.put_records("t", {"key": as_bytes(b"\0\0\0\0\0\0\0\xff"), "value": as_bytes(b"\0\0\0\0\x07\xfe"), "timestamp": 1,
                                "headers": [{"key": "h", "value": as_bytes(b"\xff")}, {"key": "h", "value": None}]},

@@ -146,6 +146,34 @@ class Tables(LakeWorld):
         path.write_text(json.dumps(metadata))
         self.assertEqual(stored_after_purge(), set("012456789"))
 
+    def test_a_purge_leaves_no_bounds_of_erased_rows_and_adds_no_columns(self):
+        self.create_table_topic("t")
+        for rows in ({key: {"n": key, "card": 4111} for key in range(10)}, {0: None}):
+            self.put("t", rows)
+            self.fill("t", "-c", "select=n")
+        purge = ["t", "-c", "deletes=rewrite", "--keep-snapshots", "0s"]
+        self.cannot_fill("is filled with the setting select, which is missing now", *purge)
+        self.fill(*purge, "-c", "select=n")
+        table = self.table("t")
+        entries = [entry for each in table.current_snapshot().manifests(table.io) for entry in each.fetch_manifest_entry(table.io, False)]
+        self.assertNotIn(b"0", [entry.data_file.lower_bounds.get(table.schema().find_field("_key").field_id) for entry in entries])
+        self.put("t", {1: {"n": 1, "card": 5500}})
+        self.fill("t", "-c", "select=*")
+        self.assertEqual(self.by_key("t")["1"], {"n": 1, "card": 5500})
+
+    def test_a_running_sink_notices_a_deleted_table_and_a_new_cleanup_policy(self):
+        self.produce("t", [{"n": 1}])
+        self.fill("t")
+        self.lake_worker("t", "--name", "kept", "--interval", "4s")
+        self.await_state("kept", "running")
+        self.fill("t", "--name", "kept", "--interval", "4s")
+        shutil.rmtree(self.lake)
+        self.fill("t", "--name", "kept", "--interval", "4s")  # stands by
+        self.assertEqual(without_own(self.rows("t")), [{"n": 1}])
+        self.ok("topic", "alter", "t", "-c", "cleanup.policy=compact")
+        self.await_state("kept", "blocked")
+        self.fails(1, "topic t is now compacted", *self.arguments("verify", "t"))
+
     def test_verify_finds_a_missing_a_doubled_and_a_changed_row(self):
         self.create_table_topic("keyed")
         for name in ("keyed", "all"):

@@ -7,6 +7,7 @@
 #include "pessoa/connect/connector.hpp"
 
 #include <chrono>
+#include <map>
 #include <string>
 
 namespace pessoa::connect {
@@ -20,6 +21,8 @@ public:
   virtual result<void> open_topic(const client::topic_info& topic, size_t memory_bytes) = 0;
   // Makes all staged batches durable, or none. It is called in each interval, also if nothing is staged.
   virtual result<void> commit(const std::string& topic) = 0;
+  // Whether any worker has stored these partitions up to these offsets. The topic need not be open.
+  virtual result<bool> has_committed(const std::string& topic, const std::map<int32_t, int64_t>& ends) = 0;
   // Drops what is staged.
   virtual void close_topic(const std::string& topic) = 0;
 };

@@ -257,6 +257,24 @@ routine<void> worker::watch() {
   }
 }
 
+// The group's offsets stay when the destination is emptied, until the owner notices that.
+routine<bool> worker::has_owner_committed() {
+  std::map<std::string, std::map<int32_t, int64_t>> ends;
+  for (const auto& [at, end] : sink_->ends)
+    ends[at.topic][at.partition] = end;
+  const std::function<result<bool>()> ask = [to = sink_->destination, ends] {
+    return without_exceptions([&]() -> result<bool> {
+      for (const auto& [topic, offsets] : ends)
+        if (auto stored = dynamic_cast<staged_sink&>(*to).has_committed(topic, offsets); !stored || !*stored)
+          return stored;
+      return true;
+    });
+  };
+  PESSOA_AWAIT(const auto answer, context_.call<bool>(ask));
+  if (!answer || !*answer) PESSOA_AWAIT_CHECK(cluster_.sleep(input_check_pause));
+  co_return answer;
+}
+
 // The tasks of other workers count too: their owner may have been killed.
 routine<bool> worker::all_caught_up() {
   const auto& of = context_.of();
@@ -276,8 +294,12 @@ routine<bool> worker::all_caught_up() {
                                                return stable_offsets(core, group, inputs);
                                              }));
     const auto is_done = [this](const auto& stored) { return stored.offset >= sink_->ends.at(stored.at); };
-    co_return static_cast<size_t>(std::ranges::count_if(offsets, is_done)) == inputs.size()
-        && tasks_.size() == task_count&& std::ranges::all_of(tasks_, is_running);
+    if (static_cast<size_t>(std::ranges::count_if(offsets, is_done)) != inputs.size()) co_return false;
+    if (of.is_staged && task_count == 0) {
+      PESSOA_AWAIT_TRY(const bool is_stored, has_owner_committed());
+      if (!is_stored) co_return false;
+    }
+    co_return (tasks_.size() == task_count) && std::ranges::all_of(tasks_, is_running);
   }
   std::set<std::string> done;
   for (const auto& [at, each] : tasks_) {

@@ -43,6 +43,7 @@ private:
   void run_staged_tasks(const std::set<client::topic_partition>& wanted);
   routine<void> watch();
   routine<bool> all_caught_up();
+  routine<bool> has_owner_committed();
   routine<void> keep_publishing();
   routine<void> publish();
 

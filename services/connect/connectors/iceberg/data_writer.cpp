@@ -11,6 +11,8 @@ namespace pessoa::connect::iceberg {
 namespace {
 
 constexpr size_t bound_characters = 16;
+// An estimate, so that many files with few rows count against the memory too.
+constexpr size_t empty_leaf_bytes = 600;
 
 bool is_real(const field& of) { return of.kind == type_kind::float32 || of.kind == type_kind::float64; }
 
@@ -87,7 +89,8 @@ const fields& position_columns() {
 
 data_writer::data_writer(fields columns, std::string name, partition_value partition)
     : columns_(std::move(columns)), name_(std::move(name)), partition_(partition),
-      trees_(leaf_tree::make(columns_)), leaves_(trees_.back().end), extremes_(columns_.size()) {}
+      trees_(leaf_tree::make(columns_)), leaves_(trees_.back().end), extremes_(columns_.size()),
+      buffered_bytes_(leaves_.size() * empty_leaf_bytes) {}
 
 void data_writer::add_levels(const leaf_tree& at, int16_t repetition, int16_t definition) {
   for (auto leaf = at.begin; leaf < at.end; ++leaf) {

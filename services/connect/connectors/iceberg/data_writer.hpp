@@ -33,6 +33,7 @@ public:
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] size_t buffered_bytes() const { return buffered_bytes_; }
+  [[nodiscard]] bool has_flushed() const { return file_ != nullptr; }
   [[nodiscard]] size_t written_bytes() const { return spill_.size(); }
 
 private:

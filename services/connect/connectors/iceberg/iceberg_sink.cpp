@@ -33,6 +33,7 @@ using namespace std::chrono_literals;
 table_options read_table_options(settings& given) {
   table_options out{.rewrites_deletes = given.choice("deletes", {"position", "rewrite"}) == "rewrite",
                     .does_upkeep = !given.has("upkeep") || given.flag("upkeep"),
+                    .has_select = given.has("select"),
                     .file_bytes_max = given.bytes("file_size", 64 << 20, 64 << 10, size_t{1} << 30U),
                     .rewrite_bytes_max = given.bytes("rewrite_limit", 256 << 20, 0, size_t{1} << 60U)};
   const auto kept = cli::parse_duration(given.text("keep_snapshots", "1h"));
@@ -104,6 +105,20 @@ public:
   }
   lake& tables() { return lake_; }
 
+  result<void> check_kind(const table& of, const client::topic_info& topic) const {
+    // Else a forgotten setting would publish the columns and rows that it has kept out.
+    if (!options_.has_select && !of.metadata().property(selected_property).empty())
+      return blocked(joined("the table ", name_for_people(topic.name),
+                            " is filled with the setting select, which is missing now"),
+                     "give that setting again; to write whole records from now on, set it to *");
+    const bool has_latest = of.metadata().property(rows_property) == latest_rows;
+    if (has_latest == is_keyed(topic)) return {};
+    return blocked(joined("the table ", name_for_people(topic.name),
+                          has_latest ? " has the latest row of each key" : " has all records", ", and topic ",
+                          topic.name, has_latest ? " is no longer read as a table" : " is now compacted"),
+                   "restore the topic's cleanup.policy and the setting select, or write to a new table");
+  }
+
   check_report check_all(const check_context& context) override {
     check_report report{.notes = lake_.take_warnings()};
     add_problem(report, load_parquet());
@@ -162,7 +177,25 @@ public:
   }
 
   result<void> commit(const std::string& topic) override {
-    return change(topic, [](table_writer& writer) { return writer.commit(); });
+    return change(topic, [&](table_writer& writer) -> result<void> {
+      if (const auto present = cluster_->topic(topic)) PESSOA_CHECK(check_kind(writer.target(), *present));
+      return writer.commit();
+    });
+  }
+
+  result<bool> has_committed(const std::string& topic, const std::map<int32_t, int64_t>& ends) override {
+    return with_checked_metadata(topic, [&]() -> result<bool> {
+      PESSOA_TRY(const auto present, cluster_->topic(topic));
+      PESSOA_TRY(const auto found, lake_.table_of(table_name_of(topic)));
+      PESSOA_TRY(const bool exists, found->open(topic));
+      if (!exists) return false;
+      for (const auto& [index, end] : ends) {
+        PESSOA_TRY(const auto stored, find_offset(found->offsets(), {present, index}));
+        PESSOA_TRY(const auto start, find_log_start({present, index}));
+        if (std::max(stored.value_or(0), start) < end) return false;
+      }
+      return true;
+    });
   }
 
   result<std::string> how_to_empty(const sink_partition& partition) override {
@@ -214,15 +247,6 @@ private:
   [[nodiscard]] std::string name_for_people(const std::string& topic) const {
     const auto name = table_name_of(topic);
     return lake_.has_catalog() ? lake_.space() + '.' + name : lake_.location_of(name);
-  }
-
-  result<void> check_kind(const table& of, const client::topic_info& topic) const {
-    const bool has_latest = of.metadata().property(rows_property) == latest_rows;
-    if (has_latest == is_keyed(topic)) return {};
-    return blocked(joined("the table ", name_for_people(topic.name),
-                          has_latest ? " has the latest row of each key" : " has all records", ", and topic ",
-                          topic.name, has_latest ? " is no longer read as a table" : " is now compacted"),
-                   "restore the topic's cleanup.policy and the setting select, or write to a new table");
   }
 
   // Without a topic, it only tries to reach the place.
@@ -350,6 +374,10 @@ private:
 } // namespace
 
 lake& lake_of(sink& destination) { return dynamic_cast<iceberg_sink&>(destination).tables(); }
+
+result<void> check_table_kind(sink& destination, const table& of, const client::topic_info& topic) {
+  return dynamic_cast<iceberg_sink&>(destination).check_kind(of, topic);
+}
 
 } // namespace pessoa::connect::iceberg
 

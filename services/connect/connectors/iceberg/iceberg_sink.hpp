@@ -5,7 +5,9 @@
 
 namespace pessoa::connect::iceberg {
 
-// For `pessoa lake`. Requires: the sink is of the type iceberg.
+// These are for `pessoa lake`. They require: the sink is of the type iceberg.
 [[nodiscard]] lake& lake_of(sink& destination);
+// Error: blocked, if the table was filled in another way than the sink would fill it now.
+result<void> check_table_kind(sink& destination, const table& of, const client::topic_info& topic);
 
 } // namespace pessoa::connect::iceberg

@@ -100,6 +100,7 @@ result<bool> verify_table(cli::console& term, const client::cluster& cluster, co
   if (!exists)
     return client::with_remedy(ec::not_found, "topic " + name + " has no table there",
                                "check --to, or run the sink first");
+  PESSOA_CHECK(check_table_kind(*destination, *found, topic));
   PESSOA_TRY(const auto outcome, compare_table(cluster, of, topic, *found, memory_bytes));
   if (reports != nullptr) reports->push_back(comparison_as_json(name, found->store().location(), outcome));
   if (reports == nullptr) term.write(comparison_as_text(name, outcome));

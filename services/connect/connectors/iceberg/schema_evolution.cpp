@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <set>
 
 namespace pessoa::connect::iceberg {
 
@@ -17,7 +18,7 @@ using json_values = std::vector<const json_value*>;
 
 // An object with more names is a map by ids or the like, and deeper nesting makes readers slow.
 constexpr size_t inferred_fields_max = 1000, struct_fields_max = 100, inferred_depth_max = 8;
-constexpr int32_t precision_max = 38, inferred_scale = 9;
+constexpr int32_t precision_max = 38, inferred_scale = 9, quotient_scale = 20;
 
 field json_text(const std::string& name) { return {.name = name, .is_json = true}; }
 
@@ -35,6 +36,34 @@ bool is_free_name(const fields& siblings, const std::string& name, bool is_colum
 void add_field(fields& siblings, field added, bool is_column) {
   const auto is_own = [is_column](const field& each) { return is_column && is_reserved_name(each.name); };
   siblings.insert(std::ranges::find_if(siblings, is_own), std::move(added));
+}
+
+void add_paths(const fields& all, const std::string& prefix, std::set<std::string>& into) {
+  for (const auto& each : all) {
+    if (each.id != 0) into.insert(lower_case(prefix + each.name));
+    add_paths(each.parts, prefix + each.name + '.', into);
+  }
+}
+
+// False if it cannot stay: its path is taken, or it lacks parts that it needs.
+bool claim_paths(field& of, const std::string& prefix, std::set<std::string>& taken) {
+  if (of.id == 0 && !taken.insert(lower_case(prefix + of.name)).second) return false;
+  fields kept;
+  for (auto& part : of.parts)
+    if (claim_paths(part, prefix + of.name + '.', taken)) kept.push_back(std::move(part));
+  const bool is_whole = kept.size() == of.parts.size();
+  of.parts = std::move(kept);
+  return is_whole || (of.kind == type_kind::record && !of.parts.empty());
+}
+
+// Readers find fields by dotted paths, and refuse a table in which "a.b" is both a column and a field of "a".
+void drop_ambiguous_fields(fields& columns) {
+  std::set<std::string> taken;
+  add_paths(columns, "", taken);
+  fields kept;
+  for (auto& each : columns)
+    if (claim_paths(each, "", taken)) kept.push_back(std::move(each));
+  columns = std::move(kept);
 }
 
 // One of Iceberg's promotions, or the same type.
@@ -128,6 +157,12 @@ bool is_inferred(const topic_types& types, const std::string& name) {
                               : described->type.kind == sql::data_kind::json && !types.is_json_exact;
 }
 
+// A query's sum or average, whose scale its description leaves open.
+bool is_computed_decimal(const topic_types& types, const std::string& name) {
+  const auto* described = types.description && !types.is_json_exact ? types.description->find(name) : nullptr;
+  return described != nullptr && described->type.kind == sql::data_kind::decimal && !described->type.scale;
+}
+
 // -- from values ---
 
 size_t count_fields(const fields& all) {
@@ -215,7 +250,19 @@ public:
     }
   }
 
+  void follow_decimal(field& current, const json_values& values) {
+    const field wanted{current.name, type_kind::decimal, 0, precision_max, quotient_scale};
+    const auto needs_scale = [&](const auto* each) { return !holds(current, *each) && holds(wanted, *each); };
+    if (current.kind == type_kind::decimal && std::ranges::any_of(values, needs_scale))
+      retype(current, wanted, wanted.name);
+  }
+
 private:
+  void retype(field& current, const field& wanted, const std::string& path) {
+    auto unchanged = current;
+    change_type(may_retype_ || can_promote(current, wanted) ? current : unchanged, wanted, path, retyped_);
+  }
+
   void widen(field& current, const json_values& values, const std::string& path, size_t depth) {
     auto wanted = current;
     switch (current.kind) {
@@ -234,9 +281,7 @@ private:
     default:
       return;
     }
-    if (wanted == current) return;
-    auto unchanged = current;
-    change_type(may_retype_ || can_promote(current, wanted) ? current : unchanged, wanted, path, retyped_);
+    if (wanted != current) retype(current, wanted, path);
   }
 
   // By the kind of most values, so that an odd "n/a" or an empty cell does not make a column of numbers text.
@@ -248,7 +293,9 @@ private:
     if (counts.empty()) return std::nullopt;
     const auto kind =
         std::ranges::max_element(counts, {}, [](const auto& entry) { return entry.second; })->first;
-    const auto typical = of_kind(values, kind);
+    auto typical = of_kind(values, kind);
+    if (kind == json_kind::string && counts[kind] > 0)
+      std::erase_if(typical, [](const auto* each) { return each->text.empty(); });
     const auto all_fit = [&typical](const field& type) {
       return std::ranges::all_of(typical, [&](const auto* each) {
         return holds(type, *each) && (type.kind != type_kind::instant || is_in_utc(each->text));
@@ -292,16 +339,26 @@ private:
 
 void follow_description(schema_draft& draft, const topic_types& types) {
   if (!types.description) return;
-  for (const auto& each : types.description->columns)
-    if (!is_inferred(types, each.name))
+  for (const auto& each : types.description->columns) {
+    if (is_inferred(types, each.name)) continue;
+    if (!is_computed_decimal(types, each.name))
       follow_field(draft.columns, described_field(each.name, each.type), "", draft.retyped);
+    else if (is_free_name(draft.columns, each.name, true))
+      add_field(draft.columns, {each.name, type_kind::decimal, 0, precision_max, inferred_scale}, true);
+  }
+  drop_ambiguous_fields(draft.columns);
 }
 
 void follow_values(schema_draft& draft, const topic_types& types, const json_values& objects,
                    bool may_retype) {
   inference rules{draft, may_retype};
-  for (const auto& member : members_of(objects))
-    if (is_inferred(types, member.front()->name)) rules.follow(draft.columns, member, "", 0);
+  for (const auto& member : members_of(objects)) {
+    const auto& name = member.front()->name;
+    if (is_inferred(types, name)) rules.follow(draft.columns, member, "", 0);
+    if (const auto index = index_of(draft.columns, name); index && is_computed_decimal(types, name))
+      rules.follow_decimal(draft.columns[*index], member);
+  }
+  drop_ambiguous_fields(draft.columns);
 }
 
 } // namespace pessoa::connect::iceberg

@@ -66,7 +66,12 @@ snapshot_plan plan_snapshot(const std::vector<manifest_ptr>& before, const file_
       if (!entry.is_live()) continue;
       counts.add(goes(entry) ? "removed" : "total", *entry.file);
       entry.is = goes(entry) ? status::deleted : status::existing;
-      if (!entry.is_live()) entry.snapshot_id = snapshot_id;
+      if (!entry.is_live()) {
+        entry.snapshot_id = snapshot_id;
+        auto file = *entry.file;
+        file.statistics = {}; // its bounds may be values of erased rows
+        entry.file = std::make_shared<const data_file>(std::move(file));
+      }
       if (is_rewritten) carried[kind].push_back(std::move(entry));
     }
   }

@@ -315,9 +315,9 @@ result<table::attempt> table::prepare(const table_change& change, int64_t epoch,
                {"snapshot-id", out.snapshot_id}});
   out.updates.push_back({{"action", "add-snapshot"}, {"snapshot", std::move(snapshot)}});
   out.updates.push_back(std::move(main));
-  out.updates.push_back(
-      {{"action", "set-properties"},
-       {"updates", {{offsets_property, offsets}, {epoch_property, std::to_string(epoch)}}}});
+  json properties{{offsets_property, offsets}, {epoch_property, std::to_string(epoch)}};
+  if (change.is_selected) properties[selected_property] = "true";
+  out.updates.push_back({{"action", "set-properties"}, {"updates", std::move(properties)}});
   return out;
 }
 
@@ -361,8 +361,10 @@ result<void> table::expire(std::chrono::milliseconds age) {
   const auto expired = metadata_.expired_snapshots(now_ms - age.count(), now_ms);
   if (expired.empty()) return {};
   PESSOA_TRY(const auto used_before, names_used_by(snapshots_of(metadata_)));
-  auto answer =
-      catalog_->commit(metadata_, json::array({{{"action", "remove-snapshots"}, {"snapshot-ids", expired}}}));
+  auto updates = json::array();
+  for (const auto id : expired) // catalogs with Iceberg 1.8 or older take only one in each update
+    updates.push_back({{"action", "remove-snapshots"}, {"snapshot-ids", json::array({id})}});
+  auto answer = catalog_->commit(metadata_, updates);
   if (!answer && answer.error().code != ec::disconnected) return answer.error();
   PESSOA_TRY(auto newer, answer&&* answer ? result<table_metadata>{std::move(**answer)} : load_again());
   PESSOA_CHECK(check_unchanged(newer));

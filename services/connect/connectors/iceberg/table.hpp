@@ -26,6 +26,7 @@ struct table_change {
   int32_t last_column_id = 0;
   std::optional<partitioning> spec = {};
   std::optional<table_offsets> offsets = {};
+  bool is_selected = false; // its rows are the result of the setting `select`
 };
 
 // After any error, the object must be dropped: the next one plans from the table as it is.

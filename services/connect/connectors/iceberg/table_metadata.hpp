@@ -12,7 +12,8 @@ namespace pessoa::connect::iceberg {
 // The properties that the sink keeps in a table. The offsets and the id of the commit are in each of its snapshots too.
 inline constexpr const char *topic_property = "pessoa.topic", *rows_property = "pessoa.rows",
                             *commits_property = "pessoa.commits", *epoch_property = "pessoa.epoch",
-                            *offsets_property = "pessoa.offsets", *commit_id_property = "pessoa.commit";
+                            *offsets_property = "pessoa.offsets", *commit_id_property = "pessoa.commit",
+                            *selected_property = "pessoa.selected";
 // The values of rows_property.
 inline constexpr const char *latest_rows = "latest", *all_rows = "all";
 

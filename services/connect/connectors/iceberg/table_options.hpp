@@ -13,6 +13,7 @@ struct table_options {
   std::string partition_column;
   bool rewrites_deletes = false; // copy on write
   bool does_upkeep = true;
+  bool has_select = false;
   std::chrono::milliseconds keep_snapshots{};
   size_t file_bytes_max = 0;
   size_t rewrite_bytes_max = 0; // of a table whose column gets another type

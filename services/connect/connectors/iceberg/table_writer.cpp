@@ -16,7 +16,7 @@ namespace pessoa::connect::iceberg {
 
 namespace {
 
-constexpr size_t open_files_max = 64, warned_members_max = 100;
+constexpr size_t flushed_files_max = 64, warned_members_max = 100;
 // A paused worker may have stored files after its successor had looked for leftovers.
 constexpr uint64_t commits_per_sweep = 60;
 constexpr int64_t files_per_upkeep_commit = 8;
@@ -42,6 +42,9 @@ result<std::unique_ptr<table_writer>> table_writer::open(std::unique_ptr<table> 
 
 result<void> table_writer::claim() {
   if (table_->is_claimed()) return {};
+  PESSOA_CHECK(table_->refresh());
+  // First, because the store may be full.
+  if (options_.does_upkeep) PESSOA_CHECK(table_->expire(options_.keep_snapshots));
   PESSOA_CHECK(table_->claim());
   if (options_.does_upkeep) PESSOA_CHECK(table_->remove_leftovers());
   return content_.follow_table();
@@ -120,7 +123,9 @@ result<void> table_writer::choose_partitioning() {
       return blocked(
           joined("the table of topic ", topic_, " cannot be partitioned by ", name, ", which ",
                  source == nullptr ? "is none of its columns" : "has the type " + type_name(*source)),
-          "name a column with timestamps in partition_by, such as _timestamp");
+          joined("name a column with timestamps in partition_by, such as _timestamp; or give it that type "
+                 "with: pessoa topic columns ",
+                 topic_, " --set FILE"));
     wanted.source_id = source->id;
     wanted.field_id = table_->metadata().document.at("last-partition-id").get<int32_t>() + 1;
     wanted.name = joined(wanted.by == unit::day ? "_day_of_" : "_hour_of_", source->id);
@@ -152,7 +157,8 @@ result<void> table_writer::stage(const sink_batch& batch) {
       outcome = layout_.fill(records[i], row_);
     }
     if (outcome == row_layout::outcome::has_rest) note_rest();
-    if (!records[i].object && !layout_.is_own(0) && members_in_rest_.insert(value_column).second)
+    if (!records[i].object && (!layout_.is_own(0) || record.value->starts_with('{'))
+        && members_in_rest_.insert(value_column).second)
       events_.warnings.push_back(
           "topic " + topic_ + " has values that are no JSON objects; their bytes go into the column _value");
     PESSOA_CHECK(add_row(record));
@@ -183,9 +189,6 @@ result<void> table_writer::add_row(const client::received& record) {
   }
   auto file = open_.find(units);
   if (file == open_.end()) {
-    if (open_.size() == open_files_max)
-      PESSOA_CHECK(close_file(
-          std::ranges::min_element(open_, {}, [](const auto& entry) { return entry.second.used_at; })));
     auto writer = std::make_unique<data_writer>(layout_.columns(), table_->new_name("data/", ".parquet"),
                                                 partition_value{spec_->id, units});
     const auto number = is_keyed_ ? changes_.add_file(table_->store().path_of(writer->name())) : 0;
@@ -196,8 +199,18 @@ result<void> table_writer::add_row(const client::received& record) {
   const auto position = writer.add(row_);
   if (is_keyed_) changes_.note(record, file->second.number, position);
   if (writer.buffered_bytes() < group_bytes_max(options_)) return {};
-  PESSOA_CHECK(writer.flush());
+  PESSOA_CHECK(flush(writer));
   return is_full(writer, options_) ? close_file(file) : result<void>{};
+}
+
+// A flushed file holds a descriptor, so it may close another one.
+result<void> table_writer::flush(data_writer& writer) {
+  const auto has_flushed = [](const auto& entry) { return entry.second.writer->has_flushed(); };
+  if (!writer.has_flushed() && std::cmp_equal(std::ranges::count_if(open_, has_flushed), flushed_files_max))
+    PESSOA_CHECK(close_file(std::ranges::min_element(open_, {}, [&has_flushed](const auto& entry) {
+      return has_flushed(entry) ? entry.second.used_at : UINT64_MAX;
+    })));
+  return writer.flush();
 }
 
 result<void> table_writer::close_file(open_files::iterator file) {
@@ -230,9 +243,9 @@ size_t table_writer::buffered_bytes() const {
 result<void> table_writer::spill() {
   const auto before = buffered_bytes();
   if (changes_.bytes() > before / 2) return seal();
+  const auto mean = (before - changes_.bytes()) / open_.size();
   for (auto& [units, file] : open_)
-    if (file.writer->buffered_bytes() >= (before - changes_.bytes()) / open_.size())
-      PESSOA_CHECK(file.writer->flush());
+    if (file.writer->buffered_bytes() >= mean) PESSOA_CHECK(flush(*file.writer));
   return {};
 }
 
@@ -242,7 +255,8 @@ result<void> table_writer::commit() {
   PESSOA_CHECK(follow_table());
   PESSOA_CHECK(adapt_columns({}));
   PESSOA_CHECK(seal());
-  table_change change{.last_column_id = last_column_id_, .offsets = offsets_};
+  table_change change{
+      .last_column_id = last_column_id_, .offsets = offsets_, .is_selected = options_.has_select};
   if (layout_.columns() != table_->columns()) change.columns = layout_.columns();
   if (spec_ && table_->metadata().document.at("default-spec-id") != spec_->id) change.spec = spec_;
   if (change.columns || offsets_ != table_->offsets()) {

@@ -27,6 +27,7 @@ public:
   static result<std::unique_ptr<table_writer>> open(std::unique_ptr<table> of, table_options options,
                                                     type_finder find_types, sink_events& events);
 
+  [[nodiscard]] const table& target() const { return *table_; }
   [[nodiscard]] bool is_keyed() const { return is_keyed_; }
   [[nodiscard]] bool has_rows() { return !content_.files().empty() || !open_.empty(); }
   [[nodiscard]] std::string location() const { return table_->store().location(); }
@@ -62,6 +63,7 @@ private:
   // -- rows ---
   result<void> add_row(const client::received& record);
   void note_rest();
+  result<void> flush(data_writer& writer);
   result<void> close_file(open_files::iterator file);
   result<void> seal();
   // -- upkeep ---
