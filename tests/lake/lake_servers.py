@@ -49,6 +49,8 @@ class CatalogStandIn(StandIn):
         return self.load(asked.name)
 
     def commit(self, name, body):
+        if any(len(each.get("snapshot-ids", [])) > 1 for each in json.loads(body)["updates"]):  # as Iceberg 1.8 does
+            return 400, "{}"
         asked = CommitTableRequest.model_validate_json(body)
         try:
             for requirement in asked.requirements:
@@ -60,8 +62,8 @@ class CatalogStandIn(StandIn):
 
     def load(self, name):
         text = self.tables[name].model_dump_json()
-        return 200,
-        json.dumps({"metadata-location": f"file:{self.warehouse}/{hash(text)}.json", "metadata": json.loads(text), "config": {}})
+        location = f"file:{self.warehouse}/{hash(text)}.json"
+        return 200, json.dumps({"metadata-location": location, "metadata": json.loads(text), "config": {}})
 
 
 class ReferenceCatalog(Server):
