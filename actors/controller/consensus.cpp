@@ -57,8 +57,9 @@ void consensus::note_replicas(size_t count) {
   constexpr size_t step = 1000;
   constexpr duration per_step = std::chrono::milliseconds{100};
   const protocol::raft_settings usual;
-  const auto longer = 4 * env_->round_trip + per_step * static_cast<int64_t>(count / step);
-  raft_->set_election_timeouts(usual.election_min + longer, usual.election_max + longer);
+  raft_->set_election_timeouts(usual.election_min + 4 * env_->round_trip,
+                               usual.election_max + 4 * env_->round_trip,
+                               per_step * static_cast<int64_t>(count / step));
 }
 
 consensus::news consensus::begin() { return carry_out(raft_->begin(now())); }

@@ -45,6 +45,8 @@ struct raft_settings {
   // the longer one steps down.
   duration election_min = std::chrono::milliseconds{650};
   duration election_max = std::chrono::milliseconds{950};
+  // The part of both that is for a busy leader. A hand-over and the first failed elections do not wait for it.
+  duration election_slack{};
   size_t append_bytes_max = 1 << 20; // of entries in one message, beside a larger single one
   // A leader hands over when its disk stands still for this long behind the majority.
   duration disk_lag_max = std::chrono::seconds{3};
@@ -120,10 +122,11 @@ public:
   raft_effects begin(instant now);
   raft_effects step(node_id from, const peer::raft_message& what, instant now);
   raft_effects tick(instant now);
-  // From the next deadline on.
-  void set_election_timeouts(duration shortest, duration longest) {
-    settings_.election_min = shortest;
-    settings_.election_max = longest;
+  // From the next deadline on. `slack` is added to both.
+  void set_election_timeouts(duration shortest, duration longest, duration slack) {
+    settings_.election_min = shortest + slack;
+    settings_.election_max = longest + slack;
+    settings_.election_slack = slack;
   }
   // When tick() must run next, if anything waits.
   [[nodiscard]] std::optional<instant> next_deadline() const;

@@ -9,7 +9,12 @@ std::optional<instant> raft::draw_deadline(instant now) {
   // An observer never stands. But it forgets a silent leader, which may have stepped down with its link still up.
   if (!may_stand()) return leader_ ? std::optional{now + settings_.election_max} : std::nullopt;
   auto spread = static_cast<uint64_t>((settings_.election_max - settings_.election_min).count());
-  return now + settings_.election_min + duration{static_cast<int64_t>(random_.below(spread + 1))};
+  auto shortest = settings_.election_min;
+  if (!leader_) {
+    const auto elections = std::max(1, term().value() - log_.last_term().value());
+    shortest = std::min(shortest, (shortest - settings_.election_slack) * elections);
+  }
+  return now + shortest + duration{static_cast<int64_t>(random_.below(spread + 1))};
 }
 
 // If the link to the leader is down, there is no live leader, even if it was heard a moment ago.

@@ -222,7 +222,7 @@ void raft::find_heir(instant now, const std::set<node_id>& excluded) {
     if (!peer.linked || peer.recovering || !contains(log_.voters().voters, identity(node))) continue;
     if (excluded.contains(node)) continue;
     if (!heir_ || peer.match > peers_[heir_->node].match)
-      heir_ = successor{node, now + settings_.election_max};
+      heir_ = successor{node, now + settings_.election_max - settings_.election_slack};
   }
 }
 

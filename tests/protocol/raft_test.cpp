@@ -336,3 +336,20 @@ RAFT_TEST("a full disk delays a snapshot") {
   REQUIRE(subject.tick(now).write);
   CHECK(subject.persisted(now).installed);
 }
+
+RAFT_TEST("the slack of a large cluster delays no repeated election at first") {
+  using namespace std::chrono_literals;
+  subject.set_election_timeouts(650ms, 950ms, 10s);
+  step(2, entry("a", 0, 1, -1));
+  CHECK(subject.next_deadline() >= now + 10s);
+  const auto vote_in = [this](int term) {
+    step(3, peer::vote_request{.term = leader_epoch{term},
+                               .last_term = leader_epoch{1},
+                               .log_end = offset{1},
+                               .transfer = true});
+    return subject.next_deadline().value_or(now) - now;
+  };
+  CHECK(vote_in(2) <= 950ms);
+  CHECK(vote_in(3) >= 1300ms);
+  CHECK(vote_in(100) <= 10'950ms);
+}
