@@ -32,6 +32,13 @@ bool may_be_repeated(const controller_request& what) {
          || std::holds_alternative<describe_controller_request>(what);
 }
 
+// A refusal would end a node that is starting. Queries leave room for changes.
+size_t queue_limit_for(const controller_request& what, size_t usual) {
+  if (std::holds_alternative<register_node_request>(what)) return 2 * usual;
+  const auto* change = std::get_if<change_in_sync_request>(&what);
+  return change != nullptr && change->partition_epoch == protocol::epoch_query_mark ? usual / 2 : usual;
+}
+
 duration patience_for(const controller_request& what, duration round_trip) {
   return std::holds_alternative<leave_request>(what) ? patience_of_leaving + 6 * round_trip : patience;
 }
@@ -40,7 +47,7 @@ duration patience_for(const controller_request& what, duration round_trip) {
 
 void controller_state::ask(const controller_command& command) {
   if (closed_) return; // the caller's responder answers
-  if (waiting_.size() + sent_.size() >= waiting_max)
+  if (waiting_.size() + sent_.size() >= queue_limit_for(command.what, waiting_max))
     return command.reply->answer(error{ec::overloaded, "too many changes of metadata wait"});
   const auto* change = std::get_if<change_in_sync_request>(&command.what);
   auto epoch = change != nullptr && !change->candidate ? std::optional{change->epoch} : std::nullopt;
@@ -89,7 +96,7 @@ void controller_state::hear_request(const peer_identity& from, const peer::ask_c
                                                                  const controller_outcome& outcome) {
     peers->send(to, peer::message{peer::controller_answered{id, refused, outcome}});
   };
-  if (waiting_.size() >= waiting_max)
+  if (waiting_.size() >= queue_limit_for(m.what, waiting_max))
     return answer({ec::overloaded, "too many metadata changes are pending"}, {});
   waiting_.push_back({m.what, std::move(answer), from.node, now() + patience_for(m.what, env_->round_trip)});
   go_on();
