@@ -335,7 +335,7 @@ void leader_state::perform(append_batch& decided) {
   meter_->produced.fetch_add(size, std::memory_order_relaxed);
   meter_->stored.fetch_add(size, std::memory_order_relaxed);
   meter_->last_write.store(env_->time->now(), std::memory_order_relaxed);
-  meter_->replicated.fetch_add(size * leader_->in_sync().followers().size(), std::memory_order_relaxed);
+  meter_->replicated.fetch_add(size * (leader_->in_sync().size() - 1), std::memory_order_relaxed);
 }
 
 void leader_state::perform(answer_produce& answer) {

@@ -2,6 +2,7 @@
 import json
 import shlex
 import statistics
+import subprocess
 import threading
 import time
 import unittest
@@ -10,7 +11,7 @@ from pathlib import Path
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from tier import long_test
-from world import PATIENCE, World
+from world import BINARY, PATIENCE, World
 
 VALUE = b"x" * 1000
 TRAFFIC = ("pessoa_bytes_in_total", "pessoa_bytes_out_total", r'pessoa_peer_bytes_total\{direction="out"\}',
@@ -107,6 +108,27 @@ class Top(LoadWorld):
         self.assertNotIn(b"large", self.ok("top").out)
         self.nodes[2].end()
         self.assertRegex(self.fails(3, "the sums lack node 3", "top").out.decode(), r"\n3 +\? ")
+
+    def test_only_followers_in_sync_count_and_a_signal_ends_the_wait_for_a_controller(self):
+        self.start_nodes(3, "--balance-wait", "30s")
+        self.ok("topic", "create", "busy", "-p", "1")
+        self.nodes[2].end()
+        writer = Writer(self, {"busy": 100})
+
+        def busy_load():
+            topics = json.loads(self.run_command("top", "--output", "json").out or "{}").get("topics", [])
+            return next((each["load"] for each in topics if each["load"]["produced"] > 50_000), None)
+
+        load = self.until(busy_load, "the rate of the busy topic is reported")
+        self.assertAlmostEqual(load["replicated"] / load["produced"], 2, delta=0.1)  # sent once, and received once
+        writer.stop()
+        self.nodes[1].end()
+        for words in (["top"], ["cluster", "moves"]):
+            waiting = subprocess.Popen([BINARY, *words], env=self.env, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+            self.addCleanup(waiting.kill)
+            time.sleep(1)
+            waiting.terminate()
+            self.assertNotEqual(waiting.wait(20), 0)
 
 
 class Balance(LoadWorld):

@@ -75,6 +75,7 @@ int watch_moves(console& term, const client::admin& admin, const moves_options& 
   constexpr size_t watched_rows_max = 18; // so that a small terminal shows all
   const bool redraws = o.watch && !o.as_json && ::isatty(term.output()) == 1;
   const interrupts signals;
+  const auto watch = exit_soon_after_signal(signals);
   std::string shown;
   for (;;) {
     auto report = admin.moves();

@@ -97,6 +97,7 @@ int run_top(console& term, const top_options& o) {
   const client::admin admin{*cluster};
   const bool redraws = o.watch && !o.as_json && ::isatty(term.output()) == 1;
   const interrupts signals;
+  const auto watch = exit_soon_after_signal(signals);
   for (std::string shown;;) {
     const auto load = read_load(admin, signals);
     if (!load) return fail(term, load.error());

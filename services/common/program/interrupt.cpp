@@ -87,6 +87,10 @@ end_watch::~end_watch() {
   ::close(stop_);
 }
 
+end_watch exit_soon_after_signal(const interrupts& signals) {
+  return {signals, -1, [&signals] { ::_exit(128 + signals.signal()); }, std::chrono::milliseconds{500}};
+}
+
 termination_watch::termination_watch(const interrupts& signals, std::function<void()> give_up) {
   constexpr std::chrono::seconds grace{5};
   const auto if_terminated = [this, &signals, give_up = std::move(give_up)] {

@@ -46,6 +46,9 @@ private:
   std::thread thread_;
 };
 
+// For a command with nothing to finish: a signal ends the process if it is still waiting for the cluster after half a second.
+[[nodiscard]] end_watch exit_soon_after_signal(const interrupts& signals);
+
 // Calls `give_up` if it still watches 5 s after SIGTERM, whose sender cannot be expected to repeat it as people do with Ctrl-C.
 class termination_watch {
 public:
