@@ -71,6 +71,7 @@ class LakeBench:
         files = {"worker": {"bootstrap.servers": kafka, "key.converter": f"{package}.storage.StringConverter",
                             "value.converter": f"{package}.json.JsonConverter", "value.converter.schemas.enable": "false",
                             "offset.storage.file.filename": "offsets", "plugin.discovery": "service_load",
+                            "offset.flush.interval.ms": "2000",  # an idle task answers its coordinator only so often
                             "listeners": f"http://127.0.0.1:{loopback_places(1)[0].port}"},
                  "sink": {"name": "theirs", "connector.class": "org.apache.iceberg.connect.IcebergSinkConnector", "topics": topic,
                           "iceberg.tables": f"db.{topic}", "iceberg.tables.auto-create-enabled": "true", "iceberg.catalog.type": "hadoop",

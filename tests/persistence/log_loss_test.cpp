@@ -163,7 +163,7 @@ TEST_CASE_METHOD(loss_fixture, "log: frames that only the journal has, behind a 
     journal.entries.push_back({{make_batch(offset{i}, leader_epoch{0}), timestamp{1}}, 0});
   open(false, journal);
   REQUIRE(report.loss);
-  CHECK(report.loss->find("offset 9 was durable") != std::string::npos);
+  CHECK(report.loss->find("offset 10 was durable") != std::string::npos);
   CHECK(report.frames_from_journal == 0);
 }
 

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """The scripts are what people meet first: their help, their refusals, and that scripts/demo fails when the product lies."""
 import os
+import re
 import shutil
 import stat
 import subprocess
 import sys
 import tempfile
 import unittest
+from pathlib import Path
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 SCRIPTS = ["setup", "build", "build-release", "test", "check", "demo", "interop", "package", "wheel", "release-check"]
@@ -153,6 +155,11 @@ class Setup(unittest.TestCase):
         self.pycapnp = os.path.join(self.folder.name, "third_party", "python", "pycapnp-2.2.4.dist-info")
         os.makedirs(self.pycapnp)
         os.makedirs(os.path.join(self.folder.name, "third_party", "nanobind", "nanobind-3.1.0.dist-info"))
+        self.stand_in("pkg-config", "exit 0")  # the system has Arrow
+        readers = Path(self.folder.name, "third_party", "lake_readers")
+        readers.mkdir()
+        pins = "\n".join(re.findall(r"(?m)^(?:arrow_version|lake_readers)=.*", Path(self.script).read_text()))
+        (readers / "stamp").write_bytes(subprocess.check_output(["bash", "-c", pins + '\necho "${lake_readers[*]}"']))
 
     def tearDown(self):
         self.folder.cleanup()
@@ -192,6 +199,13 @@ class Setup(unittest.TestCase):
         self.assertIn("missing: pycapnp", self.setup_script("--check").stderr)
         self.assertEqual(self.setup_script().returncode, 0)
         self.assertEqual([call.split()[-2:] for call in self.called()], [["third_party/python", "pycapnp==2.2.4"]])
+
+    def test_arrow_is_needed_for_the_tests_and_on_request(self):
+        self.installed()
+        self.stand_in("pkg-config", "exit 1")
+        self.assertEqual(self.setup_script("--check", "--build-only").returncode, 0)
+        for options in ([], ["--build-only", "--lake"]):
+            self.assertIn("missing: Apache Arrow", self.setup_script("--check", *options).stderr)
 
     def test_the_tools_for_the_wheel_are_installed_on_request_only(self):
         self.installed()
