@@ -59,5 +59,9 @@ add_test(NAME simulations.planted_sites COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT
 set_tests_properties(simulations.planted_sites PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 120)
 pessoa_long_tests(simulations.story simulations.planted_sites)
 
+add_test(NAME simulations.thirty_nodes COMMAND pessoa-sim --scenario ${CMAKE_CURRENT_SOURCE_DIR}/thirty_nodes.toml --seed 1)
+set_tests_properties(simulations.thirty_nodes PROPERTIES TIMEOUT 3600)
+pessoa_long_tests(simulations.thirty_nodes)
+
 pessoa_starts(pessoa-sim simulations.few_seeds)
 pessoa_limit_programs()
