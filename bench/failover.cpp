@@ -164,7 +164,7 @@ private:
     topic.name = kind_.name;
     topic.partitions = partitions_;
     topic.replicas = std::min(3, static_cast<int>(nodes_.ids().size()));
-    if (options_.indexed) topic.config["index.keys"] = "true";
+    if (options_.indexed) topic.config = {{"index.keys", "true"}, {"retention.ms", "-1"}};
     if (auto made = client::admin{cluster_}.create_topic(topic); !made)
       throw std::runtime_error("the topic cannot be created: " + explain(made.error()));
   }
