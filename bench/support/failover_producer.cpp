@@ -1,6 +1,7 @@
 #include "bench/support/failover_producer.hpp"
 
 #include "bench/support/in_sync.hpp"
+#include "schema/base/murmur2.hpp"
 
 #include <pessoa/producer.hpp>
 
@@ -22,14 +23,18 @@ class native final : public failover_producer {
 public:
   native(const client::cluster& cluster, std::string topic)
       : producer_(need(client::producer::create(cluster), "the producer cannot begin")),
-        topic_(std::move(topic)) {
-    (void)need(producer_.topic(topic_), "the producer does not find its topic");
-  }
+        topic_(std::move(topic)),
+        partitions_(static_cast<int32_t>(
+            need(producer_.topic(topic_), "the producer does not find its topic").partitions.size())) {}
   ~native() override { producer_.close(std::chrono::milliseconds{0}); }
 
   client::result<void> send(int partition, const std::string& value, on_delivery done) override {
+    auto key = value.substr(0, value.find(' '));
+    while (partition_of_key(as_bytes(key), partitions_).value()
+           != partition) // an indexed topic takes no other
+      key += '.';
     client::record_ref record;
-    record.key = std::string_view{value}.substr(0, value.find(' '));
+    record.key = key;
     record.value = value;
     record.partition = partition;
     return producer_.try_send(topic_, record,
@@ -45,6 +50,7 @@ public:
 private:
   client::producer producer_;
   std::string topic_;
+  int32_t partitions_;
 };
 
 // The layout of rd_kafka_message_t, which is part of librdkafka's ABI.

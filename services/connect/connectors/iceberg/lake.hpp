@@ -34,7 +34,7 @@ public:
   [[nodiscard]] std::string location_of(const std::string& name) const {
     return root_.empty() ? "" : root_ + '/' + name;
   }
-  // What a reader needs to reach S3, apart from its credentials.
+  // A reader's settings for S3, apart from its credentials.
   [[nodiscard]] const std::map<std::string, std::string>& reader_properties() const {
     return reader_properties_;
   }
