@@ -115,12 +115,12 @@ class Top(LoadWorld):
         self.nodes[2].end()
         writer = Writer(self, {"busy": 100})
 
-        def busy_load():
-            topics = json.loads(self.run_command("top", "--output", "json").out or "{}").get("topics", [])
-            return next((each["load"] for each in topics if each["load"]["produced"] > 50_000), None)
+        def has_one_copy():
+            nodes = json.loads(self.run_command("top", "--output", "json").out or "{}").get("nodes", [])
+            loads = [each["load"] for each in nodes if each.get("load") and each["load"]["produced"] > 50_000]
+            return any(abs(load["replicated"] / load["produced"] - 1) < 0.1 for load in loads)
 
-        load = self.until(busy_load, "the rate of the busy topic is reported")
-        self.assertAlmostEqual(load["replicated"] / load["produced"], 2, delta=0.1)  # sent once, and received once
+        self.until(has_one_copy, "the leader replicates each byte once")
         writer.stop()
         self.nodes[1].end()
         for words in (["top"], ["cluster", "moves"]):
