@@ -17,7 +17,7 @@ Row = collections.namedtuple("Row", "number name apache scope reason")
 HEAD = """# The results of librdkafka's tests
 
 `librdkafka_sheet.py` generates this page from `librdkafka.txt` and the results of a run.
-`docs/internals/interop/librdkafka.md` says how the tests run, and what the results mean.
+`docs/internals/interop.md` says how the tests run, and what the results mean.
 
 librdkafka {version} brings {tests} tests, of which {local} need no broker. The table has the others, one row for each test
 number, and how each ended on Apache Kafka {apache} and on Pessoa. For a test that was not run, the last column says what it needs.

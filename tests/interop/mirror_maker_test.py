@@ -1,4 +1,4 @@
-"""MirrorMaker 2 moves topics and a group from Apache Kafka to three nodes, with the configuration of docs/reference/mirrormaker.md.
+"""MirrorMaker 2 moves topics and a group from Apache Kafka to three nodes, with the configuration of docs/reference/mirror.md.
 
 Run by `scripts/interop mirror_maker`.
 """
@@ -23,8 +23,8 @@ DELETED = 20  # records at the start of each partition of "orders", so that offs
 
 
 def documented_configuration(**addresses):
-    with open(os.path.join(ROOT, "docs", "reference", "mirrormaker.md"), encoding="utf-8") as file:
-        text, = re.findall(r"^```properties\n(.*?)^```", file.read(), re.M | re.S)
+    with open(os.path.join(ROOT, "docs", "reference", "mirror.md"), encoding="utf-8") as file:
+        text, = re.findall(r"^```properties\n(.*?)^```", file.read().partition("\n## MirrorMaker 2\n")[2], re.M | re.S)
     for cluster, address in addresses.items():
         text, count = re.subn(rf"^({cluster}\.bootstrap\.servers = ).*", rf"\g<1>{address}", text, flags=re.M)
         assert count == 1, f"the configuration has no address of {cluster}"
