@@ -19,6 +19,16 @@ void keep_newer_leaders(const known_topic& before, known_topic& now) {
 
 } // namespace
 
+duration news_pause(const metadata_answer& answer, duration waited) {
+  constexpr int64_t partitions_min = 1000, waited_per_pause = 4;
+  constexpr duration pause_per_partition = std::chrono::microseconds{20};
+  int64_t partitions = 0;
+  for (const auto& topic : answer.topics)
+    partitions += std::ssize(topic.info.partitions);
+  if (partitions < partitions_min) return duration{0};
+  return std::min(pause_per_partition * partitions, waited / waited_per_pause);
+}
+
 metadata_cache::verdict metadata_cache::apply(const metadata_answer& answer) {
   if (answer.index < index_) return verdict::too_old;
   index_ = answer.index;

@@ -33,6 +33,10 @@ struct metadata_answer {
   double produce_quota = 0;                           // bytes a second for this client on each node; 0: none
 };
 
+// The pause before a client that watches for a new leader asks for the next change. Each answer has all its partitions, so
+// with thousands of them a returning node would keep both sides busy. `waited`: since the client last missed a leader.
+duration news_pause(const metadata_answer& answer, duration waited);
+
 class metadata_cache {
 public:
   enum class verdict { taken, too_old };

@@ -531,7 +531,10 @@ void engine::news(const metadata_question& q, uint64_t round, const result<metad
   // have gone to the dead one, whose connection had not ended yet.
   news_failures_ = answer.ok() ? 0 : news_failures_ + 1;
   // A node without news answers in its own time. One that does so at once is asked with pauses.
-  if (fresh || (news_failures_ > 0 && news_failures_ <= 2) || now() - news_asked_ >= news_wait / 2)
+  if (const auto rest = fresh ? news_pause(*answer, now() - (news_until_ - news_time)) : duration{0};
+      rest > duration{0})
+    run(after(rest).then([this] { await_news(); }));
+  else if (fresh || (news_failures_ > 0 && news_failures_ <= 2) || now() - news_asked_ >= news_wait / 2)
     await_news();
   else // without a node to ask, a new connection ends the pause
     run((answer.ok() ? pause(1) : change_or_pause(1)).then([this] { await_news(); }));

@@ -137,6 +137,17 @@ TEST_CASE("metadata cache: an older answer changes nothing", "[client][metadata]
   }
 }
 
+TEST_CASE("metadata watch: only large answers are paced, and by a part of the time waited",
+          "[client][metadata]") {
+  using std::chrono::milliseconds;
+  auto answer = answer_at(10, 2, 5);
+  CHECK(news_pause(answer, milliseconds{20'000}) == duration{0});
+  answer.topics[0].info.partitions.resize(100'000);
+  CHECK(news_pause(answer, milliseconds{0}) == duration{0});
+  CHECK(news_pause(answer, milliseconds{400}) == milliseconds{100});
+  CHECK(news_pause(answer, milliseconds{20'000}) == milliseconds{2000});
+}
+
 TEST_CASE("metadata cache: a leader's epoch never falls, unless the topic is a new one",
           "[client][metadata]") {
   metadata_cache cache;
