@@ -2,6 +2,7 @@
 #include "actors/controller/controller_state.hpp"
 
 #include "actors/type_ids.hpp"
+#include "protocol/metadata/balance.hpp"
 #include "protocol/metadata/controller_rules.hpp"
 #include "protocol/metadata/maintenance_rules.hpp"
 
@@ -200,7 +201,7 @@ controller_state::records controller_state::own_work() {
   bool due = env_->peers != nullptr && now() >= next_look_;
   if (!due && !look_after_) return {};
   if (due) next_look_ = now() + look_interval;
-  balance_due_ = balance_due_ || due;
+  balance_due_ = balance_due_ || (due && now() >= next_balance_);
   look_after_ = false;
   candidates_.look(image_, now(), leases_->linked());
   timers_.look(image_, now());
@@ -219,6 +220,7 @@ controller_state::records controller_state::own_work() {
     out = balance();
     if (out.empty()) out = balance_load();
     look_after_ = !out.empty();
+    if (out.empty()) next_balance_ = now() + protocol::pause_after_balancing(image_);
   }
   return out;
 }

@@ -222,6 +222,7 @@ private:
   };
   std::optional<balanced> balanced_; // the last state in which balancing found nothing
   bool balance_due_ = false;
+  instant next_balance_{};
   instant next_hand_over_{};
   std::optional<protocol::node_leases> leases_;
   instant next_look_{};

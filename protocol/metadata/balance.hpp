@@ -8,6 +8,7 @@
 #pragma once
 
 #include "protocol/metadata/metadata_image.hpp"
+#include "schema/seams/clock.hpp"
 
 #include <set>
 
@@ -21,5 +22,8 @@ metadata_records balance_replicas(const metadata_image& image, const std::set<no
 // Reorders replica lists, along a chain of nodes if need be. The nodes of `unreliable` take no part.
 metadata_records balance_leaders(const metadata_image& image, const std::set<node_id>& linked,
                                  const std::set<node_id>& unreliable);
+
+// After a search that found nothing. Each visits all replicas, so a large cluster searches less often while it changes.
+duration pause_after_balancing(const metadata_image& image);
 
 } // namespace pessoa::protocol

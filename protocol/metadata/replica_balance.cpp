@@ -185,4 +185,12 @@ metadata_records balance_replicas(const metadata_image& image, const std::set<no
   return replica_balancer{image, linked}.run();
 }
 
+duration pause_after_balancing(const metadata_image& image) {
+  constexpr duration pause_per_partition = std::chrono::microseconds{50};
+  int64_t partitions = 0;
+  for (const auto& [id, topic] : image.topics())
+    partitions += std::ssize(topic.partitions);
+  return pause_per_partition * partitions;
+}
+
 } // namespace pessoa::protocol
