@@ -28,9 +28,9 @@ AS_USER = ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "en
 
 
 def readme_commands():
-    """Those that start a cluster on the first screen, and the three blocks of "Try it"."""
+    """Those that start a cluster on the first screen, and all blocks of "Try it"."""
     page = (TREE / "README.md").read_text()
-    *trials, changes = re.findall(r"```sh.*?\n(.*?)```", page.split("## Try it")[1], re.S)[:3]
+    *trials, changes = re.findall(r"```sh.*?\n(.*?)```", page.split("\n## Try it")[1].split("\n## ")[0], re.S)
     return "".join(re.findall(r"(?m)^(?:pessoa dev up|seq 3) .*\n", page)), "".join(trials), changes
 
 
@@ -74,7 +74,7 @@ class Archive(unittest.TestCase):
     def test_the_readme_runs_with_only_openssl_installed(self):
         start, try_it, changes = readme_commands()
         self.assertIn("1\n2\n3\n", self.up(self.bare, start))
-        self.assertRegex(self.ok(self.bare, try_it), r"Porto\W+421\.50")
+        self.assertRegex(self.ok(self.bare, try_it), r'"Porto","total":421\.50')
         with DIRECT.open("http://127.0.0.1:18883/", timeout=60) as page:
             self.assertIn(b"<html", page.read())
         self.ok(self.bare, changes)

@@ -12,7 +12,7 @@ from world import BINARY, PATIENCE, World
 
 PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "tutorial.md")
 # These commands only show state that changes in the background. They are repeated until it is the state on the page.
-REPEATABLE = re.compile(r"pessoa (group describe|topic describe|cluster health)|sort ")
+REPEATABLE = re.compile(r"pessoa (group describe|topic describe|cluster health|get)|sort ")
 
 
 def placement(row):
