@@ -74,6 +74,7 @@ if(PROJECT_IS_TOP_LEVEL) # the client alone needs none of these
       http/credential_issuers.cpp
       http/credentials_source.cpp
       http/request_retries_posix.cpp
+      http/s3_client.cpp
       http/s3_messages.cpp
       http/s3_signature.cpp
     LINK pessoa_http

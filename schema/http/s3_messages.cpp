@@ -85,9 +85,8 @@ bool s3_endpoint::may_refuse_checksum(const http_response& answer) {
              && answer.body.find("BadDigest") == answer.body.npos);
 }
 
-std::vector<std::pair<std::string, std::string>> s3_encryption_headers(const std::string& kind,
-                                                                       const std::string& kms_key) {
-  std::vector<std::pair<std::string, std::string>> out;
+s3_headers s3_encryption_headers(const std::string& kind, const std::string& kms_key) {
+  s3_headers out;
   if (!kind.empty()) out.emplace_back("x-amz-server-side-encryption", kind);
   if (!kms_key.empty()) out.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", kms_key);
   return out;

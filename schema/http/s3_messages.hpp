@@ -5,10 +5,12 @@
 
 namespace pessoa {
 
+using s3_headers = std::vector<std::pair<std::string, std::string>>;
+
 struct s3_call {
   std::string method;
   std::string key; // empty: the bucket itself
-  std::vector<std::pair<std::string, std::string>> headers = {};
+  s3_headers headers = {};
   std::optional<std::string_view> body = {};
   std::map<std::string, std::string> query = {};
 };
@@ -49,8 +51,7 @@ private:
 };
 
 // The headers by which an upload asks for an encryption, such as "aws:kms". Both arguments may be empty.
-std::vector<std::pair<std::string, std::string>> s3_encryption_headers(const std::string& kind,
-                                                                       const std::string& kms_key);
+s3_headers s3_encryption_headers(const std::string& kind, const std::string& kms_key);
 
 // S3 may begin an answer with status 200, and then send an error. Such an answer gets the status 500, and so does a page
 // without an ETag in answer to a write, as from a proxy. The content of an object is taken as it comes.

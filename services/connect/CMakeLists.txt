@@ -117,7 +117,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/s3/content_format.cpp
     connectors/s3/object_reader.cpp
     connectors/s3/restore_plan.cpp
-    connectors/s3/s3_client.cpp
+    connectors/s3/s3_bucket.cpp
     connectors/s3/s3_sink.cpp
     connectors/s3/s3_source.cpp
     connectors/schema_conversion.cpp

@@ -169,13 +169,13 @@ class Http(ConnectWorld):
         self.assertEqual({request.path for request in self.requests}, {"/b/.pessoa-probe"})
 
     def test_damaged_listing_is_retried_and_tokens_are_sent(self):
-        script = [(200, "<ListBucketResult><Contents><Key>a"), (500, ""), (200, "<ListBucketResult/>")]
+        script = [(200, "<ListBucketResult><Contents><Key>a"), (200, ""), (500, ""), (200, "<ListBucketResult/>")]
         self.serve(lambda _: script.pop(0))
         self.env.update(KEY="k3y", SESSION="s3ssion")
         said = self.catch_up({"source.lake": {"type": "s3", "url": self.url, "bucket": "b", "topic": "lake", "access_key": "id",
                                               "secret_key": {"env": "KEY"}, "session_token": {"env": "SESSION"}}})
         self.assertIn("is damaged", said)
-        self.assertEqual([request.headers["x-amz-security-token"] for request in self.requests], ["s3ssion"] * 3)
+        self.assertEqual([request.headers["x-amz-security-token"] for request in self.requests], ["s3ssion"] * 4)
         self.assertIn("x-amz-security-token", self.requests[0].headers["Authorization"])
 
 

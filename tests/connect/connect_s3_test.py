@@ -332,7 +332,8 @@ class WithFaults(S3World):
         self.produce("orders", ["a"])
         sink = self.connector("sink.lake", topics="orders", on_bad_record="skip")
         for status, code, remedy in ((507, "XMinioStorageFull", "free some space"), (400, "ExpiredToken", "renew session_token"),
-                                     (501, "NotImplemented", "conditional writes"), (403, "RequestTimeTooSkewed", "clock")):
+                                     (413, "QuotaExceeded", "raise the quota"), (501, "NotImplemented", "conditional writes"),
+                                     (403, "RequestTimeTooSkewed", "clock")):
             self.server.fault = lambda request, answer=refusal(status, code): ".jsonl" in request.path and answer
             self.is_blocked(sink, remedy)
         script = [refusal(400, "BadDigest"), refusal(409, "ConditionalRequestConflict")]

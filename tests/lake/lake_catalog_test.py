@@ -119,6 +119,9 @@ class OtherCatalog(LakeWorld):
 
         self.catalog.fault = check
         self.assertEqual(self.commit_all("-c", "login.sigv4=glue", "-c", "warehouse=1:a/b", "-c", "namespace=a.b").status, 0)
+        self.env["AWS_SESSION_TOKEN"] = "made-up-token"
+        self.catalog.fault = lambda request: (403, f"signed: {request.headers['x-amz-security-token']}")
+        self.assertIn(b"signed: ***", self.commit_all("-c", "login.sigv4=glue").err)
 
 
 class InS3(LakeWorld):

@@ -39,7 +39,7 @@ std::string_view take_first_line(std::string_view& text) {
 
 class chain_sink final : public appending_sink, public comparing_sink {
 public:
-  chain_sink(settings& given, std::unique_ptr<object_store> store)
+  chain_sink(settings& given, std::unique_ptr<chain_store> store)
       : store_(std::move(store)), format_(read_line_format(given)),
         compresses_(given.choice("compression", {"none", "zstd"}) == "zstd"),
         limits_{given.bytes("object_size", 16 << 20, 1, 1 << 30),
@@ -223,7 +223,7 @@ private:
     return {};
   }
 
-  std::unique_ptr<object_store> store_;
+  std::unique_ptr<chain_store> store_;
   line_format format_;
   bool compresses_;
   batch_limits limits_;
@@ -233,7 +233,7 @@ private:
 
 } // namespace
 
-std::unique_ptr<sink> make_chain_sink(settings& given, std::unique_ptr<object_store> store) {
+std::unique_ptr<sink> make_chain_sink(settings& given, std::unique_ptr<chain_store> store) {
   return std::make_unique<chain_sink>(given, std::move(store));
 }
 

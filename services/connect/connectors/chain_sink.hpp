@@ -9,9 +9,9 @@
 namespace pessoa::connect {
 
 // Names are relative to the sink's prefix or directory.
-class object_store {
+class chain_store {
 public:
-  virtual ~object_store() = default;
+  virtual ~chain_store() = default;
   // Changes nothing. `name_bytes_max`: of the longest name that will be written. False: it cannot be listed.
   virtual bool check(size_t name_bytes_max, check_report& report) = 0;
   // Durable when it returns. False: it exists. Errors also: message_too_large.
@@ -31,7 +31,7 @@ public:
 };
 
 // Reads the settings format, compression, object_size and object_age.
-std::unique_ptr<sink> make_chain_sink(settings& given, std::unique_ptr<object_store> store);
+std::unique_ptr<sink> make_chain_sink(settings& given, std::unique_ptr<chain_store> store);
 
 // The first offset, if this is the file name of a chain's object.
 std::optional<int64_t> chain_offset(std::string_view file_name);

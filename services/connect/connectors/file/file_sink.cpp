@@ -14,7 +14,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-class directory_store final : public object_store {
+class directory_store final : public chain_store {
 public:
   explicit directory_store(settings& given) : root_(given.path("directory")) { given.require("directory"); }
 

@@ -43,9 +43,12 @@ std::string read_base_url(settings& given, const std::string& fallback) {
 
 // -- requests ---
 
-http_client::http_client(settings& given)
-    : transport_({"pessoa-connect/" PESSOA_VERSION, given.path("ca_file"), "ca_file", response_bytes_max,
-                  request_time_max}) {}
+http_options read_http_options(settings& given) {
+  return {"pessoa-connect/" PESSOA_VERSION, given.path("ca_file"), "ca_file", response_bytes_max,
+          request_time_max};
+}
+
+http_client::http_client(settings& given) : transport_(read_http_options(given)) {}
 
 result<std::string> http_client::reveal(const secret& hidden) {
   auto text = hidden.reveal();

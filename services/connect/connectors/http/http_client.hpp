@@ -12,6 +12,8 @@ namespace pessoa::connect {
 result<void> check_url(const std::string& url);
 // The setting `url`, without a query or a slash at its end.
 std::string read_base_url(settings& given, const std::string& fallback = {});
+// With the setting `ca_file`.
+http_options read_http_options(settings& given);
 
 class http_client {
 public:

@@ -1,7 +1,6 @@
 #include "services/connect/connectors/iceberg/bucket_store.hpp"
 
-#include "schema/base/joined.hpp"
-#include "schema/http/request_retries.hpp"
+#include "schema/base/result.hpp"
 
 #include <algorithm>
 
@@ -14,7 +13,7 @@ constexpr size_t range_bytes_max = 16 << 20;
 
 class s3_files final : public file_store {
 public:
-  s3_files(std::shared_ptr<s3_client> client, const std::string& location, s3_client::headers encryption)
+  s3_files(std::shared_ptr<s3_bucket> client, const std::string& location, s3_headers encryption)
       : client_(std::move(client)), location_(location), encryption_(std::move(encryption)) {
     if (const auto slash = location.find('/', std::string_view{"s3://"}.size()); slash != std::string::npos)
       prefix_ = location.substr(slash + 1) + '/';
@@ -31,24 +30,21 @@ public:
   }
 
   result<std::optional<stored_file>> read(const std::string& name) override {
-    PESSOA_TRY(auto answer, client_->send("GET", prefix_ + name));
-    if (lacks_key(answer)) return std::optional<stored_file>{};
-    if (!answer.succeeded()) return client_->failure("read", prefix_ + name, answer);
-    return std::optional{stored_file{std::move(answer.body), answer.header("etag")}};
+    PESSOA_TRY(auto reply, client_->send("GET", prefix_ + name));
+    if (reply.lacks_key) return std::optional<stored_file>{};
+    PESSOA_CHECK(outcome_of(reply));
+    return std::optional{stored_file{std::move(reply.answer.body), reply.answer.header("etag")}};
   }
 
   result<void> read_range(const std::string& name, int64_t position, std::span<char> into) override {
     while (!into.empty()) {
       const auto size = std::min(into.size(), range_bytes_max);
-      const auto range = joined("bytes=", position, '-', position + static_cast<int64_t>(size) - 1);
-      PESSOA_TRY(const auto answer, client_->send("GET", prefix_ + name, {{"Range", range}}));
-      if (lacks_key(answer)) return unavailable(path_of(name) + " does not exist");
-      if (!answer.succeeded()) return client_->failure("read", prefix_ + name, answer);
-      const auto skipped =
-          answer.status == 206 ? 0 : static_cast<size_t>(position); // a server may ignore the range
-      if (answer.body.size() < skipped + size)
+      PESSOA_TRY(const auto reply, client_->read(prefix_ + name, static_cast<uint64_t>(position), size));
+      if (reply.lacks_key) return unavailable(path_of(name) + " does not exist");
+      PESSOA_CHECK(outcome_of(reply));
+      if (reply.answer.body.size() < size)
         return unavailable(path_of(name) + " is shorter than the table says");
-      answer.body.copy(into.data(), size, skipped);
+      reply.answer.body.copy(into.data(), size);
       into = into.subspan(size);
       position += static_cast<int64_t>(size);
     }
@@ -67,41 +63,33 @@ public:
   }
 
   result<void> remove(const std::string& name) override {
-    PESSOA_TRY(const auto answer, client_->send("DELETE", prefix_ + name));
-    return answer.succeeded() || lacks_key(answer) ? result<void>{}
-                                                   : client_->failure("delete", prefix_ + name, answer);
+    PESSOA_TRY(const auto reply, client_->send("DELETE", prefix_ + name));
+    return reply.lacks_key ? result<void>{} : outcome_of(reply);
   }
 
 private:
-  // A missing bucket is answered with 404 too.
-  static bool lacks_key(const http_response& answer) {
-    return answer.status == 404 && read_s3_refusal(answer, "").code == "NoSuchKey";
-  }
-
   // A failure costs all that is staged, so the request is repeated.
   result<bool> put(const std::string& name, std::string_view content,
                    std::pair<std::string, std::string> condition) {
     auto headers = encryption_;
     headers.push_back(std::move(condition));
     headers.emplace_back("Content-Type", "application/octet-stream");
-    for (request_retries retries{upload_retries_time_max, nullptr};;) {
-      auto answer = client_->put(prefix_ + name, headers, content);
-      if (!answer && retries.pause_after(pessoa::error{answer.error().code, ""})) continue;
-      PESSOA_CHECK(answer);
-      if (answer->succeeded() || answer->status == 412 || lacks_key(*answer)) return answer->succeeded();
-      if (!retries.pause_after(*answer)) return client_->failure("write", prefix_ + name, *answer);
-    }
+    PESSOA_TRY(const auto reply,
+               client_->put(prefix_ + name, std::move(headers), content, upload_retries_time_max));
+    if (reply.answer.status == 412 || reply.lacks_key) return false;
+    PESSOA_CHECK(outcome_of(reply));
+    return true;
   }
 
-  std::shared_ptr<s3_client> client_;
+  std::shared_ptr<s3_bucket> client_;
   std::string location_, prefix_;
-  s3_client::headers encryption_;
+  s3_headers encryption_;
 };
 
 } // namespace
 
-std::shared_ptr<file_store> make_bucket_store(std::shared_ptr<s3_client> client, const std::string& location,
-                                              s3_client::headers encryption) {
+std::shared_ptr<file_store> make_bucket_store(std::shared_ptr<s3_bucket> client, const std::string& location,
+                                              s3_headers encryption) {
   return std::make_shared<s3_files>(std::move(client), location, std::move(encryption));
 }
 

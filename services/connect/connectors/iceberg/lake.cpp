@@ -66,7 +66,7 @@ lake::lake(settings& given) : root_(read_root(given)), space_(given.text("namesp
   const bool uses_catalog = given.has("catalog");
   if (root_.starts_with(s3_scheme) || uses_catalog) {
     const auto bucket = root_.starts_with(s3_scheme) ? bucket_in(root_) : no_bucket;
-    clients_[bucket] = std::make_shared<s3_client>(given, bucket);
+    clients_[bucket] = std::make_shared<s3_bucket>(given, bucket);
     encryption_ = read_encryption(given);
     s3_settings_ = given;
     for (const auto& [setting, property] : {std::pair{"url", "s3.endpoint"}, {"region", "s3.region"}})
@@ -81,9 +81,9 @@ lake::lake(settings& given) : root_(read_root(given)), space_(given.text("namesp
         });
 }
 
-std::shared_ptr<s3_client> lake::client_of(const std::string& bucket) {
+std::shared_ptr<s3_bucket> lake::client_of(const std::string& bucket) {
   auto& client = clients_[bucket];
-  if (!client) client = std::make_shared<s3_client>(*s3_settings_, bucket);
+  if (!client) client = std::make_shared<s3_bucket>(*s3_settings_, bucket);
   return client;
 }
 

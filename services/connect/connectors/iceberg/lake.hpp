@@ -3,7 +3,7 @@
 
 #include "services/connect/connectors/iceberg/rest_catalog.hpp"
 #include "services/connect/connectors/iceberg/table.hpp"
-#include "services/connect/connectors/s3/s3_client.hpp"
+#include "services/connect/connectors/s3/s3_bucket.hpp"
 
 #include <map>
 #include <memory>
@@ -43,12 +43,12 @@ public:
 
 private:
   result<std::shared_ptr<file_store>> store_at(const std::string& location);
-  std::shared_ptr<s3_client> client_of(const std::string& bucket);
+  std::shared_ptr<s3_bucket> client_of(const std::string& bucket);
 
   std::string root_, space_;
   std::optional<settings> s3_settings_;
-  s3_client::headers encryption_;
-  std::map<std::string, std::shared_ptr<s3_client>> clients_; // by bucket
+  s3_headers encryption_;
+  std::map<std::string, std::shared_ptr<s3_bucket>> clients_; // by bucket
   std::map<std::string, std::string> reader_properties_;
   std::shared_ptr<rest_session> session_;
 };

@@ -88,7 +88,13 @@ private:
   }
 
   result<void> log_in(http_request& request) {
-    if (!service_.empty()) return sign_(request, service_);
+    if (!service_.empty()) {
+      PESSOA_CHECK(sign_(request, service_));
+      for (const auto& [name, value] : request.headers)
+        if (name == "x-amz-security-token")
+          client_.conceal(value); // AWS repeats it when it refuses a signature
+      return {};
+    }
     if (client_secret_ && issued_token_.empty()) PESSOA_CHECK(fetch_token());
     PESSOA_TRY(const auto token, token_ ? client_.reveal(*token_) : result<std::string>{issued_token_});
     if (!token.empty()) request.headers.emplace_back("Authorization", "Bearer " + token);

@@ -72,7 +72,7 @@ std::unique_ptr<object_reader::expander> expander_for(object_compression used) {
 
 } // namespace
 
-object_reader::object_reader(s3_client& client, s3_object object, object_place from, size_t line_bytes_max,
+object_reader::object_reader(s3_bucket& client, s3_object object, object_place from, size_t line_bytes_max,
                              int64_t range_bytes)
     : client_(client), object_(std::move(object)), lines_(from.taken, false, line_bytes_max), from_(from),
       line_bytes_max_(line_bytes_max), range_bytes_(range_bytes) {}
@@ -106,11 +106,13 @@ result<bool> object_reader::start() {
 
 result<bool> object_reader::fetch(int64_t bytes) {
   const auto end = std::min(fetched_ + bytes, object_.size);
-  s3_client::headers conditions{{"Range", joined("bytes=", fetched_, '-', end - 1)}};
+  s3_headers conditions;
   if (!object_.etag.empty()) conditions.emplace_back("If-Match", object_.etag);
-  PESSOA_TRY(auto answer, client_.send("GET", object_.key, conditions));
+  PESSOA_TRY(auto reply, client_.read(object_.key, static_cast<uint64_t>(fetched_),
+                                      static_cast<uint64_t>(end - fetched_), std::move(conditions)));
+  auto& answer = reply.answer;
   if (answer.status == 412 || answer.status == 416 || answer.status == 404) return false;
-  if (!answer.succeeded()) return client_.failure("read", object_.key, answer);
+  PESSOA_CHECK(outcome_of(reply));
   if (std::ssize(answer.body) != end - fetched_)
     return unavailable(joined(client_.name_of(object_.key), " gave ", answer.body.size(),
                               " bytes for a range of ", end - fetched_));

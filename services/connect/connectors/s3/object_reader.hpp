@@ -3,7 +3,7 @@
 
 #include "services/connect/connectors/lines.hpp"
 #include "services/connect/connectors/s3/content_format.hpp"
-#include "services/connect/connectors/s3/s3_client.hpp"
+#include "services/connect/connectors/s3/s3_bucket.hpp"
 
 namespace pessoa::connect {
 
@@ -16,7 +16,7 @@ struct object_place {
 
 class object_reader {
 public:
-  object_reader(s3_client& client, s3_object object, object_place from, size_t line_bytes_max,
+  object_reader(s3_bucket& client, s3_object object, object_place from, size_t line_bytes_max,
                 int64_t range_bytes = 4 << 20);
   object_reader(const object_reader&) = delete;
   object_reader& operator=(const object_reader&) = delete;
@@ -40,7 +40,7 @@ private:
   result<bool> fetch(int64_t bytes);
   result<bool> start();
 
-  s3_client& client_;
+  s3_bucket& client_;
   s3_object object_;
   std::unique_ptr<expander> expander_; // null: not compressed
   line_splitter lines_;

@@ -38,6 +38,6 @@ protected:
 };
 
 // Follows the chains of an S3 sink. `topic_pattern` may have {topic}.
-std::unique_ptr<reading_plan> make_restore_plan(s3_client& client, std::string topic_pattern);
+std::unique_ptr<reading_plan> make_restore_plan(s3_bucket& client, std::string topic_pattern);
 
 } // namespace pessoa::connect

@@ -44,7 +44,7 @@ std::map<std::string, std::string> restorable(std::map<std::string, std::string>
 
 class restore_plan final : public reading_plan {
 public:
-  restore_plan(s3_client& client, std::string topic_pattern)
+  restore_plan(s3_bucket& client, std::string topic_pattern)
       : client_(client), topic_pattern_(std::move(topic_pattern)) {}
 
   [[nodiscard]] size_t line_bytes_max() const override { return restored_line_bytes_max; }
@@ -165,10 +165,10 @@ private:
         return blocked(client_.name_of(key) + " and " + client_.name_of(other)
                            + " would be restored into one topic",
                        "choose one with a longer prefix, or put {topic} into topic");
-    PESSOA_TRY(const auto answer, client_.send("GET", key));
-    if (!answer.succeeded()) return client_.failure("read", key, answer);
+    PESSOA_TRY(const auto reply, client_.send("GET", key));
+    PESSOA_CHECK(outcome_of(reply));
     try {
-      const auto description = json_io::parse<cli::json>(answer.body);
+      const auto description = json_io::parse<cli::json>(reply.answer.body);
       if (description.at("version") != 1)
         return blocked(client_.name_of(key) + " was written by a newer release", "upgrade this program");
       if (description.at("format") != "json")
@@ -182,7 +182,7 @@ private:
     }
   }
 
-  s3_client& client_;
+  s3_bucket& client_;
   size_t foreign_objects_ = 0; // in this listing
   std::string topic_pattern_;
   std::set<std::string> described_;                 // the keys of all topic.json
@@ -195,7 +195,7 @@ private:
 
 } // namespace
 
-std::unique_ptr<reading_plan> make_restore_plan(s3_client& client, std::string topic_pattern) {
+std::unique_ptr<reading_plan> make_restore_plan(s3_bucket& client, std::string topic_pattern) {
   return std::make_unique<restore_plan>(client, std::move(topic_pattern));
 }
 

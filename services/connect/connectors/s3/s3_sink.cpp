@@ -1,9 +1,8 @@
 // A chain of objects in S3: PUT with If-None-Match, and the next offset as metadata.
-#include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/chain_sink.hpp"
-#include "services/connect/connectors/s3/s3_client.hpp"
+#include "services/connect/connectors/s3/s3_bucket.hpp"
 
 namespace pessoa::connect {
 
@@ -12,7 +11,7 @@ namespace {
 constexpr size_t key_bytes_max = 1024;
 constexpr size_t read_range_bytes = 8 << 20;
 
-class bucket_store final : public object_store {
+class bucket_store final : public chain_store {
 public:
   explicit bucket_store(settings& given)
       : client_(given), prefix_(given.text("prefix", "")), encryption_(read_encryption(given)) {
@@ -33,30 +32,28 @@ public:
   }
 
   result<bool> create(const std::string& name, std::string_view content, int64_t next_offset) override {
-    const s3_client::headers headers{
+    const s3_headers headers{
         {"Content-Type", name.ends_with(".zst") ? "application/zstd" : "application/x-ndjson"},
         {"If-None-Match", "*"},
         {next_offset_header, std::to_string(next_offset)}};
-    PESSOA_TRY(const auto answer, put(name, headers, content));
-    if (answer.succeeded() || answer.status == 412) return answer.succeeded();
-    return client_.failure("write", prefix_ + name, answer);
+    PESSOA_TRY(const auto reply, put(name, headers, content));
+    if (reply.answer.status == 412) return false;
+    PESSOA_CHECK(outcome_of(reply));
+    return true;
   }
 
   result<void> replace(const std::string& name, std::string_view content) override {
-    PESSOA_TRY(const auto answer, put(name, {{"Content-Type", "application/json"}}, content));
-    return answer.succeeded() ? result<void>{} : client_.failure("write", prefix_ + name, answer);
+    PESSOA_TRY(const auto reply, put(name, {{"Content-Type", "application/json"}}, content));
+    return outcome_of(reply);
   }
 
   result<std::optional<std::string>> read(const std::string& name) override {
     for (std::string content;;) {
-      const auto range = joined("bytes=", content.size(), '-', content.size() + read_range_bytes - 1);
-      PESSOA_TRY(const auto answer, client_.send("GET", prefix_ + name, {{"Range", range}}));
-      if (answer.status == 404) return std::optional<std::string>{};
-      if (answer.status == 416) return std::optional{std::move(content)}; // the range begins at the end
-      if (!answer.succeeded()) return client_.failure("read", prefix_ + name, answer);
-      if (answer.status != 206) return std::optional{answer.body}; // the server ignores ranges
-      content += answer.body;
-      if (answer.body.size() < read_range_bytes) return std::optional{std::move(content)};
+      PESSOA_TRY(const auto reply, client_.read(prefix_ + name, content.size(), read_range_bytes));
+      if (reply.answer.status == 404) return std::optional<std::string>{};
+      PESSOA_CHECK(outcome_of(reply));
+      content += reply.answer.body;
+      if (reply.answer.body.size() < read_range_bytes) return std::optional{std::move(content)};
     }
   }
 
@@ -78,14 +75,15 @@ public:
   notes take_warnings() override { return client_.take_warnings(); }
 
 private:
-  result<http_response> put(const std::string& name, s3_client::headers headers, std::string_view content) {
+  // The sink repeats its uploads itself, and knows what to make of an object that exists by then.
+  result<s3_reply> put(const std::string& name, s3_headers headers, std::string_view content) {
     headers.insert(headers.end(), encryption_.begin(), encryption_.end());
-    return client_.put(prefix_ + name, headers, content);
+    return client_.put(prefix_ + name, std::move(headers), content, {});
   }
 
-  s3_client client_;
+  s3_bucket client_;
   std::string prefix_;
-  s3_client::headers encryption_;
+  s3_headers encryption_;
 };
 
 } // namespace

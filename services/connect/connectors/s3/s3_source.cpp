@@ -298,7 +298,7 @@ private:
   static constexpr size_t pieces_per_read_max = 256, samples_max = 1000, problems_max = 50;
   static constexpr int64_t sample_bytes = 256 << 10; // more than a block of zstd
 
-  s3_client client_;
+  s3_bucket client_;
   std::string prefix_;
   std::string topic_; // empty in a restore
   int32_t tasks_;
