@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
+
 namespace pessoa::connect::iceberg {
 
 namespace {
@@ -14,6 +16,11 @@ std::string stored(const field& of, std::string_view json) {
   cell value;
   const auto fits = read_scalar(of, pessoa::registry::parse_json_value(json).value(), value);
   return fits == fit::none ? "-" : scalar_to_json(of, value).text + (fits == fit::rounded ? " rounded" : "");
+}
+
+bool is_same_tree(const json_value& a, const json_value& b) {
+  return a.is == b.is && a.name == b.name && a.text == b.text
+         && std::ranges::equal(a.children, b.children, is_same_tree);
 }
 
 std::string inferred(const std::vector<std::string>& values) {
@@ -49,6 +56,24 @@ TEST_CASE("lake: a number fits a column only if no digit changes", "[lake]") {
   CHECK(stored(real, R"("-Infinity")") == "-Infinity");
   CHECK(stored(small, "16777217") == "-");
   CHECK(stored(small, "0.1") == "0.1");
+}
+
+TEST_CASE("lake: a reused tree keeps nothing of the value before", "[lake]") {
+  const std::vector<std::string> texts{R"({"a":[1,{"b":"x"},[]],"c":{"d":null,"e":true}})",
+                                       R"({"a":{"":2},"c":"y"})",
+                                       "[[3],4]",
+                                       R"({"a":[],"a":{}})",
+                                       "7",
+                                       R"({"a":[1,{"b")",
+                                       "{}"};
+  json_value tree;
+  for (const auto& earlier : texts)
+    for (const auto& text : texts) {
+      static_cast<void>(pessoa::registry::parse_json_value_into(earlier, tree));
+      const auto fresh = pessoa::registry::parse_json_value(text);
+      REQUIRE(pessoa::registry::parse_json_value_into(text, tree).ok() == fresh.ok());
+      CHECK((!fresh || is_same_tree(tree, *fresh)));
+    }
 }
 
 TEST_CASE("lake: a time fits a column only with its kind of zone", "[lake]") {

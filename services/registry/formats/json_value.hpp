@@ -22,5 +22,7 @@ struct json_value {
 
 // Error: invalid_record, also for more than nesting_max levels.
 result<json_value> parse_json_value(std::string_view json);
+// The same, but it reuses the memory of `root`, whose content is unspecified after an error.
+result<void> parse_json_value_into(std::string_view json, json_value& root);
 
 } // namespace pessoa::registry

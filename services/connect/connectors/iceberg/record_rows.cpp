@@ -155,14 +155,14 @@ bool is_reserved_name(std::string_view name) {
   return reserved.contains(lower) || lower.starts_with("_day_of_") || lower.starts_with("_hour_of_");
 }
 
-parsed_record::parsed_record(const client::received& from) : record(&from) {
-  if (!from.value) return;
-  auto text = *from.value;
+void parsed_record::assign(const client::received& from) {
+  record = &from;
+  auto text = from.value.value_or("");
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
-  if (const auto start = text.find_first_not_of(" \t\r\n");
-      start == std::string_view::npos || text[start] != '{')
-    return;
-  if (auto parsed = pessoa::registry::parse_json_value(text)) object = std::move(*parsed);
+  const auto start = text.find_first_not_of(" \t\r\n");
+  if (start == std::string_view::npos || text[start] != '{'
+      || !pessoa::registry::parse_json_value_into(text, object ? *object : object.emplace()))
+    object.reset();
 }
 
 std::string why_unstorable(const client::received& record, bool is_keyed) {

@@ -25,9 +25,12 @@ inline constexpr const char *value_column = "_value", *key_bytes_column = "_key_
 
 // A record, with its value parsed once.
 struct parsed_record {
-  explicit parsed_record(const client::received& from);
+  parsed_record() = default;
+  explicit parsed_record(const client::received& from) { assign(from); }
+  // Reuses the memory of the value before.
+  void assign(const client::received& from);
 
-  const client::received* record;
+  const client::received* record = nullptr;
   std::optional<json_value> object; // none: a tombstone, or a value that is no JSON object
 };
 

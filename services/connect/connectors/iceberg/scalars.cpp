@@ -61,6 +61,13 @@ std::optional<__int128_t> units_in(const json_value& value, int32_t precision, i
 
 template <class Integer>
 std::optional<__int128_t> integer_in(const json_value& value) {
+  if (value.is == json_kind::number) { // most are plain digits
+    const auto* end = value.text.data() + value.text.size();
+    Integer plain = 0;
+    if (const auto read = std::from_chars(value.text.data(), end, plain);
+        read.ec == std::errc{} && read.ptr == end)
+      return plain;
+  }
   const auto units = units_in(value, digits_max, 0);
   const bool fits =
       units && *units >= std::numeric_limits<Integer>::min() && *units <= std::numeric_limits<Integer>::max();

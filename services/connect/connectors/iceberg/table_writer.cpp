@@ -142,22 +142,24 @@ result<void> table_writer::choose_partitioning() {
 
 result<void> table_writer::stage(const sink_batch& batch) {
   PESSOA_CHECK(claim());
-  const std::vector<parsed_record> records(batch.records.begin(), batch.records.end());
+  parsed_record parsed;
   bool has_adapted = false;
-  for (size_t i = 0; i < records.size(); ++i) {
+  for (size_t i = 0; i < batch.records.size(); ++i) {
     const auto& record = batch.records[i];
     if (!record.value) {
       if (is_keyed_) changes_.note(record, key_changes::tombstone, 0);
       if (!is_keyed_) events_.counts["records_filtered"] += 1;
       continue;
     }
-    auto outcome = layout_.fill(records[i], row_);
+    parsed.assign(record);
+    auto outcome = layout_.fill(parsed, row_);
     if ((outcome != row_layout::outcome::complete || !spec_) && !std::exchange(has_adapted, true)) {
-      PESSOA_CHECK(adapt_columns(std::span{records}.subspan(i)));
-      outcome = layout_.fill(records[i], row_);
+      const auto rest = std::span{batch.records}.subspan(i);
+      PESSOA_CHECK(adapt_columns(std::vector<parsed_record>(rest.begin(), rest.end())));
+      outcome = layout_.fill(parsed, row_);
     }
     if (outcome == row_layout::outcome::has_rest) note_rest();
-    if (!records[i].object && (!layout_.is_own(0) || record.value->starts_with('{'))
+    if (!parsed.object && (!layout_.is_own(0) || record.value->starts_with('{'))
         && members_in_rest_.insert(value_column).second)
       events_.warnings.push_back(
           "topic " + topic_ + " has values that are no JSON objects; their bytes go into the column _value");
