@@ -44,7 +44,7 @@ pessoa_bench(steady_client SOURCES commits/steady_client.cpp commits/steady_load
 pessoa_bench(nexmark_worker SOURCES beside_streams/nexmark_worker.cpp LINK pessoa_streams)
 
 # Loaded into processes that are measured, by LD_PRELOAD.
-foreach(name slow_disk probe count_allocations)
+foreach(name slow_disk probe count_allocations sample_serial_work)
   add_library(${name} MODULE support/${name}_posix.cpp)
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE ${CMAKE_DL_LIBS})
