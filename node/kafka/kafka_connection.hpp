@@ -11,7 +11,7 @@
 // Parked requests are dropped with it. A client of another protocol gets an error in that protocol if it is
 // HTTP or Pessoa's RPC.
 //
-// Lives on one loop. Format: docs/internals/formats/kafka-framing.md.
+// Lives on one loop. Format: docs/internals/formats/framing.md.
 #pragma once
 
 #include "kafka/request_order.hpp"

@@ -11,7 +11,7 @@
 // budget, or for the node to read the next request, does not count; but a client without an answered request
 // waits for a budget no longer than its deadline, so that others get a turn.
 //
-// Lives on one loop. Format: docs/internals/formats/kafka-framing.md.
+// Lives on one loop. Format: docs/internals/formats/framing.md.
 #pragma once
 
 #include "node/stream/byte_budget.hpp"

@@ -15,7 +15,7 @@
 // (Cap'n Proto passes it on to the peer as its last message). A peer that speaks HTTP gets an HTTP error;
 // other protocols get no answer.
 //
-// Lives on one loop. Written bytes pass through unchanged. Format: docs/internals/formats/rpc-framing.md.
+// Lives on one loop. Written bytes pass through unchanged. Format: docs/internals/formats/framing.md.
 #pragma once
 
 #include "node/stream/byte_budget.hpp"
