@@ -104,6 +104,21 @@ class Ending(Types):
             self.gives(f"SELECT n FROM t WHERE {test} " + re.search("such as (.*); or cast", said)[1], "1000")
         self.gives("SELECT n FROM t WHERE n::text <> 'n/a' AND n <> ''", "1000")
 
+    def test_a_type_whose_order_is_unknown_is_not_ordered_as_text(self):
+        self.twins("t", [("9.0.0.1", [9], "0a:00"), ("10.0.0.1", [10], "09:00")], ip={"type": "other", "type_name": "inet"},
+                   tags={"type": "list", "elements": INTEGER}, mac={"type": "other", "type_name": "macaddr"})
+        for rest in ("ip FROM t ORDER BY 1", "max(ip) FROM t", "ip FROM t WHERE '9.9.9.9' < ip", "greatest(ip, ip) FROM t",
+                     "ip FROM t WHERE ip BETWEEN '1.0.0.0' AND '9.9.9.9'", "ip FROM t ORDER BY tags"):
+            self.fails(2, "(?s)has the type (inet|list), whose order.*::text", "sql", f"SELECT {rest}")
+        self.gives("SELECT ip FROM t WHERE ip = '9.0.0.1'", "9.0.0.1")
+        self.gives("SELECT ip FROM t ORDER BY tags->0", "9.0.0.1 10.0.0.1")
+        self.assertEqual(self.answer("SELECT min(ip::text), min(mac) FROM t")[0], "10.0.0.1,09:00")
+
+    def test_the_length_of_bytes_counts_bytes(self):
+        self.twins("t", [("\\x", ""), ("\\x0a", "Cg=="), ("\\x0a0b", "Cgs="), ("\\x0a0b0c", "CgsM")], hex={"type": "bytes", "hex": True},
+                   base64="bytes")
+        self.gives("SELECT length(hex), length(base64) FROM {t} ORDER BY 1", "0,0 1,1 2,2 3,3", guessed="2,0 4,4 6,4 8,4")
+
     def test_an_enum_keeps_its_order_beside_other_values(self):
         self.twins("t", [("high", "medium", "medium", "urgent", "red"), ("low", "high", "high", "low", "red")],
                    p=PRIORITY, word="text", other="json", longer=enum("low", "medium", "high", "urgent"), colour=enum("red", "high"))

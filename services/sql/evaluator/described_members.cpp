@@ -4,8 +4,10 @@
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/values/comparison.hpp"
+#include "services/sql/values/data_error.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 namespace pessoa::sql {
 
@@ -62,6 +64,23 @@ const data_type* find_wider_enum(const data_type& a, const data_type& b) {
 [[noreturn]] void refuse_other_orders(const expression& at) {
   throw refusal{at.position, "these are enums with different orders",
                 "cast both with ::text to compare text, or give their labels numbers with CASE"};
+}
+
+// Its values would compare as text, which puts 10.0.0.1 before 9.0.0.1, and [10] before [9].
+void refuse_unknown_order(const expression& of) {
+  if (of.of != type::member || !of.described) return;
+  const auto& [kind, name] = std::tie(of.described->kind, of.described->name);
+  const bool orders_as_text = name.starts_with("macaddr") || name == "bit" || name.starts_with("bit(")
+                              || name.starts_with("bit varying");
+  if (kind != data_kind::list && kind != data_kind::map && kind != data_kind::record
+      && (kind != data_kind::other || orders_as_text))
+    return;
+  throw refusal{of.position,
+                joined(of.label.empty() ? "this value" : of.label, " has the type ",
+                       name.empty() ? std::string{name_of(kind)} : name,
+                       ", whose order Pessoa does not know"),
+                "cast it with ::text to compare text; or order by a part of it, or by a column that its "
+                "source computes"};
 }
 
 // A choice between an enum and other fields can have any value. So its type is JSON, with the enum as its one part.
@@ -193,6 +212,10 @@ std::optional<typed_comparison> typed_comparison::find(const expression& left, c
                                                        bool orders, const time_zone& zone) {
   if (orders && (is_mixed_enum(left) || is_mixed_enum(right)))
     return find(unmixed(left), unmixed(right), orders, zone);
+  if (orders) {
+    refuse_unknown_order(left);
+    refuse_unknown_order(right);
+  }
   const bool is_left =
       family_of(left) != type_family::none
       && !(family_of(left) == type_family::text && family_of(right) == type_family::enumeration);
@@ -263,6 +286,7 @@ expression as_key(expression of, const time_zone& zone) {
 std::optional<cell_type> order_of(const expression& of, const time_zone& zone) {
   if (is_mixed_enum(of)) return order_of(unmixed(of), zone);
   if (family_of(of) == type_family::none) {
+    refuse_unknown_order(of);
     of.note_ordering();
     return std::nullopt;
   }
@@ -300,6 +324,19 @@ expression with_time_type(expression of, const expression_compiler& compiler) {
        });
   out.wall_clock = std::move(of.evaluate);
   return out;
+}
+
+expression make_byte_count(expression of, const expression_compiler& compiler) {
+  note_type_use(of, false);
+  const auto described = of.described;
+  return make_strict(
+      type::bigint, {compiler.coerce(std::move(of), type::text)}, [described](auto& given) -> value {
+        const std::string_view text = std::get<std::string>(given[0]);
+        if (!fits(given[0], *described))
+          throw data_error{joined(describe(given[0]), " is no value of the type bytes, so it has no length")};
+        if (described->is_hex) return std::max<int64_t>(std::ssize(text) - 2, 0) / 2;
+        return std::ssize(text.substr(0, text.find('='))) * 3 / 4;
+      });
 }
 
 expression without_padding(expression of) {

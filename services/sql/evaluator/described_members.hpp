@@ -47,6 +47,8 @@ std::optional<cell_type> order_of(const expression& of, const time_zone& zone);
 
 // A described date, timestamp or interval with its SQL type, for arithmetic. Any other expression as it is.
 expression with_time_type(expression of, const expression_compiler& compiler);
+// length() of a member. Requires: it is described as bytes.
+expression make_byte_count(expression of, const expression_compiler& compiler);
 // Padded text without its last spaces, as it is once PostgreSQL has converted it to text.
 expression without_padding(expression of);
 

@@ -134,6 +134,8 @@ expression compile_plain(const plain_function& called, const syntax& node, expre
   if (count < called.required || count > called.parameters.size()
       || called.parameters[count - 1] == type::null)
     refuse_arguments(node, called.usage);
+  if (node.name == "length" && family_of(arguments[0]) == type_family::bytes)
+    return make_byte_count(std::move(arguments[0]), compiler);
   const bool keeps_bigint = node.name == "abs" && arguments[0].of == type::bigint;
   const auto integer_bits = node.name == "abs" ? integer_bits_of(arguments[0]) : 0;
   for (size_t i = 0; i < count; ++i)
