@@ -32,8 +32,12 @@ future start_keyed_call(const keyed_binding& on, Call call) {
   return {std::move(promise)};
 }
 
-future append_values(const keyed_binding& on, nb::handle key, std::optional<int64_t> expected,
-                     const nb::tuple& values, nb::handle headers) {
+future append_values(const keyed_binding& on, nb::handle key, nb::handle offset, const nb::tuple& values,
+                     nb::handle headers) {
+  // Python's bool is an int, so the result of a test such as `record is not None` would pass for offset 1.
+  std::optional<int64_t> expected;
+  if (nb::isinstance<nb::bool_>(offset) || !nb::try_cast(offset, expected))
+    throw nb::type_error("expected must be the offset of the key's newest record, or None");
   const auto none = nb::none();
   std::vector<client::record> records;
   for (const auto value : values)

@@ -31,6 +31,8 @@ def test_a_conflict_gives_the_present_offset(accounts):
         accounts.append_if("ana", None, "3")
     assert (refused.value.code, refused.value.in_doubt) == ("condition_failed", False)
     assert pickle.loads(pickle.dumps(refused.value)).present_offset == stored.offset
+    with pytest.raises(TypeError, match="offset of the key's newest record"):
+        accounts.append_if("ana", True, "3")
     deleted = accounts.append_if("ana", stored.offset, None)
     with pytest.raises(pessoa.Error) as refused:
         accounts.append_if("ana", deleted.offset, "4")
