@@ -32,11 +32,15 @@ bool may_be_repeated(const controller_request& what) {
          || std::holds_alternative<describe_controller_request>(what);
 }
 
+bool is_epoch_query(const controller_request& what) {
+  const auto* change = std::get_if<change_in_sync_request>(&what);
+  return change != nullptr && change->partition_epoch == protocol::epoch_query_mark;
+}
+
 // A refusal would end a node that is starting. Queries leave room for changes.
 size_t queue_limit_for(const controller_request& what, size_t usual) {
   if (std::holds_alternative<register_node_request>(what)) return 2 * usual;
-  const auto* change = std::get_if<change_in_sync_request>(&what);
-  return change != nullptr && change->partition_epoch == protocol::epoch_query_mark ? usual / 2 : usual;
+  return is_epoch_query(what) ? usual / 2 : usual;
 }
 
 duration patience_for(const controller_request& what, duration round_trip) {
@@ -51,7 +55,7 @@ void controller_state::ask(const controller_command& command) {
     return command.reply->answer(error{ec::overloaded, "too many changes of metadata wait"});
   const auto* change = std::get_if<change_in_sync_request>(&command.what);
   auto epoch = change != nullptr && !change->candidate ? std::optional{change->epoch} : std::nullopt;
-  const bool is_query = epoch && change->partition_epoch == protocol::epoch_query_mark;
+  const bool is_query = epoch && is_epoch_query(command.what);
   auto answer = [reply = command.reply, epoch, is_query](const error& refused,
                                                          const controller_outcome& outcome) {
     // A leader whose disk hangs stores no metadata, so only this record tells it of its successor.
