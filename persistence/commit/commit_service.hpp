@@ -38,7 +38,7 @@ struct commit_outcome {
 };
 
 struct commit_settings {
-  // The journal is used in rounds of at least so many dirty logs, with at most so many bytes for each and once more for
+  // The journal is used in rounds of at least so many dirty logs, with at most so many bytes for each and three times that for
   // the round: more bytes cost more when they are written twice than the syncs they save (docs/reference/performance.md).
   size_t journal_from_logs = 4;
   uint64_t journal_bytes_per_log_max = 32u << 10;

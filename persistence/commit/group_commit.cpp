@@ -199,7 +199,9 @@ void group_commit::take_waiting(round& current) {
 
 // The journal is written over, so even a single log saves the writes of its file's length and blocks.
 bool group_commit::journal_pays(size_t logs, uint64_t bytes) const {
-  return logs >= settings_.journal_from_logs && bytes <= (logs + 1) * settings_.journal_bytes_per_log_max;
+  constexpr size_t shares_of_round = 3; // so five requests of 16 KiB for one log fit
+  return logs >= settings_.journal_from_logs
+         && bytes <= (logs + shares_of_round) * settings_.journal_bytes_per_log_max;
 }
 
 void group_commit::divide(round& current, bool may_block) const {
