@@ -67,12 +67,15 @@ class Sites(unittest.TestCase):
             self.assertNotIn("PESSOA_PLANT", text, path)
 
     def test_every_planted_text_fits_its_source(self):
+        planted = {}  # as the build has them, with the plants before this one
         for name, changes in planted_texts().items():
             self.assertTrue(changes, name)
             for path, old, new in changes:
                 with self.subTest(plant=name, path=path):
                     with open(os.path.join(ROOT, path), encoding="utf-8") as file:
-                        self.assertEqual(file.read().count(old), 1, "what it takes out must stand there once: write it anew")
+                        source = planted.get(path) or file.read()
+                    self.assertEqual(source.count(old), 1, "what it takes out must stand there once: write it anew")
+                    planted[path] = source.replace(old, new)
                     self.assertEqual({found for _, found in SITE.findall(new)}, {name})
 
     def test_a_planted_text_names_a_scenario_that_is_there(self):
