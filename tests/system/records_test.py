@@ -7,6 +7,7 @@ import subprocess
 import threading
 import time
 import unittest
+from pathlib import Path
 
 from tier import is_short_tier, long_test
 from world import BINARY, PATIENCE, World
@@ -261,6 +262,19 @@ class Records(World):
             self.assertIn(b"disk", ended.err)
             self.assertLess(time.monotonic() - began, 20)  # it was a minute
         self.assertEqual(full.end(), 0)
+
+    def test_produce_follows_the_client_settings_except_for_acks(self):
+        file = self.path("client.conf")
+        with open(file, "w") as settings:
+            settings.write("compression.type=zstd\nacks=1\ndelivery.timeout.ms=2000\nenable.idempotence=false\n")
+        ended = self.ok("produce", "t", "--client-settings", file, stdin=b"x" * 500_000 + b"\n")
+        self.assertIn(b"give --acks 1", ended.err)
+        self.assertLess(sum(each.stat().st_size for each in Path(self.path("data", "topics")).glob("*/*.log")), 100_000)
+        self.node.end()
+        self.start(self.path("data"), "--disk-reserve", "1TiB", new=False)
+        began = time.monotonic()
+        self.fails(3, "disk", "produce", "t", "--client-settings", file, stdin=b"x\n")
+        self.assertLess(time.monotonic() - began, 30)
 
     def test_a_closed_pipe_ends_with_success(self):
         self.ok("produce", "t", stdin=b"".join(b"line %d\n" % i for i in range(100000)))

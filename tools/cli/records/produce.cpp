@@ -40,7 +40,7 @@ struct produce_options {
   int64_t skip = 0;
   std::optional<int64_t> partition;
   std::string acks = "all";
-  std::string codec = "none";
+  std::string codec; // empty: that of the client settings
   bool create = false;
   atomic_options atomic;
   condition_options condition;
@@ -380,8 +380,8 @@ private:
 
 client::settings settings_within(client::settings settings, const produce_options& o, const time_left& left) {
   auto patience = std::to_string(left.now().count());
-  settings.set("delivery.timeout.ms", patience).value();
-  settings.set("max.block.ms", patience).value();
+  for (const char* name : {"delivery.timeout.ms", "max.block.ms"})
+    if (left.limited() || !settings.changed().contains(name)) settings.set(name, patience).value();
   if (left.limited()) {
     settings.set("default.api.timeout.ms", patience).value();
     // With a timeout, the command also waits for a cluster that is not up yet.
@@ -389,7 +389,7 @@ client::settings settings_within(client::settings settings, const produce_option
   }
   settings.set("acks", o.acks).value();
   o.atomic.apply(settings);
-  settings.set("compression.type", o.codec).value();
+  if (!o.codec.empty()) settings.set("compression.type", o.codec).value();
   // The topic says how large a record may be, and a record of that size needs a place to wait in.
   settings.set("max.request.size", std::to_string(message_bytes_max)).value();
   settings.set("buffer.memory", std::to_string(message_bytes_max + (32u << 20))).value();
@@ -467,6 +467,9 @@ int produce(console& term, produce_options& o) {
 
   auto to = resolve(o.connection, term);
   if (!to) return ended(to.error(), status_of(to.error().code));
+  if (const auto acks = settings_for(*to).get("acks").value();
+      o.acks == "all" && (acks == "0" || acks == "1"))
+    term.warn("the acks of the client settings is ignored; give --acks " + acks + " to wait for less");
   auto cluster = connect_within(*to, o, left);
   if (!cluster)
     return ended(cluster.error(), o.delivery_timeout && cluster.error().code == ec::disconnected
@@ -508,8 +511,9 @@ int produce(console& term, produce_options& o) {
   auto read = run.send_all(signals);
   end_conditional_write(run, read && run.read_to_the_end(), s);
   // Every record accepted is answered by its delivery timeout; the flush waits a little longer than that.
-  auto flushed =
-      producer->flush(o.delivery_timeout.value_or(std::chrono::seconds{120}) + std::chrono::seconds{5});
+  const std::chrono::milliseconds record_time{
+      std::stoll(cluster->settings().get("delivery.timeout.ms").value())};
+  auto flushed = producer->flush(record_time + std::chrono::seconds{5});
   const bool has_given_up = watch->finish();
   const bool complete = !has_given_up && read && flushed && run.read_to_the_end() && !run.log().first_error();
   client::result<void> committed;
