@@ -122,8 +122,10 @@ class Top(LoadWorld):
 
         self.until(has_one_copy, "the leader replicates each byte once")
         writer.stop()
+        self.assertIn(b"nodes down        node 3", self.run_command("cluster", "health").out)
+        self.assertNotIn(b"bucket", self.run_command("status").out)
         self.nodes[1].end()
-        for words in (["top"], ["cluster", "moves"]):
+        for words in (["top"], ["cluster", "moves"], ["consume", "busy", "-e"]):
             waiting = subprocess.Popen([BINARY, *words], env=self.env, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
             self.addCleanup(waiting.kill)
             time.sleep(1)

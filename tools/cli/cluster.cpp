@@ -56,7 +56,8 @@ std::string as_text(const client::cluster_health& h) {
     out += "\nreason            " + with_remedy(reason);
   for (auto& note : h.notes)
     out += "\nnote              " + with_remedy(note);
-  out += "\nnodes down        " + (down.empty() ? "none" : down);
+  out += "\nnodes down        "
+         + (down.empty() ? "none" : (h.nodes_down.size() == 1 ? "node " : "nodes ") + down);
   out += "\nleaderless        " + std::to_string(h.leaderless);
   out += "\nunder-replicated  " + std::to_string(h.under_replicated);
   out += "\nbelow wanted      " + std::to_string(h.below_wanted);

@@ -114,6 +114,11 @@ part_findings examine_bucket(const examination& exam) {
   const auto nodes = std::erase_if(status->nodes, [](const auto& node) { return node.error.has_value(); });
   const auto partitions =
       std::erase_if(status->partitions, [](const auto& each) { return each.state == "unknown"; });
+  // The cluster's part names the nodes that are down.
+  const auto has_no_bucket = [](const auto& node) { return node.state == "no_bucket"; };
+  if (partitions == 0 && status->partitions.empty() && !status->nodes.empty()
+      && std::ranges::all_of(status->nodes, has_no_bucket))
+    return {};
   // A node's problem would be repeated for each of its partitions.
   for (const auto& node : status->nodes)
     if (node.state == "failing" && !node.problem.empty())

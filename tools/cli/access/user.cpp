@@ -56,6 +56,8 @@ int store_user(console& term, const user_options& o, const client::cluster& clus
   term.say("user " + pessoa::quoted(o.name)
            + (action == user_change::action::create ? " is created" : " is changed")
            + (settings.empty() ? "" : "; save these settings, which are shown only now"));
+  if (action == user_change::action::create && !o.consume.empty() && o.groups.empty() && !o.admin)
+    term.say("it may join no consumer group; allow one with 'pessoa acl add USER read --group NAME'");
   term.write(settings);
   return exit_ok;
 }

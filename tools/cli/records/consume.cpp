@@ -227,8 +227,11 @@ int consume_alone(console& term, const consume_options& o) {
     if (signals.raised() && (o.stop_at_end || o.range.to)) term.warn(interrupted_warning);
     return exit_ok;
   };
-  if (auto ready = run.prepare(*opened, signals); !ready)
-    return signals.raised() ? succeed() : fail(term, ready.error());
+  const auto ready = [&] {
+    const auto watch = exit_soon_after_signal(signals); // a leader may need the controller to confirm its end
+    return run.prepare(*opened, signals);
+  }();
+  if (!ready) return signals.raised() ? succeed() : fail(term, ready.error());
   auto ended = [&] {
     std::optional<growth_watch> growth;
     if (run.grows()) growth.emplace(opened->cluster, o.topics);

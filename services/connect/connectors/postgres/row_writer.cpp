@@ -305,7 +305,8 @@ result<void> row_writer::identify(parsed_row& row, const std::vector<std::string
       row.null_key.push_back(field);
     else if (values[field].empty()
              || (values[field] == "null" && !(table_.has_triggers && table_.is_key_primary)))
-      return bad_row(joined("it lacks the ", table_.is_key_primary ? "primary " : "", "key's column ",
+      return bad_row(joined(values[field].empty() ? "it lacks the " : "it has null for the ",
+                            table_.is_key_primary ? "primary " : "", "key's column ",
                             pessoa::quoted(table_.columns[field].name)));
     row.key.append(values[field]).push_back(',');
   }
