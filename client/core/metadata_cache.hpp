@@ -6,6 +6,7 @@
 
 #include "pessoa/cluster.hpp"
 #include "schema/ids.hpp"
+#include "schema/seams/clock.hpp"
 
 #include <map>
 #include <optional>

@@ -1,4 +1,5 @@
 #include "protocol/metadata/balance.hpp"
+#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/leader_rack.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "schema/limits.hpp"
