@@ -156,12 +156,15 @@ s3_page s3_client::list(const s3_call& call, const s3_login& login, s3_time_limi
   const auto is_misplaced = [&prefix = call.query.at("prefix")](const s3_object& object) {
     return !object.key.starts_with(prefix) || object.size < 0;
   };
-  if (!listing || std::ranges::any_of(listing->objects, is_misplaced))
-    return {{},
-            s3_failure{{ec::disconnected,
-                        joined(reply.action, ": the answer is damaged, or is no listing of S3; check ",
-                               options_.remedies.endpoint)}},
-            true};
+  const auto malformed = [&](std::string_view why) {
+    return s3_page{{}, s3_failure{{ec::disconnected, joined(reply.action, ": ", why)}}, true};
+  };
+  if (!listing)
+    return malformed(
+        joined("the answer is damaged, or is no listing of S3; check ", options_.remedies.endpoint));
+  if (std::ranges::any_of(listing->objects, is_misplaced))
+    return malformed(
+        "the listing is out of order, or has keys from elsewhere; use a server with ordered listings");
   return {std::move(*listing)};
 }
 
