@@ -258,6 +258,7 @@ class BadInput(Stores):
             server.fault = lambda request, page=page: "list-type" in request.path and (200, page)
             self.assert_named(self.start_on(f"s3://bucket?endpoint={server.url}"), words)
 
+    @on_the_stand_in
     def test_a_restore_waits_for_a_slow_listing_and_ends_with_what_is_left_out(self):
         server = self.serve()
         address = f"s3://bucket?endpoint={server.url}"
