@@ -19,6 +19,8 @@ void object_chain::list() {
   objects_.read_newest([this](const result<header_ptr>& newest) {
     if (!newest && newest.error().code == ec::corrupt_data && readable() == nullptr)
       return objects_.read_newest_intact([this, why = newest.error()](const result<header_ptr>& intact) {
+        // Otherwise readers of intact objects would be told of damage.
+        if (!intact) return fail(intact.error());
         try_as_readable(intact, [this, why] { fail(why); });
       });
     if (!newest) return fail(newest.error());

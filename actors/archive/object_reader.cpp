@@ -123,13 +123,23 @@ void object_reader::list_newest(bool again, answer<header_ptr> done) {
   context_.bucket().store().list(folder, "", 1, context_.then<object_listing>(std::move(listed)));
 }
 
-void object_reader::read_newest_intact(answer<header_ptr> done) {
+void object_reader::read_newest_intact(answer<header_ptr> done) { list_candidates({}, std::move(done)); }
+
+// A page may have fewer keys than were asked for.
+void object_reader::list_candidates(std::vector<listed_object> found, answer<header_ptr> done) {
   constexpr size_t candidates = 10;
-  context_.bucket().store().list(
-      protocol::partition_folder(context_.archive, context_.key), "", candidates,
-      context_.then<object_listing>([this, done = std::move(done)](result<object_listing> listing) {
-        listing ? first_intact(std::move(listing->objects), done) : done(listing.error());
-      }));
+  const auto after = found.empty() ? "" : found.back().key;
+  const auto missing = candidates - found.size();
+  auto listed = [this, found = std::move(found), done = std::move(done)](const result<object_listing>& page) {
+    if (!page) return done(page.error());
+    auto all = found;
+    all.insert(all.end(), page->objects.begin(), page->objects.end());
+    if (page->more && !page->objects.empty() && all.size() < candidates)
+      return list_candidates(std::move(all), done);
+    first_intact(std::move(all), done);
+  };
+  context_.bucket().store().list(protocol::partition_folder(context_.archive, context_.key), after, missing,
+                                 context_.then<object_listing>(std::move(listed)));
 }
 
 void object_reader::first_intact(std::vector<listed_object> objects, answer<header_ptr> done) {

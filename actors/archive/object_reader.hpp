@@ -74,6 +74,7 @@ private:
   using attempt = std::function<void(answer<void>)>;
 
   void list_newest(bool again, answer<header_ptr> done);
+  void list_candidates(std::vector<listed_object> found, answer<header_ptr> done);
   void first_intact(std::vector<listed_object> objects, answer<header_ptr> done);
   [[nodiscard]] result<header_ptr> take_header(protocol::object_number number, block_cache::owner owner,
                                                const result<bytes>& data);
