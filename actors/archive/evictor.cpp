@@ -61,15 +61,7 @@ void evictor::advance() {
                              || log.config.local_retention_bytes >= 0);
   if (may_go_on && (next_ == nullptr || next_->end <= from)) return find_next();
   if (may_go_on && is_due(*next_)) return check_next();
-  if (unraised_ > 0) return raise();
-  // An object can cease to be due after a failed check. Its damage is reported until a check finds that it was put back.
-  if (!may_go_on || !objects_.damage_is_near(next_->number)) return;
-  running_ = true;
-  objects_.check(next_, [this](const result<void>& /*outcome*/) {
-    running_ = false;
-    pause_.begin(context_.now());
-    context_.actor([] {});
-  });
+  if (unraised_ > 0) raise();
 }
 
 void evictor::find_next() {

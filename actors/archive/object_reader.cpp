@@ -42,7 +42,8 @@ struct object_reader::running_search {
 };
 
 object_reader::object_reader(const archive_context& context)
-    : context_(context), cache_(context.bucket().blocks()), owner_(cache_.new_owner()) {}
+    : context_(context), cache_(context.bucket().blocks()), owner_(cache_.new_owner()),
+      recheck_pause_(context.bucket().settings().interval) {}
 
 object_reader::~object_reader() { cache_.forget(owner_); }
 
@@ -58,21 +59,63 @@ error object_reader::described(object_number number, offset begin, offset end, c
           why.reason};
 }
 
+// -- damage ---
+
+const object_reader::damaged_part* object_reader::first_wanted_damage() const {
+  for (const auto& [place, damaged] : damaged_) {
+    const auto [number, end] = place;
+    const bool on_path = newest_ == nullptr
+                         || (number >= newest_->first && !protocol::is_abandoned(newest_->abandoned, number));
+    if (on_path && (end == offset{0} || end > context_.log.bounds.log_start)) return &damaged;
+  }
+  return nullptr;
+}
+
+bool object_reader::is_break_wanted() const {
+  return break_ && break_->end > context_.log.bounds.log_start
+         && (newest_ == nullptr || protocol::object_path{*newest_}.contains(break_->after));
+}
+
 std::optional<error> object_reader::damage() const {
   if (gap_ && damaged_.contains({gap_->first, offset{0}})
       && (newest_ == nullptr || gap_->first >= newest_->first))
     return gap_->second;
-  for (const auto& [place, why] : damaged_) {
-    const auto [number, end] = place;
-    const bool on_path = newest_ == nullptr
-                         || (number >= newest_->first && !protocol::is_abandoned(newest_->abandoned, number));
-    if (on_path && (end == offset{0} || end > context_.log.bounds.log_start))
-      return error{ec::corrupt_data, why.message};
-  }
-  if (break_ && break_->end > context_.log.bounds.log_start
-      && (newest_ == nullptr || protocol::object_path{*newest_}.contains(break_->after)))
-    return break_->why;
+  if (const auto* damaged = first_wanted_damage()) return error{ec::corrupt_data, damaged->why.message};
+  if (is_break_wanted()) return break_->why;
   return std::nullopt;
+}
+
+bool object_reader::has_damage_to_recheck() const {
+  return !is_rechecking_ && (first_wanted_damage() != nullptr || is_break_wanted());
+}
+
+// Readers and the evictor may never return to the object.
+void object_reader::recheck_damage() {
+  const auto* damaged = first_wanted_damage();
+  const auto part =
+      damaged != nullptr ? damaged->part : object_part{break_->before < 0 ? break_->after : break_->before};
+  is_rechecking_ = true;
+  read_again(part, [this, part](const result<void>& outcome) {
+    is_rechecking_ = false;
+    if (outcome && damaged_.erase({part.number, part.end}) > 0) return recheck_pause_.reset();
+    recheck_pause_.begin(context_.now());
+  });
+}
+
+// With the header that the bucket has now: another object may have taken the number.
+void object_reader::read_again(const object_part& part, answer<void> done) {
+  get_header(part.number, [this, part, done = std::move(done)](const result<header_ptr>& header) {
+    if (!header) return done(header.error());
+    if (part.what == object_part::kind::header) return done({});
+    const auto& blocks = (*header)->blocks;
+    size_t first = 0, count = 0;
+    while (first < blocks.size() && blocks[first].end <= part.begin)
+      ++first;
+    while (first + count < blocks.size() && (*header)->begin(first + count) < part.end)
+      ++count;
+    if (part.what == object_part::kind::length || count == 0) return check_once(*header, done);
+    download(*header, first, count, nullptr, done);
+  });
 }
 
 bool object_reader::damage_is_near(object_number number) const {
@@ -155,26 +198,28 @@ void object_reader::first_intact(std::vector<listed_object> objects, answer<head
 
 // -- one object ---
 
-void object_reader::note_outcome(object_number number, offset begin, offset end,
-                                 const result<void>& outcome) {
+void object_reader::note_outcome(const object_part& part, const result<void>& outcome) {
   if (outcome) {
-    damaged_.erase({number, offset{0}});
-    damaged_.erase(damaged_.upper_bound({number, begin}), damaged_.upper_bound({number, end}));
+    damaged_.erase({part.number, offset{0}});
+    damaged_.erase(damaged_.upper_bound({part.number, part.begin}),
+                   damaged_.upper_bound({part.number, part.end}));
   } else if (is_damage(outcome.error())) {
+    if (damaged_.empty()) recheck_pause_.begin(context_.now());
     if (damaged_.size() >= damages_max) damaged_.erase(damaged_.begin());
-    if (damaged_.try_emplace({number, end}, outcome.error()).second && damaged_.size() <= damages_logged_max)
+    if (damaged_.try_emplace({part.number, part.end}, damaged_part{part, outcome.error()}).second
+        && damaged_.size() <= damages_logged_max)
       context_.env->log->fail("bucket", outcome.error().message);
   }
 }
 
-void object_reader::try_twice(object_number number, offset begin, offset end, const attempt& read,
-                              answer<void> done) {
-  const answer<void> finish = [this, number, begin, end, done = std::move(done)](result<void> outcome) {
-    if (!outcome && is_damage(outcome.error())) outcome = described(number, begin, end, outcome.error());
-    note_outcome(number, begin, end, outcome);
+void object_reader::try_twice(const object_part& part, const attempt& read, answer<void> done) {
+  const answer<void> finish = [this, part, done = std::move(done)](result<void> outcome) {
+    if (!outcome && is_damage(outcome.error()))
+      outcome = described(part.number, part.begin, part.end, outcome.error());
+    note_outcome(part, outcome);
     done(std::move(outcome));
   };
-  read([this, number, read, finish](result<void> first) {
+  read([this, number = part.number, read, finish](result<void> first) {
     if (first || !is_damage(first.error())) return finish(std::move(first));
     PESSOA_PROBE("object_read_again");
     if (first.error().code == ec::corrupt_data) return read(finish);
@@ -231,7 +276,7 @@ void object_reader::read_header(object_number number, answer<header_ptr> done) {
       tried({});
     });
   };
-  try_twice(number, offset{0}, offset{0}, read, [this, number, header](const result<void>& outcome) {
+  try_twice({number}, read, [this, number, header](const result<void>& outcome) {
     const auto answers = std::move(reading_.extract(number).mapped());
     for (const auto& each : answers)
       each(outcome ? result<header_ptr>{*header} : outcome.error());
@@ -240,7 +285,7 @@ void object_reader::read_header(object_number number, answer<header_ptr> done) {
 
 void object_reader::check(const header_ptr& object, answer<void> done) {
   try_twice(
-      object->number, object->begin(), object->end,
+      {object->number, object_part::kind::length, object->begin(), object->end},
       [this, object](answer<void> tried) { check_once(object, std::move(tried)); }, std::move(done));
 }
 
@@ -288,7 +333,8 @@ void object_reader::download(const header_ptr& object, size_t first, size_t coun
                              block_cache::reservation reserved, answer<void> done) {
   if (reserved != nullptr) {
     return try_twice(
-        object->number, object->begin(first), object->blocks[first + count - 1].end,
+        {object->number, object_part::kind::blocks, object->begin(first),
+         object->blocks[first + count - 1].end},
         [this, object, first, count, reserved](answer<void> tried) {
           get_blocks(object, first, count, reserved, std::move(tried));
         },
@@ -311,10 +357,14 @@ block_cache::claim object_reader::reserve(block_cache::reader who, uint64_t size
 }
 
 std::optional<instant> object_reader::next_deadline() const {
-  return awaiting_memory_ > 0 ? std::optional{next_expiry_} : std::nullopt;
+  const auto recheck = has_damage_to_recheck()
+                           ? std::optional{recheck_pause_.end(context_.now()).value_or(context_.now())}
+                           : std::nullopt;
+  return earlier_of(awaiting_memory_ > 0 ? std::optional{next_expiry_} : std::nullopt, recheck);
 }
 
 void object_reader::tick() {
+  if (has_damage_to_recheck() && recheck_pause_.is_over(context_.now())) recheck_damage();
   if (awaiting_memory_ == 0 || context_.now() < next_expiry_) return;
   next_expiry_ = context_.now() + memory_poll_interval;
   cache_.expire();

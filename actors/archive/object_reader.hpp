@@ -58,13 +58,13 @@ public:
   }
   [[nodiscard]] bool is_cached(offset at) const { return cache_.has(owner_, at); }
   void mark_read(const cached_block& block) const { cache_.mark_read(owner_, block.end); }
-  // While a download waits for memory, tick() has to run now and then.
+  // While a download waits for memory, or damage is reported, tick() has to run now and then.
   [[nodiscard]] std::optional<instant> next_deadline() const;
   void tick();
 
   // Of all listings so far; may be null.
   [[nodiscard]] const header_ptr& newest() const { return newest_; }
-  // Of an object that is still wanted.
+  // Of an object that is still wanted. It is read again at intervals, so the report ends when it has been put back.
   [[nodiscard]] std::optional<error> damage() const;
   // In this object or one of the next few.
   [[nodiscard]] bool damage_is_near(protocol::object_number number) const;
@@ -72,6 +72,17 @@ public:
 private:
   struct running_search;
   using attempt = std::function<void(answer<void>)>;
+  // A part of an object that a request reads.
+  struct object_part {
+    enum class kind : uint8_t { header, length, blocks };
+    protocol::object_number number = 0;
+    kind what = kind::header;
+    offset begin{0}, end{0}; // of its records; empty for the header
+  };
+  struct damaged_part {
+    object_part part;
+    error why;
+  };
 
   void list_newest(bool again, answer<header_ptr> done);
   void list_candidates(std::vector<listed_object> found, answer<header_ptr> done);
@@ -84,10 +95,14 @@ private:
   void forget_replaced(protocol::object_number number);
   void get_blocks(const header_ptr& object, size_t first, size_t count,
                   const block_cache::reservation& reserved, answer<void> done);
-  // [begin, end): the offsets of the blocks that are read; empty for the header.
-  void try_twice(protocol::object_number number, offset begin, offset end, const attempt& read,
-                 answer<void> done);
-  void note_outcome(protocol::object_number number, offset begin, offset end, const result<void>& outcome);
+  void try_twice(const object_part& part, const attempt& read, answer<void> done);
+  void note_outcome(const object_part& part, const result<void>& outcome);
+  // Null: none.
+  [[nodiscard]] const damaged_part* first_wanted_damage() const;
+  [[nodiscard]] bool is_break_wanted() const;
+  [[nodiscard]] bool has_damage_to_recheck() const;
+  void recheck_damage();
+  void read_again(const object_part& part, answer<void> done);
   void name_gap(running_search& search);
   void go_on(const std::shared_ptr<running_search>& search);
   void confirm_break(const std::shared_ptr<running_search>& search);
@@ -101,7 +116,7 @@ private:
   block_cache::owner owner_;
   header_ptr newest_; // of all listings so far
   std::map<protocol::object_number, std::vector<answer<header_ptr>>> reading_;
-  std::map<std::pair<protocol::object_number, offset>, error> damaged_; // with the end of the blocks, or 0
+  std::map<std::pair<protocol::object_number, offset>, damaged_part> damaged_; // by number and end
   std::optional<std::pair<protocol::object_number, error>>
       gap_; // the last of them whose offsets a search has found
   // Sound objects that do not meet.
@@ -111,6 +126,8 @@ private:
     error why;
   };
   std::optional<chain_break> break_;
+  retry_pause recheck_pause_;
+  bool is_rechecking_ = false;
   size_t awaiting_memory_ = 0;
   instant next_expiry_{};
 };
