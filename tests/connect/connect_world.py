@@ -37,8 +37,8 @@ class ConnectWorld(StreamWorld):
         """Returns what it has said."""
         return self.ok("connect", "run", self.config(sections), "-e").err.decode(errors="replace")
 
-    def back_up(self):
-        self.ok("backup", self.path("backup"))
+    def back_up(self, *flags):
+        self.ok("backup", self.path("backup"), *flags)
 
     def restore_elsewhere(self):
         """Commands go to the new cluster from then on."""

@@ -24,8 +24,8 @@ class SinkHistory(ConnectWorld):
         self.ask_kafka(8, 6, kafka_text(group) + struct.pack(">i", -1) + kafka_text("") + struct.pack(">i", 1) + kafka_text(topic)
                        + struct.pack(">iiqi", 1, 0, offset, epoch) + kafka_text(""))
 
-    def delete_records(self, topic, before):
-        self.ask_kafka(21, 0, struct.pack(">i", 1) + kafka_text(topic) + struct.pack(">iiqi", 1, 0, before, 10_000))
+    def delete_records(self, topic, before, partition=0):
+        self.ask_kafka(21, 0, struct.pack(">i", 1) + kafka_text(topic) + struct.pack(">iiqi", 1, partition, before, 10_000))
 
     def ask_kafka(self, api, version, body):
         """For a request whose answer ends with an error code."""

@@ -212,6 +212,71 @@ class Records(LakeWorld, SinkHistory):
         self.assertEqual(without_own(self.rows("t")), [{"n": 0}, {"n": 2}])
         self.assertEqual(self.verify("t")["notCompared"]["rowsWithoutRecords"], 1)
 
+    def test_a_gap_at_the_end_is_found_by_verify_and_skipped_once(self):
+        self.ok("topic", "create", "t", "-p", "1")
+        self.produce("t", [{"n": 0}])
+        self.fill("t")
+        self.produce("t", [{"n": 1}, {"n": 2}])
+        self.delete_records("t", 3)
+        self.assertEqual([self.verify("t")[key] for key in ("differs", "lostOffsets")], [True, 2])
+        self.fill("t", "-c", "skip_gaps=true")
+        self.fill("t")
+        self.assertFalse(self.verify("t")["differs"])
+
+    def test_a_new_table_begins_at_the_oldest_record(self):
+        self.ok("topic", "create", "t", "-p", "1")
+        self.produce("t", [{"n": 0}])
+        self.fill("t")
+        self.produce("t", [{"n": 1}, {"n": 2}])
+        self.delete_records("t", 2)
+        shutil.rmtree(self.lake / "t")
+        self.fill("t")
+        self.assertEqual((without_own(self.rows("t")), self.verify("t")["differs"]), ([{"n": 2}], False))
+
+    def test_a_gap_in_an_added_partition_or_a_new_topic_blocks_too(self):
+        self.ok("topic", "create", "t", "-p", "1")
+        self.produce("t", [{"n": 0}])
+        self.fill("t")
+        self.ok("topic", "alter", "t", "-p", "2")
+        self.produce("t", [{"n": 1}, {"n": 2}], "-p", "1")
+        self.delete_records("t", 1, 1)
+        self.cannot_fill("offsets 0 to 0 of topic t, partition 1 are gone", "t")
+        self.ok("topic", "delete", "t", "--yes")
+        self.ok("topic", "create", "t", "-p", "1")
+        self.produce("t", [{"n": 3}, {"n": 4}])
+        self.delete_records("t", 1)
+        self.cannot_fill("offsets 0 to 0 of topic t, partition 0 are gone", "t")
+        self.assertIn("keeps the rows of the former one", self.fill("t", "-c", "skip_gaps=true"))
+        self.assertEqual(sorted(row["n"] for row in self.rows("t")), [0, 4])
+
+    def test_select_keeps_the_described_types(self):
+        self.ok("topic", "create", "t")
+        self.describe("t", {"name": "price", "type": "decimal", "precision": 5, "scale": 2}, {"name": "code", "type": "text"},
+                      {"name": "real", "type": "float"}, {"name": "any", "type": "json"}, {"name": "secret", "type": "text"})
+        self.produce("t", [{"price": "1.50", "code": "2026-01-05", "real": 1, "any": {"a": 1}, "secret": "s"}])
+        select = "-c", "select=price, code, real, \"any\", price / 2 AS half"
+        self.fill("t", *select)
+        self.assertEqual(self.types("t"), {"price": "decimal(5, 2)", "code": "string", "real": "double", "any": "string",
+                                           "half": "decimal(38, 9)"})
+        self.assertEqual(self.verify("t", *select)["equal"], 1)
+
+    def test_a_column_that_becomes_a_quotient_keeps_small_values(self):
+        self.ok("topic", "create", "t")
+        self.describe("t", {"name": "n", "type": "integer"})
+        self.produce("t", [{"n": 2}])
+        self.fill("t", "-c", "select=n AS share")
+        self.produce("t", [{"n": 1}])
+        select = "-c", "select=n / 30000.0 AS share"
+        self.fill("t", *select)
+        self.assertEqual([row["share"] for row in self.rows("t")], [2, Decimal("0.00003333333333333333")])
+
+    def test_an_inferred_decimal_becomes_text_without_added_zeros(self):
+        self.produce("t", [{"n": 20}, {"n": 1.5}])
+        self.fill("t")
+        self.describe("t", {"name": "n", "type": "text"})
+        self.fill("t")
+        self.assertEqual(sorted(row["n"] for row in self.rows("t")), ["1.5", "20"])
+
     def test_new_topics_and_partitions_are_followed(self):
         self.ok("topic", "create", "shop.a", "-p", "1")
         worker = self.lake_worker("shop.*", "--interval", "200ms", "--name", "lake")

@@ -236,6 +236,49 @@ class Tables(LakeWorld):
         self.assertEqual(set(self.by_key("t")), {"second", "third"})
         self.assertEqual(self.verify("t")["notCompared"]["rowsWithoutRecords"], 1)
 
+    def test_a_replaced_topic_blocks_a_sink_that_has_not_known_the_former_one(self):
+        self.create_table_topic("t")
+        self.put("t", {"old": {"n": 1}})
+        self.fill("t", "--name", "first")
+        self.ok("topic", "delete", "t", "--yes")
+        self.create_table_topic("t")
+        self.put("t", {"new": {"n": 1}})
+        self.cannot_fill("deleted and created again", "t", "--name", "second")
+        self.assertEqual(self.verify("t")["extra"]["count"], 1)
+        self.ok(*self.arguments("acknowledge", "t", "--name", "second"))
+        self.fill("t", "--name", "second")
+        self.assertEqual(set(self.by_key("t")), {"old", "new"})
+
+    def test_a_replaced_topic_blocks_after_a_restore(self):
+        self.create_table_topic("t")
+        self.put("t", {"old": {"n": 1}})
+        self.fill("t")
+        self.back_up()
+        self.restore_elsewhere()
+        self.fill("t")
+        self.ok("topic", "delete", "t", "--yes")
+        self.create_table_topic("t")
+        self.put("t", {"new": {"n": 1}})
+        self.cannot_fill("deleted and created again", "t")
+
+    def test_it_blocks_if_a_restore_lacks_a_partition_of_the_table(self):
+        self.create_table_topic("t")
+        self.put("t", {0: {"n": 1}})
+        self.back_up()
+        self.ok("topic", "alter", "t", "-p", "2")
+        self.put("t", {key: {"n": 1} for key in range(1, 9)})
+        self.fill("t")
+        self.restore_elsewhere()
+        self.cannot_fill("ahead of the restored cluster: it has topic t, partition 1", "t")
+
+    def test_a_table_of_all_records_blocks_after_a_restore_without_a_cut(self):
+        self.produce("t", [{"n": 1}])
+        self.fill("t")
+        self.back_up("--no-cut")
+        self.restore_elsewhere()
+        self.cannot_fill("restored from a backup without a cut", "t")
+        self.assertEqual(self.total("t"), 1)
+
     def test_it_goes_on_after_a_restore_unless_the_table_is_ahead(self):
         self.create_table_topic("t", 2)
         self.put("t", {key: {"n": 1} for key in range(6)})

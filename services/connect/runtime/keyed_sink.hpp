@@ -20,6 +20,9 @@ public:
   // Requires: the partition is open, or was checked without a problem.
   virtual result<std::optional<kept_rows>> find_kept_rows(const sink_partition& partition,
                                                           const std::string& former_id) = 0;
+  // The id of another topic with this name whose rows the destination has, if it records that itself. Else empty. The same
+  // requirements hold.
+  virtual result<std::string> find_copied_topic(const sink_partition& /*partition*/) { return std::string{}; }
 };
 
 } // namespace pessoa::connect

@@ -88,14 +88,34 @@ private:
   std::shared_ptr<sink_share> share_;
 };
 
+// The state topic knows no predecessor if the connector or the cluster is new. The id is stored, so that it can be acknowledged.
+routine<std::string> adopt_copied_topic(context& shared, std::shared_ptr<sink> destination,
+                                        std::shared_ptr<const sink_partition> partition) {
+  const auto keyed = std::dynamic_pointer_cast<keyed_sink>(destination);
+  if (!keyed) co_return std::string{};
+  const std::function<result<std::string>()> ask = [keyed, partition] {
+    return keyed->find_copied_topic(*partition);
+  };
+  PESSOA_AWAIT_TRY(auto id, shared.call<std::string>(ask));
+  if (id.empty() || continues_topic(partition->topic, id)) co_return std::string{};
+  const std::vector<client::record> records(
+      1, position_record(0, joined(input_prefix, partition->topic.name), id));
+  PESSOA_AWAIT_CHECK(shared.writer.write(shared.state_topic.info.name, records));
+  co_return id;
+}
+
 routine<void> adopt_input(context& shared, std::shared_ptr<sink> destination,
                           std::shared_ptr<const sink_partition> partition) {
   const auto& topic = partition->topic;
   PESSOA_AWAIT_TRY(const auto stored, read_state(shared));
-  const auto known_id = position_or_empty(stored.positions, input_prefix, topic.name);
+  auto known_id = position_or_empty(stored.positions, input_prefix, topic.name);
   auto former_id = replaced_id(stored.positions, topic);
   if (known_id.empty() && stored.rules < rules_for_replaced_inputs) {
     PESSOA_AWAIT_TRY(former_id, infer_replaced_id(shared, stored.positions, topic));
+  }
+  if (known_id.empty() && former_id.empty()) {
+    PESSOA_AWAIT_TRY(former_id, adopt_copied_topic(shared, destination, partition));
+    known_id = former_id;
   }
   std::optional<stale_copy> stale;
   if (!former_id.empty()) {

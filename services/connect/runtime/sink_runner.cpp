@@ -270,7 +270,7 @@ routine<void> sink_runner::open(session& at) {
   const bool starts_over = staging_ && !stored; // the destination is new, whatever the group has read
   if (starts_over) {
     PESSOA_AWAIT_TRY(const auto log_start, find_log_start());
-    at.from = at.next = std::min(group_offset, log_start);
+    at.from = at.next = log_start;
     at.epoch = -1;
     at.deletions = client::deletion_watch::resume(std::nullopt);
   }

@@ -76,6 +76,17 @@ select_effects read_select_effects(settings& given) {
   return out;
 }
 
+selection_describer read_selection_describer(settings& given) {
+  return [texts = given.texts(select_key)](const std::string& topic, const sql::record_description& input) {
+    const auto described = std::make_shared<const sql::record_description>(input);
+    for (const auto& text : texts)
+      if (const auto compiled = compile_select(text, {}, topic, described);
+          compiled && (compiled->topic.empty() || compiled->topic == topic))
+        return describe_selected(*compiled);
+    return std::optional<sql::record_description>{};
+  };
+}
+
 void read_select(settings& given, definition& into) {
   if (!given.has(select_key)) {
     if (given.has("time_zone")) given.refuse("time_zone", "needs select");

@@ -3,6 +3,11 @@
 
 #include "pessoa/connect/settings.hpp"
 #include "services/connect/runtime/definition.hpp"
+#include "services/sql/columns/description.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
 
 namespace pessoa::connect {
 
@@ -12,6 +17,12 @@ struct select_effects {
   bool drops_keys = false; // of all topics
 };
 select_effects read_select_effects(settings& given);
+
+// The description of the results for a topic that has this one. None if they are no objects, or if the statement does not fit.
+using selection_describer = std::function<std::optional<sql::record_description>(
+    const std::string& topic, const sql::record_description& input)>;
+// Requires: the setting is given.
+selection_describer read_selection_describer(settings& given);
 
 // Sets `make_selection` and `changes_keys`, if the setting is given. Requires: `into` has its type and topics.
 void read_select(settings& given, definition& into);

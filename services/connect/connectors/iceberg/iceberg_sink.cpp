@@ -17,6 +17,7 @@
 #include "services/connect/runtime/context.hpp"
 #include "services/connect/runtime/describable_sink.hpp"
 #include "services/connect/runtime/keyed_sink.hpp"
+#include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/staged_sink.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
 #include "services/connect/select/select_setting.hpp"
@@ -81,7 +82,8 @@ public:
         token_(given.secret("serve_token")) {
     const auto selected = read_select_effects(given);
     drops_keys_ = selected.drops_keys;
-    if (!selected.changes_values && !given.has("value")) descriptions_.emplace(given);
+    if (!given.has("value")) descriptions_.emplace(given);
+    if (selected.changes_values) describe_selection_ = read_selection_describer(given);
     if (interval_ < 10ms) given.refuse("interval", "must be at least 10ms");
     if (token_ && lake_.has_catalog())
       given.refuse("serve_token", "cannot stand beside catalog, which readers use instead");
@@ -149,7 +151,8 @@ public:
     if (const auto staged = to->positions.find(partition.index); staged != to->positions.end())
       return std::optional{staged->second};
     PESSOA_TRY(const auto stored, find_offset(to->writer->offsets(), partition));
-    const auto next = stored.value_or(partition.group_offset);
+    PESSOA_TRY(const auto next,
+               find_next_offset(to->writer->offsets(), to->writer->target().metadata().starts(), partition));
     PESSOA_TRY(const auto start, find_log_start(partition));
     if (next >= start) return stored;
     const auto gap = joined("offsets ", next, " to ", start - 1, " of topic ", partition.topic.name,
@@ -157,6 +160,7 @@ public:
     if (!skips_gaps_)
       return blocked(gap, "to go on at the oldest record, start the sink with skip_gaps = true");
     events_.warnings.push_back(gap);
+    to->skipped_to.insert_or_assign(partition.index, std::pair{partition, start});
     return std::optional{start};
   }
 
@@ -171,14 +175,19 @@ public:
         refused.push_back({i, std::move(why)});
     if (!refused.empty()) return refused;
     to->positions[batch.of.index] = batch.next;
+    to->skipped_to.erase(batch.of.index);
     PESSOA_CHECK(change(topic, [&batch](table_writer& writer) { return writer.stage(batch); }));
     PESSOA_CHECK(bound_memory(topic));
     return refused;
   }
 
   result<void> commit(const std::string& topic) override {
+    PESSOA_TRY(auto* to, find_open(topic));
+    const auto skipped_to = std::exchange(to->skipped_to, {});
     return change(topic, [&](table_writer& writer) -> result<void> {
       if (const auto present = cluster_->topic(topic)) PESSOA_CHECK(check_kind(writer.target(), *present));
+      for (const auto& [index, skipped] : skipped_to)
+        PESSOA_CHECK(writer.stage({skipped.first, skipped.second, skipped.second, {}}));
       return writer.commit();
     });
   }
@@ -190,9 +199,9 @@ public:
       PESSOA_TRY(const bool exists, found->open(topic));
       if (!exists) return false;
       for (const auto& [index, end] : ends) {
-        PESSOA_TRY(const auto stored, find_offset(found->offsets(), {present, index}));
-        PESSOA_TRY(const auto start, find_log_start({present, index}));
-        if (std::max(stored.value_or(0), start) < end) return false;
+        PESSOA_TRY(const auto next, find_next_offset(found->offsets(), found->metadata().starts(),
+                                                     {as_sinks_know(present), index}));
+        if (next < end) return false;
       }
       return true;
     });
@@ -203,18 +212,23 @@ public:
                                      : std::string{};
   }
 
-  result<std::optional<kept_rows>> find_kept_rows(const sink_partition& partition,
-                                                  const std::string& former_id) override {
+  result<std::string> find_copied_topic(const sink_partition& partition) override {
     const auto& topic = partition.topic.name;
-    return with_checked_metadata(topic, [&]() -> result<std::optional<kept_rows>> {
+    return with_checked_metadata(topic, [&]() -> result<std::string> {
       PESSOA_TRY(const auto found, lake_.table_of(table_name_of(topic)));
       PESSOA_TRY(const bool exists, found->open(topic));
-      if (!exists || !is_keyed(partition.topic) || !found->offsets().contains(former_id)
-          || found->live_files().empty())
-        return std::optional<kept_rows>{};
-      const auto place = "the table " + name_for_people(topic);
-      return std::optional{kept_rows{place, "delete " + place, "delete " + place}};
+      if (!exists || !is_keyed(partition.topic) || found->live_files().empty()) return std::string{};
+      return find_foreign_id(found->offsets(), partition.topic);
     });
+  }
+
+  // The table may know the former topic by the id of the one that it was restored from.
+  result<std::optional<kept_rows>> find_kept_rows(const sink_partition& partition,
+                                                  const std::string& /*former_id*/) override {
+    PESSOA_TRY(const auto id, find_copied_topic(partition));
+    if (id.empty()) return std::optional<kept_rows>{};
+    const auto place = "the table " + name_for_people(partition.topic.name);
+    return std::optional{kept_rows{place, "delete " + place, "delete " + place}};
   }
 
   // -- serving ---
@@ -238,6 +252,8 @@ private:
     std::unique_ptr<table_writer> writer;
     std::map<int32_t, int64_t> positions = {}; // staged, by partition
     std::optional<error> failure = {};         // of a call for another topic's sake
+    // The ends of gaps that no batch has followed yet, by partition.
+    std::map<int32_t, std::pair<sink_partition, int64_t>> skipped_to = {};
   };
 
   [[nodiscard]] bool is_keyed(const client::topic_info& topic) const {
@@ -262,10 +278,15 @@ private:
   result<void> open_table(const client::topic_info& topic) {
     PESSOA_TRY(auto found, lake_.table_of(table_name_of(topic.name)));
     PESSOA_TRY(const bool exists, found->open(topic.name));
-    if (!exists)
+    if (!exists) {
+      PESSOA_TRY(const auto starts, find_log_starts(topic));
       PESSOA_CHECK(found->create(topic.name, first_columns(),
-                                 {{rows_property, is_keyed(topic) ? latest_rows : all_rows}}));
+                                 {{rows_property, is_keyed(topic) ? latest_rows : all_rows},
+                                  {starts_property, encode_offsets(starts)}}));
+    }
     PESSOA_CHECK(check_kind(*found, topic));
+    PESSOA_CHECK(check_missing_partitions(found->offsets(), topic));
+    PESSOA_CHECK(check_appended_topic(*found, topic));
     PESSOA_TRY(auto writer, table_writer::open(
                                 std::move(found), options_,
                                 [this, name = topic.name] { return find_types(name); }, events_));
@@ -273,13 +294,44 @@ private:
     return {};
   }
 
+  // The runtime judges the replaced topic of a keyed table.
+  result<void> check_appended_topic(const table& of, const client::topic_info& topic) {
+    if (is_keyed(topic) || find_foreign_id(of.offsets(), topic).empty()) return {};
+    const auto place = "the table " + name_for_people(topic.name);
+    if (topic.restore_source != 0 && topic.origins.empty())
+      return blocked(joined("topic ", topic.name, " was restored from a backup without a cut, so ", place,
+                            " may have its records already"),
+                     "write to a new table, or restore a backup that has a cut");
+    events_.warnings.push_back(joined("topic ", topic.name, " was deleted and created again: ", place,
+                                      " keeps the rows of the former one, and their offsets occur again"));
+    return {};
+  }
+
   result<topic_types> find_types(const std::string& topic) {
     if (!descriptions_) return topic_types{};
     PESSOA_TRY(auto found, descriptions_->find(topic, true));
     std::ranges::move(found.warnings, std::back_inserter(events_.warnings));
-    return topic_types{std::move(found.records), found.is_from_registry
-                                                     || found.publisher.starts_with("connector ")
-                                                     || found.publisher == "command"};
+    topic_types types{found.records, found.is_from_registry || found.publisher.starts_with("connector ")
+                                         || found.publisher == "command"};
+    if (!describe_selection_ || !found.records) return types;
+    types.description = describe_selection_(topic, *found.records);
+    if (!types.description) return types;
+    for (const auto& each : types.description->columns)
+      if (const auto* input = found.records->find(each.name); input == nullptr || input->type != each.type)
+        types.computed.insert(each.name);
+    return types;
+  }
+
+  result<table_offsets> find_log_starts(const client::topic_info& topic) const {
+    std::vector<client::topic_partition> partitions;
+    for (const auto& each : topic.partitions)
+      partitions.push_back({topic.name, each.index});
+    PESSOA_TRY(const auto logs, client::find_readable_logs(*cluster_, partitions));
+    table_offsets starts;
+    for (size_t i = 0; i < partitions.size(); ++i)
+      if (const auto start = logs.ranges[i].start; start > 0)
+        starts[topic.id][partitions[i].partition] = start;
+    return starts;
   }
 
   result<int64_t> find_log_start(const sink_partition& partition) const {
@@ -365,7 +417,8 @@ private:
   bool skips_gaps_;
   std::optional<secret> token_;
   bool drops_keys_ = false, is_public_ = true;
-  std::optional<input_descriptions> descriptions_; // none: the records are reshaped
+  std::optional<input_descriptions> descriptions_; // none: the setting value reshapes the records
+  selection_describer describe_selection_;         // empty: select keeps the values
   std::optional<client::cluster> cluster_;
   sink_events events_;
   std::map<std::string, open_table_state> open_; // by topic

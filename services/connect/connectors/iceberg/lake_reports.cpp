@@ -57,6 +57,7 @@ json comparison_as_json(const std::string& topic, const std::string& location, c
           {"doubled", tally_as_json(found.doubled)},
           {"changed", tally_as_json(found.changed)},
           {"extra", tally_as_json(found.extra)},
+          {"lostOffsets", found.lost_offsets},
           {"notCompared",
            {{"rowsWithoutRecords", found.without_records},
             {"badRecords", found.bad_records},
@@ -75,6 +76,9 @@ std::string comparison_as_text(const std::string& topic, const comparison& found
       out += joined("  ", word, ": ", rows(tally->count),
                     tally->count > tally->examples.size() ? ", such as " : ", at ",
                     cli::join(tally->examples, "; "), '\n');
+  if (found.lost_offsets > 0)
+    out += joined("  lost: offsets that the topic has removed before the table got them: ",
+                  cli::format_count(found.lost_offsets), '\n');
   if (found.without_records > 0)
     out += joined("  not compared: ", rows(found.without_records), " without a record in the topic\n");
   if (found.bad_records > 0)

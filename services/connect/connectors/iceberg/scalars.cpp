@@ -16,8 +16,6 @@ namespace pessoa::connect::iceberg {
 
 namespace {
 
-constexpr int32_t digits_max = 38;
-
 // The digits without zeros at either end, and the power of ten of the last.
 struct significand {
   std::string digits;
@@ -59,6 +57,22 @@ std::optional<__int128_t> units_in(const json_value& value, int32_t precision, i
   return number->negative ? -units : units;
 }
 
+// A small quotient has more decimals than any column. Without the further ones it is still of use in a sum.
+fit read_decimal(const field& of, const json_value& value, cell& into) {
+  auto units = units_in(value, of.precision, of.scale);
+  const bool is_exact = units.has_value();
+  if (const auto number = number_in(value);
+      !units && number && of.scale == quotient_scale && number->is_plain)
+    units = units_in({.is = json_kind::number,
+                      .text = value.text.substr(0, std::min(value.text.find('.'), value.text.size()) + 1
+                                                       + quotient_scale)},
+                     of.precision, of.scale);
+  if (!units) return fit::none;
+  into.is_null = false;
+  into.integer = *units;
+  return is_exact ? fit::exact : fit::rounded;
+}
+
 template <class Integer>
 std::optional<__int128_t> integer_in(const json_value& value) {
   if (value.is == json_kind::number) { // most are plain digits
@@ -68,7 +82,7 @@ std::optional<__int128_t> integer_in(const json_value& value) {
         read.ec == std::errc{} && read.ptr == end)
       return plain;
   }
-  const auto units = units_in(value, digits_max, 0);
+  const auto units = units_in(value, precision_max, 0);
   const bool fits =
       units && *units >= std::numeric_limits<Integer>::min() && *units <= std::numeric_limits<Integer>::max();
   return fits ? units : std::nullopt;
@@ -141,6 +155,15 @@ std::string decimal_text(__int128_t units, int32_t scale) {
   return (units < 0 ? "-" : "") + digits;
 }
 
+// The zeros that fill a scale of the sink's own choice were in no record.
+std::string number_text_of(const field& of, __int128_t units) {
+  auto scale = of.scale;
+  if (of.precision == precision_max && (scale == inferred_scale || scale == quotient_scale))
+    for (; scale > 0 && units % 10 == 0; --scale)
+      units /= 10;
+  return decimal_text(units, scale);
+}
+
 template <class Real>
 json_value real_to_json(Real real) {
   std::string text;
@@ -178,7 +201,7 @@ fit read_scalar(const field& of, const json_value& value, cell& into) {
   case type_kind::int64:
     return take(integer_in<int64_t>(value));
   case type_kind::decimal:
-    return take(units_in(value, of.precision, of.scale));
+    return read_decimal(of, value, into);
   case type_kind::float32:
     return take(real_in<float>(value));
   case type_kind::float64:
@@ -208,7 +231,7 @@ json_value scalar_to_json(const field& of, const cell& value) {
   case type_kind::int32:
   case type_kind::int64:
   case type_kind::decimal:
-    return {.is = json_kind::number, .text = decimal_text(value.integer, of.scale)};
+    return {.is = json_kind::number, .text = number_text_of(of, value.integer)};
   case type_kind::float32:
     return real_to_json(static_cast<float>(value.real));
   case type_kind::float64:

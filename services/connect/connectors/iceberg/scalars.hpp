@@ -11,9 +11,12 @@ namespace pessoa::connect::iceberg {
 using pessoa::registry::json_kind;
 using pessoa::registry::json_value;
 
+// Of the decimals whose scale no description gives.
+inline constexpr int32_t precision_max = 38, inferred_scale = 9, quotient_scale = 20;
+
 enum class fit : uint8_t {
   none,
-  rounded, // a time with digits beyond the microsecond
+  rounded, // a time with digits beyond the microsecond, or a number with more decimals than quotient_scale
   exact
 };
 

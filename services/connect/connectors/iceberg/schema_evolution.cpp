@@ -18,7 +18,6 @@ using json_values = std::vector<const json_value*>;
 
 // An object with more names is a map by ids or the like, and deeper nesting makes readers slow.
 constexpr size_t inferred_fields_max = 1000, struct_fields_max = 100, inferred_depth_max = 8;
-constexpr int32_t precision_max = 38, inferred_scale = 9, quotient_scale = 20;
 
 field json_text(const std::string& name) { return {.name = name, .is_json = true}; }
 
@@ -154,13 +153,23 @@ bool is_inferred(const topic_types& types, const std::string& name) {
   if (!types.description) return true;
   const auto* described = types.description->find(name);
   return described == nullptr ? types.description->is_open
-                              : described->type.kind == sql::data_kind::json && !types.is_json_exact;
+                              : described->type.kind == sql::data_kind::json && !types.is_exact(name);
 }
 
 // A query's sum or average, whose scale its description leaves open.
 bool is_computed_decimal(const topic_types& types, const std::string& name) {
-  const auto* described = types.description && !types.is_json_exact ? types.description->find(name) : nullptr;
+  const auto* described =
+      types.description && !types.is_exact(name) ? types.description->find(name) : nullptr;
   return described != nullptr && described->type.kind == sql::data_kind::decimal && !described->type.scale;
+}
+
+// A column that is a decimal or a double already keeps its type.
+void follow_computed_decimal(schema_draft& draft, const std::string& name) {
+  const auto index = index_of(draft.columns, name);
+  const auto kind = index ? draft.columns[*index].kind : type_kind::string;
+  if (kind != type_kind::decimal && kind != type_kind::float64)
+    follow_field(draft.columns, {name, type_kind::decimal, 0, precision_max, inferred_scale}, "",
+                 draft.retyped);
 }
 
 // -- from values ---
@@ -343,8 +352,8 @@ void follow_description(schema_draft& draft, const topic_types& types) {
     if (is_inferred(types, each.name)) continue;
     if (!is_computed_decimal(types, each.name))
       follow_field(draft.columns, described_field(each.name, each.type), "", draft.retyped);
-    else if (is_free_name(draft.columns, each.name, true))
-      add_field(draft.columns, {each.name, type_kind::decimal, 0, precision_max, inferred_scale}, true);
+    else
+      follow_computed_decimal(draft, each.name);
   }
   drop_ambiguous_fields(draft.columns);
 }

@@ -5,6 +5,7 @@
 #include "services/sql/columns/description.hpp"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,11 @@ struct topic_types {
   std::optional<sql::record_description> description;
   // Queries and loads call a column json if they do not know its type. Such a column is inferred.
   bool is_json_exact = false;
+  std::set<std::string> computed = {}; // the columns that the sink's select computes, as a query does
+
+  [[nodiscard]] bool is_exact(const std::string& column) const {
+    return is_json_exact && !computed.contains(column);
+  }
 };
 
 // Columns on their way to a new schema. New fields have the id 0, and so has a field whose type cannot be promoted.

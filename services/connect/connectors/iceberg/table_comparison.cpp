@@ -138,15 +138,18 @@ private:
     PESSOA_TRY(const auto logs, client::find_readable_logs(cluster_, partitions_));
     uint64_t count = 0;
     for (size_t i = 0; i < partitions_.size(); ++i) {
-      PESSOA_TRY(const auto stored, find_offset(table_.offsets(), {known, partitions_[i].partition}));
+      PESSOA_TRY(const auto next, find_next_offset(table_.offsets(), table_.metadata().starts(),
+                                                   {known, partitions_[i].partition}));
       const auto& log = logs.ranges[i];
       starts_.push_back(log.start);
-      ends_.push_back(stored.value_or(0));
+      ends_.push_back(next);
+      out_.lost_offsets += static_cast<uint64_t>(std::max<int64_t>(0, log.start - next));
       out_.newer_offsets +=
           static_cast<uint64_t>(std::max<int64_t>(0, log.end - std::max(log.start, ends_.back())));
       count += static_cast<uint64_t>(log.end - log.start);
     }
     has_former_topic_ = has_former_topic(table_.offsets(), known);
+    is_stale_ = is_keyed_ && !find_foreign_id(table_.offsets(), known).empty();
     return count;
   }
 
@@ -257,7 +260,7 @@ private:
     const bool is_gone = stray.partition >= 0 && stray.partition < std::ssize(starts_) && stray.offset >= 0
                          && stray.offset < starts_[static_cast<size_t>(stray.partition)];
     if (may_have_others
-        || (latest == nullptr && (is_gone || has_former_topic_ || items.size() > rows.size())))
+        || (latest == nullptr && !is_stale_ && (is_gone || has_former_topic_ || items.size() > rows.size())))
       out_.without_records += rows.size() - equal;
     else
       tally(out_.extra, stray);
@@ -270,6 +273,7 @@ private:
   row_layout layout_;
   table_content content_;
   bool is_keyed_, has_former_topic_ = false;
+  bool is_stale_ = false;        // all its keys are those of a replaced topic
   std::vector<bool> is_skipped_; // by column
   std::vector<client::topic_partition> partitions_;
   std::vector<int64_t> starts_, ends_; // of the logs, and of what the table has

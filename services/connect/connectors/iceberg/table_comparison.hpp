@@ -18,6 +18,7 @@ struct row_tally {
 struct comparison {
   uint64_t equal = 0;
   row_tally missing, doubled, changed, extra;
+  uint64_t lost_offsets = 0; // that the topic has removed before the table got them
   // -- not compared ---
   uint64_t without_records = 0; // rows whose records the topic no longer has
   uint64_t bad_records = 0;     // that the sink cannot store
@@ -25,7 +26,7 @@ struct comparison {
   std::vector<std::string> converted_columns;
 
   [[nodiscard]] bool differs() const {
-    return missing.count + doubled.count + changed.count + extra.count > 0;
+    return missing.count + doubled.count + changed.count + extra.count + lost_offsets > 0;
   }
 };
 

@@ -149,6 +149,8 @@ bool table_metadata::has_commit(const std::string& id) const {
   });
 }
 
+table_offsets table_metadata::starts() const { return decode_offsets(property(starts_property)); }
+
 // The snapshots of other writers have no offsets, and may be the only ones that are left.
 result<table_offsets> table_metadata::offsets() const {
   const auto stored = property(offsets_property);

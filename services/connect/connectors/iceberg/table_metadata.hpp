@@ -13,7 +13,7 @@ namespace pessoa::connect::iceberg {
 inline constexpr const char *topic_property = "pessoa.topic", *rows_property = "pessoa.rows",
                             *commits_property = "pessoa.commits", *epoch_property = "pessoa.epoch",
                             *offsets_property = "pessoa.offsets", *commit_id_property = "pessoa.commit",
-                            *selected_property = "pessoa.selected";
+                            *selected_property = "pessoa.selected", *starts_property = "pessoa.starts";
 // The values of rows_property.
 inline constexpr const char *latest_rows = "latest", *all_rows = "all";
 
@@ -39,6 +39,8 @@ struct table_metadata {
   [[nodiscard]] bool has_commit(const std::string& id) const;
   // Error: blocked, if the table was rolled back.
   result<table_offsets> offsets() const;
+  // The log starts above 0 when the table was created. It never needed the records before them.
+  [[nodiscard]] table_offsets starts() const;
 
   // The snapshots that were replaced before `cutoff_ms`, and that no tag or branch keeps.
   [[nodiscard]] std::vector<int64_t> expired_snapshots(int64_t cutoff_ms, int64_t now_ms) const;

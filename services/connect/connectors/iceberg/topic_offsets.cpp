@@ -42,6 +42,21 @@ result<std::optional<int64_t>> find_offset(const table_offsets& offsets, const s
   return find_former_offset(partition, stored_for, [&remedy](const std::string&, int64_t) { return remedy; });
 }
 
+result<int64_t> find_next_offset(const table_offsets& offsets, const table_offsets& starts,
+                                 const sink_partition& partition) {
+  PESSOA_TRY(const auto stored, find_offset(offsets, partition));
+  if (stored) return *stored;
+  const auto start = find_offset(starts, partition);
+  return start ? start->value_or(0) : 0;
+}
+
+result<void> check_missing_partitions(const table_offsets& offsets, const client::topic_info& topic) {
+  for (const auto& [id, partitions] : offsets)
+    for (const auto& [index, next] : partitions)
+      if (index >= std::ssize(topic.partitions)) PESSOA_CHECK(find_offset(offsets, {topic, index}));
+  return {};
+}
+
 void advance_offset(table_offsets& offsets, const sink_batch& batch) {
   offsets[batch.of.topic_id_at(batch.from)][batch.of.index] = batch.next;
   table_offsets marked;
@@ -54,6 +69,12 @@ void advance_offset(table_offsets& offsets, const sink_batch& batch) {
 
 bool has_former_topic(const table_offsets& offsets, const client::topic_info& topic) {
   return std::ranges::any_of(offsets, [&topic](const auto& entry) { return !is_own_id(topic, entry.first); });
+}
+
+std::string find_foreign_id(const table_offsets& offsets, const client::topic_info& topic) {
+  const auto found = std::ranges::find_if(
+      offsets, [&topic](const auto& entry) { return is_foreign_id(topic, entry.first); });
+  return found == offsets.end() ? std::string{} : found->first;
 }
 
 } // namespace pessoa::connect::iceberg
