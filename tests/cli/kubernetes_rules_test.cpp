@@ -65,3 +65,16 @@ TEST_CASE("kubernetes: ordinals, sizes and versions are read as Kubernetes and n
   CHECK_FALSE(is_earlier_release("0.6.0", "0.6.2"));
   CHECK_FALSE(is_earlier_release("1.0.0", "0.7.0"));
 }
+
+TEST_CASE("an adoption names the settings that the values lack") {
+  using names = std::set<std::string>;
+  std::map<std::string, std::string> variables{
+      {"POD_NAME", ""},
+      {"PESSOA_SECRET", ""},
+      {"PESSOA_TLS_NAMES", "pessoa,pessoa.$(POD_NAMESPACE),$(DOMAIN),$(DOMAIN).cluster.local"}};
+  CHECK(find_dropped_settings(variables, {"start", "--new", "--join", "a,b"}, {}).empty());
+  variables["PESSOA_TLS_NAMES"] += ",kafka.example.com";
+  variables["PESSOA_AUTO_CREATE"] = "on";
+  CHECK(find_dropped_settings(variables, {"start", "--cpus=2", "--balance", "counts"}, {"auto-create"})
+        == names{"balance", "cpus", "tls-names"});
+}

@@ -1,4 +1,7 @@
 """Rollbacks, refused upgrades, a late secret, uninstalling, a single node, the adoption of the plain manifests, and Helm 3."""
+import json
+import re
+
 from helm_release import BROKEN_IMAGE, IMAGE, NAME, NEXT_IMAGE, PESSOA, ReleaseTest, is_ready, must, run, wait_until
 from ledger import Load
 from testbed.layout import HELM_3, ROOT
@@ -60,11 +63,14 @@ class Lifecycle(ReleaseTest):
             self.upgrade(replicas=3)
         load.check()
 
-    def test_adoption_of_a_cluster_of_the_plain_manifests(self):
-        self.secure()
-        manifests = must("kubectl", "kustomize", ROOT / "deploy/kubernetes").replace("image: pessoa\n", f"image: {IMAGE}\n")
+    def start_plain_manifests(self, folder):
+        manifests = must("kubectl", "kustomize", folder).replace("image: pessoa\n", f"image: {IMAGE}\n")
         must("kubectl", "--namespace", self.namespace, "apply", "--filename=-", stdin=manifests)
         wait_until(lambda: "" if sum(map(is_ready, self.node_pods().values())) == 3 else "the pods are not ready")
+
+    def test_adoption_of_a_cluster_of_the_plain_manifests(self):
+        self.secure()
+        self.start_plain_manifests(ROOT / "deploy/kubernetes")
         self.bootstrap_from(f"{NAME}.{self.namespace}.svc", NAME)
         ids = {name: node["id"] for name, node in self.nodes().items()}
         load = Load(self)
@@ -74,6 +80,26 @@ class Lifecycle(ReleaseTest):
         load.check()
         self.upgrade(image=IMAGE)
         self.assertEqual({name: node["id"] for name, node in self.nodes().items()}, ids)
+
+    def test_refused_adoptions_name_what_would_be_lost(self):
+        (self.folder / "base").symlink_to(ROOT / "deploy/kubernetes")
+        changes = [{"op": "add", "path": "/spec/volumeClaimTemplates/0/spec/storageClassName", "value": "standard"},
+                   {"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--auto-create=on"}]
+        (self.folder / "kustomization.yaml").write_text(json.dumps({
+            "resources": ["base"], "labels": [{"pairs": {"team": "data"}, "includeSelectors": True}],
+            "patches": [{"target": {"kind": "StatefulSet"}, "patch": json.dumps(changes)}]}))
+        self.start_plain_manifests(self.folder)
+        before = self.pod_ids()
+        self.assertRegex(self.failing_upgrade("--take-ownership"), 'storage.class to .{1,2}standard.*not .helm uninstall')
+        self.values["storage"] = {"class": "standard"}
+        for _ in "service", "budget":
+            must("bash", "-c", re.search(r"kubectl -n .*?\]'", self.failing_upgrade("--take-ownership"))[0])
+        self.assertIn("would lose their settings auto-create", self.failing_upgrade("--take-ownership"))
+        self.values["settings"] = {"auto-create": "on"}
+        self.create_secret("late", secret=must(PESSOA, "security", "secret").strip())
+        self.assertIn("its secret and more nodes", self.failing_upgrade("--take-ownership", secret="late", replicas=4))
+        self.assertEqual(self.pod_ids(), before)
+        self.upgrade("--take-ownership")
 
     def test_helm_3_installs_upgrades_and_reports_a_failure(self):
         self.helm_program = HELM_3 / "bin/helm"

@@ -11,6 +11,11 @@ class Mistakes(ReleaseTest):
         self.assertIn("storage class", self.failing_upgrade(storage={"class": "other"}))
         self.assertEqual(self.kubectl("get", "statefulset", NAME, "--output=jsonpath={.spec}"), before)
 
+    def test_mistaken_upgrade_without_the_bucket_is_refused(self):
+        self.upgrade(replicas=1, bucket={"url": "/var/lib/pessoa/bucket"})
+        wait_until(lambda: "" if self.report("bucket", "status")["archive"] else "the cluster has no archive")
+        self.assertIn("set bucket.url", self.failing_upgrade(bucket={"url": ""}))
+
     def test_mistaken_shrink_without_hooks_is_reported(self):
         self.upgrade(replicas=4, dnsCacheSeconds=0)
         must(*self.upgrade_command(["--no-hooks"], self.values | {"replicas": 3}))

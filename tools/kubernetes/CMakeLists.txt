@@ -1,6 +1,7 @@
 # `pessoa kubernetes`, which the Helm chart's pods run.
 pessoa_library(pessoa_cli_kubernetes PRECOMPILED pessoa_cli_headers
   SOURCES
+    adoption.cpp
     api_server.cpp
     kubernetes.cpp
     prepare.cpp

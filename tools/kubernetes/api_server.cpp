@@ -89,6 +89,7 @@ client::result<api_server> api_server::in_pod(const console& term) {
 std::string api_server::path_of(std::string_view kind, const std::string& name) const {
   const auto* group = kind == "statefulsets" || kind == "deployments" ? "/apis/apps/v1"
                       : kind == "jobs"                                ? "/apis/batch/v1"
+                      : kind == "poddisruptionbudgets"                ? "/apis/policy/v1"
                                                                       : "/api/v1";
   return joined(group, "/namespaces/", namespace_, '/', kind, name.empty() ? "" : "/", name);
 }

@@ -91,6 +91,13 @@ void add_steps(command parent, invocation& inv) {
   before.add_parsed("--storage", o->wanted.storage, parse_storage_size, "The wanted size of each volume")
       .required();
   before.add_text("--storage-class", o->wanted.storage_class, "The wanted class of the volumes");
+  before.add_each_taken(
+      "--setting",
+      [o](const std::string& name) {
+        o->wanted.settings.insert(name);
+        return result<void>{};
+      },
+      "The name of a setting that the nodes will get");
   before.add_flag("--lower-replicas", o->wanted.lowers_replication,
                   "Drop the replicas that no remaining node can take");
 

@@ -1,8 +1,12 @@
 // The hook before an upgrade: refuses what cannot work, removes the nodes beyond the count, and grows the volumes.
+#include "client/access_control.hpp"
 #include "schema/base/joined.hpp"
 #include "services/common/program/values.hpp"
+#include "tools/kubernetes/adoption.hpp"
 #include "tools/kubernetes/rules.hpp"
 #include "tools/kubernetes/steps.hpp"
+
+#include "pessoa/bucket_admin.hpp"
 
 #include <algorithm>
 
@@ -46,6 +50,26 @@ client::result<void> check_no_downgrade(const release& of, const client::cluster
           "Pessoa cannot be downgraded: upgrade with the earlier values and the present image");
   }
   return {};
+}
+
+// A cluster that cannot tell may need the upgrade for its repair.
+client::result<void> check_keeps_bucket(const client::cluster& cluster, const wanted_shape& wanted) {
+  if (wanted.settings.contains("bucket")) return {};
+  const auto status = client::bucket_admin{cluster}.status();
+  if (!status || status->archive.empty()) return {};
+  return with_remedy(
+      ec::invalid_argument,
+      joined("the cluster has records in its bucket ", status->bucket, ", which the values do not name"),
+      "set bucket.url, and bucket.secret if it needs keys");
+}
+
+// A new node has the secret at once, and cannot join nodes that lack it. They are replaced only when it is ready.
+client::result<void> check_can_join(const release& of, const client::cluster& cluster, int32_t count) {
+  if (of.term().variable("PESSOA_SECRET_FILE").empty()) return {};
+  const auto nodes = client::access_control{cluster}.status();
+  if (!nodes || std::ranges::count(*nodes, security_mode::none, &node_security_status::mode) == 0) return {};
+  return with_remedy(ec::invalid_argument, "the cluster cannot get its secret and more nodes in one upgrade",
+                     joined("set replicas to ", count, ", and raise it in another upgrade"));
 }
 
 client::result<void> end_earlier_rollouts(release& of) {
@@ -178,12 +202,20 @@ client::result<void> check_kept_claims(const release& of, const std::vector<json
   return {};
 }
 
-} // namespace
+// An adoption creates the StatefulSet again, so it may name the class that the claims have by default.
+client::result<void> check_same_class(const json& claim_template, const std::vector<json>& claims,
+                                      const wanted_shape& wanted, bool adopts) {
+  const auto is_wanted = [&wanted](const json& claim) {
+    return text_at(claim, {"spec", "storageClassName"}) == wanted.storage_class;
+  };
+  if (is_wanted(claim_template) || (adopts && std::ranges::all_of(claims, is_wanted))) return {};
+  return with_remedy(
+      ec::invalid_argument, "volumes cannot change their storage class",
+      joined("set storage.class to \"", text_at(claim_template, {"spec", "storageClassName"}), '"'));
+}
 
-client::result<void> prepare(release& of, const wanted_shape& wanted) {
-  auto& api = of.api();
-  PESSOA_TRY(const auto stateful_set, api.get(api.path_of("statefulsets", of.name())));
-  PESSOA_TRY(const auto state, api.get(api.path_of("configmaps", of.state_name())));
+client::result<void> prepare_objects(release& of, const wanted_shape& wanted, const json& stateful_set,
+                                     const json& state) {
   PESSOA_TRY(const auto claims, of.claims());
   const auto pods = number_at(stateful_set, {"spec", "replicas"});
   const auto stored = parse_integer(text_at(state, {"data", "replicas"}), 1, INT32_MAX, "a count");
@@ -195,11 +227,8 @@ client::result<void> prepare(release& of, const wanted_shape& wanted) {
   const auto size_before = templates.empty() ? size : parse_quantity(requested_size(templates.front()));
   const bool changes_size = size != size_before;
   if (size < size_before) PESSOA_CHECK(check_not_smaller(claims, wanted.storage));
-  if (is_installed && !templates.empty())
-    if (const auto before = text_at(templates.front(), {"spec", "storageClassName"});
-        before != wanted.storage_class)
-      return with_remedy(ec::invalid_argument, "volumes cannot change their storage class",
-                         joined("set storage.class to \"", before, '"'));
+  if (!templates.empty()) PESSOA_CHECK(check_same_class(templates.front(), claims, wanted, !is_installed));
+  if (!is_installed && !stateful_set.is_null()) PESSOA_CHECK(check_adoption(of, stateful_set, wanted));
   // Moves can outlast Helm, which then would not create the StatefulSet again.
   const bool recreates = !stateful_set.is_null() && (changes_size || !is_installed);
   if (recreates && count > wanted.replicas)
@@ -215,7 +244,11 @@ client::result<void> prepare(release& of, const wanted_shape& wanted) {
   if (count > 0) {
     PESSOA_TRY(cluster, reach_cluster(of, count, must_answer));
   }
-  if (cluster) PESSOA_CHECK(check_no_downgrade(of, *cluster));
+  if (cluster) {
+    PESSOA_CHECK(check_no_downgrade(of, *cluster));
+    PESSOA_CHECK(check_keeps_bucket(*cluster, wanted));
+    if (wanted.replicas > count) PESSOA_CHECK(check_can_join(of, *cluster, count));
+  }
 
   PESSOA_CHECK(end_earlier_rollouts(of));
   if (!is_installed) PESSOA_CHECK(forget_rollback(of));
@@ -225,6 +258,21 @@ client::result<void> prepare(release& of, const wanted_shape& wanted) {
                          : store_count(of, wanted.replicas));
   if (recreates) PESSOA_CHECK(orphan_pods(of, stateful_set));
   return {};
+}
+
+} // namespace
+
+client::result<void> prepare(release& of, const wanted_shape& wanted) {
+  auto& api = of.api();
+  PESSOA_TRY(const auto stateful_set, api.get(api.path_of("statefulsets", of.name())));
+  PESSOA_TRY(const auto state, api.get(api.path_of("configmaps", of.state_name())));
+  const auto prepared = prepare_objects(of, wanted, stateful_set, state);
+  if (prepared || stateful_set.is_null() || !state.is_null()) return prepared;
+  // The failed release names the live objects, although Helm has not touched them.
+  auto refusal = prepared.error();
+  refusal.hint += "; then run 'helm upgrade --install' again, and not 'helm uninstall', which would delete "
+                  "the running nodes";
+  return refusal;
 }
 
 } // namespace pessoa::cli::kubernetes

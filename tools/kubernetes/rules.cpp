@@ -1,5 +1,7 @@
 #include "tools/kubernetes/rules.hpp"
 
+#include "schema/base/text.hpp"
+
 #include <algorithm>
 #include <charconv>
 #include <cmath>
@@ -43,6 +45,28 @@ std::optional<double> parse_quantity(const std::string& text) {
 
 bool is_earlier_release(const std::string& version, const std::string& than) {
   return release_of(version) < release_of(than);
+}
+
+std::set<std::string> find_dropped_settings(const std::map<std::string, std::string>& variables,
+                                            const std::vector<std::string>& arguments,
+                                            const std::set<std::string>& wanted) {
+  static const std::set<std::string> of_the_chart{"advertise", "bucket", "data",           "host",
+                                                  "join",      "new",    "peer-advertise", "rack",
+                                                  "rejoin",    "secret", "secret-file"};
+  constexpr std::string_view prefix = "PESSOA_",
+                             usual_names = "pessoa,pessoa.$(POD_NAMESPACE),$(DOMAIN),$(DOMAIN).cluster.local";
+  std::set<std::string> dropped;
+  for (const auto& [variable, value] : variables) {
+    if (!variable.starts_with(prefix) || value == usual_names) continue;
+    auto name = lower_case(variable.substr(prefix.size()));
+    std::ranges::replace(name, '_', '-');
+    dropped.insert(name);
+  }
+  for (const auto& each : arguments)
+    if (each.starts_with("--")) dropped.insert(each.substr(2, each.find('=') - 2));
+  std::erase_if(dropped,
+                [&](const auto& name) { return of_the_chart.contains(name) || wanted.contains(name); });
+  return dropped;
 }
 
 rollout_step next_rollout_step(std::vector<pod_state> pods, int32_t count,

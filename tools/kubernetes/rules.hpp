@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -16,6 +17,11 @@ std::optional<int32_t> ordinal_in(std::string_view name, std::string_view prefix
 std::optional<double> parse_quantity(const std::string& text);
 // Compares major and minor numbers only, because data formats do not change within those.
 bool is_earlier_release(const std::string& version, const std::string& than);
+
+// The settings that a pod of deploy/kubernetes has from its user, and that `wanted` lacks. It does not see the bucket.
+std::set<std::string> find_dropped_settings(const std::map<std::string, std::string>& variables,
+                                            const std::vector<std::string>& arguments,
+                                            const std::set<std::string>& wanted);
 
 struct pod_state {
   int32_t ordinal = -1;

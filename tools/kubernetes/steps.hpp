@@ -9,6 +9,7 @@ struct wanted_shape {
   int32_t replicas = 0;
   std::string storage; // a quantity
   std::string storage_class;
+  std::set<std::string> settings; // the names of those that the values give the nodes
   bool lowers_replication = false;
 };
 

@@ -5,6 +5,8 @@
 - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ quote .Release.Name }}], verbs: [get, delete]}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ .Release.Name }}-state], verbs: [get, patch]}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ .Release.Name }}-rollback], verbs: [get, delete]}
+- {apiGroups: [""], resources: [services], resourceNames: [{{ quote .Release.Name }}], verbs: [get]}
+- {apiGroups: [policy], resources: [poddisruptionbudgets], resourceNames: [{{ quote .Release.Name }}], verbs: [get]}
 - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list, patch]}
 - {apiGroups: [batch], resources: [jobs], verbs: [list, delete]}
 {{- end }}
@@ -37,6 +39,12 @@ spec:
             - --storage={{ .Values.storage.size }}
             {{- with .Values.storage.class }}
             - {{ include "pessoa.literal" (printf "--storage-class=%s" .) }}
+            {{- end }}
+            {{- range $key, $_ := .Values.settings }}
+            - {{ include "pessoa.literal" (printf "--setting=%s" $key) }}
+            {{- end }}
+            {{- if .Values.bucket.url }}
+            - --setting=bucket
             {{- end }}
             {{- if .Values.allowLowerReplication }}
             - --lower-replicas

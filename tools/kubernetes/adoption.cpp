@@ -1,0 +1,54 @@
+#include "tools/kubernetes/adoption.hpp"
+
+#include "schema/base/joined.hpp"
+#include "services/common/program/values.hpp"
+#include "tools/kubernetes/rules.hpp"
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace pessoa::cli::kubernetes {
+
+namespace {
+
+// Helm keeps the labels of a selector that the chart does not name, and its pods lack them.
+client::result<void> check_selector(release& of, const std::string& kind, const std::string& path) {
+  PESSOA_TRY(const auto object, of.api().get(of.api().path_of(kind, of.name())));
+  const json::json_pointer place{path};
+  if (!object.contains(place) || object.at(place).size() <= 1) return {};
+  const json patch{{"op", "replace"}, {"path", path}, {"value", {{name_label, of.name()}}}};
+  return with_remedy(ec::invalid_argument,
+                     joined(kind, '/', of.name(), " selects labels that the chart's pods lack"),
+                     joined("kubectl -n ", of.api().namespace_name(), " patch ", kind, '/', of.name(),
+                            " --type=json -p '[", print(patch), "]'"));
+}
+
+client::result<void> check_settings(const json& stateful_set, const wanted_shape& wanted) {
+  for (const auto& container : field_at(stateful_set, {"spec", "template", "spec", "containers"})) {
+    if (text_at(container, {"name"}) != "pessoa") continue;
+    std::map<std::string, std::string> variables;
+    for (const auto& each : field_at(container, {"env"}))
+      variables[text_at(each, {"name"})] = text_at(each, {"value"});
+    std::vector<std::string> arguments;
+    for (const auto& each : field_at(container, {"args"}))
+      arguments.push_back(text_at(each, {}));
+    if (const auto dropped = find_dropped_settings(variables, arguments, wanted.settings); !dropped.empty())
+      return with_remedy(ec::invalid_argument,
+                         "the nodes would lose their settings "
+                             + join(std::vector(dropped.begin(), dropped.end()), ", "),
+                         "give them in the value settings, or take them out of the StatefulSet first");
+  }
+  return {};
+}
+
+} // namespace
+
+client::result<void> check_adoption(release& of, const json& stateful_set, const wanted_shape& wanted) {
+  PESSOA_CHECK(check_selector(of, "services", "/spec/selector"));
+  PESSOA_CHECK(check_selector(of, "poddisruptionbudgets", "/spec/selector/matchLabels"));
+  return check_settings(stateful_set, wanted);
+}
+
+} // namespace pessoa::cli::kubernetes
