@@ -20,7 +20,8 @@ error error_of(wire::Error::Reader in) {
     if (category > 0 && category <= static_cast<uint16_t>(error_category::fatal))
       e.category = static_cast<error_category>(category);
     e.hint = text(in.getHint());
-  } else if (in.getHint().size() > 0) {
+  } else if (in.getHint().size() > 0 && text(in.getHint()) != pessoa::describe(e.code).hint) {
+    // The code's general hint would replace that of a reason.
     e.hint = text(in.getHint());
   }
   return e;

@@ -24,11 +24,13 @@ result<void> prepare_index_settings(const topic_state& topic, topic_settings_tex
   config.erase(unchecked_key);
   PESSOA_TRY(const auto wanted, topic_config::from(config));
   const auto& present = topic.settings;
-  PESSOA_CHECK(
-      check_index_change(topic.name, present, wanted, request.partitions > std::ssize(topic.partitions)));
+  const bool adds_partitions = request.partitions > std::ssize(topic.partitions);
+  // A mirror has to follow its source. Its keys are checked again, so lookups fail rather than miss one.
+  const bool follows_source = topic.restore.mirror && topic.restore.running;
+  PESSOA_CHECK(check_index_change(topic.name, present, wanted, adds_partitions && !follows_source));
   PESSOA_CHECK(check_index_settings(topic.name, config, wanted));
   if (!wanted.index_keys) return {};
-  auto since = present.index_keys ? present.index_keys_unchecked : image.last().value();
+  auto since = present.index_keys && !adds_partitions ? present.index_keys_unchecked : image.last().value();
   const auto checked = request.config.find(unchecked_key);
   if (present.index_keys && !topic.restore.running && checked != request.config.end()
       && checked->second == std::to_string(since))

@@ -2,6 +2,7 @@
 // pessoa restore DIR --access-only
 // pessoa restore BUCKET [--archive ID] [--no-retention] [--rehearse] [--allow-gaps]
 #include "pessoa/bucket_admin.hpp"
+#include "schema/error_reasons.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
 #include "services/backup/access_backup.hpp"
@@ -86,6 +87,9 @@ private:
     auto origins = saved.restored_origins();
     if (!origins.empty()) origins.front().cut = cut_beside(changed_, saved.cut);
     auto created = access_.begin_restore(wanted, saved.fingerprint(), origins);
+    if (!created && created.error().reason == error_reason::unknown_topic_setting)
+      return with_hint({created.error().code, joined("topic ", saved.name, ": ", created.error().message)},
+                       "upgrade all nodes to the release that the backup is from");
     if (created || created.error().code != ec::unsupported_version) return created;
     return access_.begin_restore(wanted, saved.fingerprint(), {});
   }

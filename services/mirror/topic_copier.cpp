@@ -159,8 +159,11 @@ private:
     // An earlier node has passed the request on without the flag, to a controller that knows the setting.
     if (is_too_old && created && created->restoring) PESSOA_CHECK(admin_.delete_topic(topic.name));
     if (is_too_old)
-      return with_hint({ec::unsupported_version, "a node of the destination runs a release without mirrors"},
-                       "upgrade all nodes");
+      return with_hint(
+          {ec::unsupported_version,
+           created ? "a node of the destination runs a release without mirrors"
+                   : "a node of the destination runs an earlier release: " + created.error().message},
+          "upgrade all nodes");
     if (!created && created.error().code == ec::timed_out) unanswered_ = created.error();
     PESSOA_CHECK(created);
     // A copy that the user may not describe would look deleted.

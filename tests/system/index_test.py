@@ -3,12 +3,14 @@ import json
 import pathlib
 import shutil
 import signal
+import subprocess
 import time
 import unittest
 
 from monitoring_test import metrics
 from queue_command_test import CommandWorld
 from record_history import Transaction, write_transaction
+from world import BINARY, PATIENCE
 
 KEYED = ("-c", "index.keys=true", "-c", "retention.ms=-1")
 TIMED = ("-c", "index.due=true")
@@ -89,6 +91,19 @@ class Keys(CommandWorld):
         unchecked = self.ok("topic", "describe", "mixed", "--output", "json").json()["config"]["index.keys.unchecked"]
         self.ok("topic", "alter", "mixed", "-c", "index.keys.unchecked=" + unchecked)
         self.fails(2, r"offset 0 of mixed\[.\] has a key of another partition", "get", "mixed", "ana")
+
+    def test_the_manuals_copy_keeps_the_newest_record_of_each_key(self):
+        keys = [f"k{number}" for number in range(20)]
+        self.ok("topic", "create", "old", "-p", "2")
+        self.ok("produce", "old", "-f", "%k %v\\n", stdin="".join(f"{key} first\n" for key in keys).encode())
+        self.ok("topic", "alter", "old", "-p", "3")
+        self.ok("produce", "old", "-f", "%k %v\\n", stdin="".join(f"{key} second\n" for key in keys).encode())
+        self.ok("produce", "old", "-f", "json", stdin=b'{"key": "k0", "value": "from a slow clock", "timestamp": %d}' % (now_ms() - 60_000))
+        self.ok("topic", "create", "new", "-p", "3", *KEYED)
+        commands = (pathlib.Path(__file__).parents[2] / "docs/reference/index.md").read_text().split("```sh\n")[-1].split("```")[0]
+        subprocess.run(["bash", "-o", "pipefail", "-c", 'pessoa() { "$0" "$@"; }\n' + commands, BINARY], check=True, timeout=PATIENCE,
+                       env=self.env | {"PESSOA_BOOTSTRAP": self.node.rpc})
+        self.assertEqual([self.ok("get", "new", key).out for key in keys], [b"from a slow clock\n"] + [b"second\n"] * 19)
 
     def test_a_lookup_waits_for_a_transaction_and_skips_aborted_records(self):
         self.ok("topic", "create", "accounts", "-p", "1", *KEYED)

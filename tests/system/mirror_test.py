@@ -12,6 +12,20 @@ SCHEMA = b'{"type":"record","name":"Order","fields":[{"name":"id","type":"int"}]
 
 
 class Mirror(MirrorWorld):
+    def test_an_indexed_copy_gets_new_partitions_and_checks_its_keys_again(self):
+        keys = [f"k{number}" for number in range(12)]
+        self.at_source("topic", "create", "t", "-p", "1", "-c", "retention.ms=-1", "-c", "index.keys=true")
+        self.at_source("produce", "t", "-f", "%k %v\\n", stdin="".join(f"{key} first\n" for key in keys).encode())
+        mirror = self.mirror()
+        self.until_copied("t")
+        self.assertEqual(self.ok("get", "t", "k1").out, b"first\n")
+        self.assertEqual(mirror.stop(), 0, mirror.log())
+        self.at_source("topic", "alter", "t", "-p", "4", "-c", "index.keys=")
+        self.at_source("produce", "t", "-f", "%k %v\\n", stdin="".join(f"{key} second\n" for key in keys).encode())
+        self.ok(*self.promotion("--topic", "t"))
+        self.assert_equal_records("t")
+        self.assertNotIn(b"correct the setting", self.fails(2, "has a key of another partition", "get", "t", "k1").err)
+
     def test_records_settings_groups_and_schemas_arrive_and_are_promoted(self):
         self.at_source("topic", "create", "plain", "-p", "2", "-c", "retention.ms=-1", "-c", "max.message.bytes=20000000",
                        "-c", "leader.rack=east", "-c", "flush.messages=100")

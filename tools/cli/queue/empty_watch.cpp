@@ -27,7 +27,8 @@ bool empty_watch::has_only_gaps_left() const {
 // Requires: the obstacle is not `unread`.
 std::string empty_watch::explain(const client::queue_description& queue) const {
   const auto counts = queue.counts();
-  if (obstacle_ == obstacle::no_leader) return "a partition whose leader does not answer";
+  if (obstacle_ == obstacle::no_leader)
+    return "a partition whose leader cannot serve the queue: 'pessoa status' says why";
   if (obstacle_ == obstacle::dying)
     return number_of(counts.dying, "dead letter")
            + " that cannot be written: 'pessoa cluster health' says why";

@@ -1,10 +1,13 @@
 // pessoa topic elect NAME [-p N] [--unclean | --from-bucket [--node N] --yes]
 #include "schema/base/joined.hpp"
+#include "schema/index_errors.hpp"
 #include "services/backup/archive_check.hpp"
 #include "services/backup/backup_directory.hpp"
 #include "tools/cli/node_argument.hpp"
 #include "tools/cli/operations.hpp"
 #include "tools/cli/topic/topic.hpp"
+
+#include <algorithm>
 
 namespace pessoa::cli {
 
@@ -31,6 +34,13 @@ client::error explain_bucket_election(const client::admin& admin, const elect_op
                    "--unclean with --node begins the partition again without any");
 }
 
+bool has_index(const client::cluster& cluster, const std::string& name) {
+  const auto topic = cluster.topic(name);
+  return topic && std::ranges::any_of(topic->config, [](const auto& setting) {
+           return is_index_setting(setting.first) && setting.second == "true";
+         });
+}
+
 int run_unclean_election(console& term, const elect_options& o) {
   if (!o.partition)
     return term.usage(joined(o.from_bucket ? "--from-bucket" : "--unclean", " needs the partition: -p N"),
@@ -46,6 +56,11 @@ int run_unclean_election(console& term, const elect_options& o) {
         }
         auto done = admin.elect_unclean({o.name, *o.partition}, {node, !o.yes, o.from_bucket});
         if (!done && o.from_bucket) done = explain_bucket_election(admin, o, done.error());
+        if (done && o.from_bucket && has_index(*cluster, o.name))
+          done->notes.push_back(
+              joined("the topic's index needs its records on the disks, so lookups and queues of this "
+                     "partition do not work afterwards: ",
+                     copy_remedy));
         if (done && o.from_bucket && o.yes)
           done->notes.push_back("'pessoa cluster verify --bucket " + o.name
                                 + "' checks that no object is missing");
