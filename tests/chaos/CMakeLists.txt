@@ -51,6 +51,9 @@ earlier_release(0.3 pessoa pessoa-connect)
 add_test(NAME "chaos: upgrade" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
 set_tests_properties("chaos: upgrade" PROPERTIES FIXTURES_REQUIRED release_${last_release} TIMEOUT 600 LABELS "chaos;long"
   ENVIRONMENT "PESSOA_BIN=${command_alone}/pessoa;PESSOA_OLD_BIN=${built_${last_release}}/pessoa")
+add_test(NAME "chaos: upgrade of a pipeline" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_pipeline_test.py)
+set_tests_properties("chaos: upgrade of a pipeline" PROPERTIES FIXTURES_REQUIRED release_${last_release} TIMEOUT 900 LABELS "chaos;long"
+  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${built_${last_release}}/pessoa;PYTHONPATH=${CMAKE_SOURCE_DIR}/examples/shop")
 add_test(NAME "chaos: upgrade of reports" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/sql/sql_reports_upgrade_test.py)
 set_tests_properties("chaos: upgrade of reports" PROPERTIES FIXTURES_REQUIRED release_0.4 TIMEOUT 600 LABELS "chaos;long"
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${built_0.4}/pessoa"
@@ -157,6 +160,6 @@ pessoa_long_tests(
   "chaos: full_disks evicted" "chaos: backup other_sizes" "chaos: sites for ten minutes"
   "chaos: streams_unclean shorter_log" "chaos: streams_unclean level_log" "chaos: streams_unclean aggregate")
 
-pessoa_starts(pessoa-streams "chaos: streams" "chaos: streams_unclean longer_log")
-pessoa_starts(pessoa-connect "chaos: scaling unclean_election")
+pessoa_starts(pessoa-streams "chaos: upgrade of a pipeline" "chaos: streams" "chaos: streams_unclean longer_log")
+pessoa_starts(pessoa-connect "chaos: upgrade of a pipeline" "chaos: scaling unclean_election")
 pessoa_limit_programs()
