@@ -59,7 +59,7 @@ constexpr error_info table[] = {
   {ec::directory_foreign, "directory_foreign", 56, c::environment, "choose an empty directory or one of this cluster"},
   {ec::address_in_use, "address_in_use", 42, c::environment, "stop the program that holds the port, or choose another with --listen, --peer-listen, --kafka-listen or --http-listen"},
   {ec::not_found, "not_found", 3, c::request, ""},
-  {ec::denied, "denied", 31, c::request, "ask an administrator for permission"},
+  {ec::denied, "denied", 31, c::request, "ask an administrator for permission; administrators give the cluster's secret with --secret-file"},
   {ec::internal, "internal", -1, c::fatal, "this is a defect of pessoa: please report it with the node's log"},
   {ec::invalid_replica_assignment, "invalid_replica_assignment", 39, c::request, "name each node once, and only nodes that 'pessoa cluster info' lists"},
   {ec::no_move_in_progress, "no_move_in_progress", 85, c::request, "'pessoa cluster moves' lists the moves"},

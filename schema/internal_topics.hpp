@@ -2,6 +2,7 @@
 // Listings and topic patterns leave them out, and their partition count never changes.
 #pragma once
 
+#include "schema/apply_topic.hpp"
 #include "schema/ids.hpp"
 #include "schema/topic_config.hpp"
 
@@ -38,7 +39,7 @@ struct internal_topic {
 
 // Listings and patterns leave it out unless they are asked for it.
 [[nodiscard]] inline bool is_hidden_topic(std::string_view name) {
-  return name == schemas_topic || is_internal_topic(name);
+  return name == schemas_topic || name == apply_topic || is_internal_topic(name);
 }
 
 // The settings that are in force for a topic. An internal topic's own ones replace Kafka's defaults, and those that

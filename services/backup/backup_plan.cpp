@@ -1,6 +1,5 @@
 #include "services/backup/backup_plan.hpp"
 
-#include "schema/apply_topic.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
 #include "services/backup/backup_directory.hpp"
@@ -27,7 +26,7 @@ client::result<std::vector<client::topic_info>> list_selected(const client::admi
                                                               const std::vector<std::string>& patterns) {
   PESSOA_TRY(auto topics, admin.list_topics());
   std::erase_if(topics, [&](const client::topic_info& topic) {
-    return is_hidden_topic(topic.name) || topic.name == apply_topic || !is_selected(patterns, topic.name);
+    return is_hidden_topic(topic.name) || !is_selected(patterns, topic.name);
   });
   return topics;
 }

@@ -34,6 +34,12 @@ class Up(unittest.TestCase):
         self.down("--purge")
         self.assertFalse(os.path.exists(directory))
 
+    def test_down_takes_the_directory_of_up(self):
+        directory = self.user.path("chosen")
+        self.user.pessoa("dev", "up", "--name", "other", "--dir", directory)
+        self.assertIn("no development cluster is in", self.user.run("pessoa", "dev", "down", "--dir", "/", status=4).stderr)
+        self.down("--dir", directory)
+
     def test_records_move_to_its_bucket_and_come_back_after_an_outage(self):
         def local_start():
             return self.user.pessoa("topic", "describe", "orders")["partitions"][0].get("localStart", 0)

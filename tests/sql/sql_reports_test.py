@@ -122,7 +122,8 @@ class Conditions(Reports):
         self.assertEqual(worker.stop(), 0)
         stopped = self.describe("sql-totals")
         self.assertEqual((stopped["condition"], stopped["lastError"]["past"], stopped["counts"]["badRecords"]), ("stopped", True, 1))
-        self.assertRegex(self.text("describe", "sql-totals"), r"(?s)stopped on purpose.*\npast error: .*0 late records, 1 bad record,")
+        self.assertRegex(self.text("describe", "sql-totals"),
+                         r"(?s)stopped on purpose.*\npast error: .*\nto resume: +give the statement.*0 late records, 1 bad record,")
         self.assertNotIn("topic orders", self.text("list"))
 
         self.ok("streams", "reset", "sql-totals", "--yes")

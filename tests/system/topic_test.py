@@ -26,6 +26,7 @@ class Topic(World):
                              {"index", "leader", "epoch", "replicas", "isr", "logStart", "highWatermark", "logEnd", "pinned"})
             self.assertEqual((partition["leader"], partition["replicas"], partition["isr"]), (1, [1], [1]))
             self.assertEqual((partition["logStart"], partition["highWatermark"], partition["logEnd"]), (0, 0, 0))
+        self.assertRegex(self.ok("topic", "describe", "orders").out.decode(), "min.insync.replicas +0 +0: a majority")
         self.ok("topic", "alter", "orders", "--partitions", "4", "-c", "retention.ms=-1")
         found = self.ok("topic", "describe", "orders", "--output", "json").json()
         self.assertEqual((len(found["partitions"]), found["config"]["retention.ms"]), (4, "-1"))

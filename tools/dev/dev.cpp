@@ -301,7 +301,27 @@ int status(console& term, const dev_options& o, const chosen_cluster& chosen) {
   return exit_ok;
 }
 
-int down(console& term, const dev_options& o, const chosen_cluster& chosen) {
+// The cluster that `dev up --dir` has put there.
+result<chosen_cluster> cluster_in(const std::string& directory, const dev_options& o, chosen_cluster chosen) {
+  std::error_code ignored;
+  const auto is_there = [&] {
+    const auto cluster = chosen.load();
+    return cluster && std::filesystem::equivalent(cluster->directory, directory, ignored);
+  };
+  if (is_there()) return chosen;
+  for (const auto& name : o.name ? std::vector<std::string>{} : chosen.store.names()) {
+    chosen.name = name;
+    if (is_there()) return chosen;
+  }
+  return error{ec::not_found,
+               (o.name ? "cluster " + *o.name + " is not in " : "no development cluster is in ") + directory
+                   + ": leave --dir out, and choose the cluster with --name"};
+}
+
+int down(console& term, const dev_options& o, const chosen_cluster& by_name) {
+  const auto found = o.directory ? cluster_in(*o.directory, o, by_name) : by_name;
+  if (!found) return term.fail(found.error());
+  const auto& chosen = *found;
   auto& [name, store] = chosen;
   auto cluster = chosen.load();
   if (!cluster) return term.fail(cluster.error());
@@ -540,6 +560,7 @@ void add_dev(command root, invocation& inv) {
   add_node_verb(app, inv, "restart", "Stop and start", do_restart);
   verb("add", "Add a node to the cluster; returns when it is ready", add);
   auto stop = verb("down", "Stop all nodes, and select the former profile again", down);
+  stop.add_text("--dir", o->directory, "Stop the cluster that has its data there");
   stop.add_flag("--purge", o->purge, "Delete the data and the profile too");
   add_dev_faults(app, inv);
   add_dev_run(app, inv);

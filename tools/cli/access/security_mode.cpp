@@ -101,7 +101,8 @@ int enforce_security(console& term, const mode_options& o, const client::access_
   if (needs_consent && has_tolerated(*nodes)) {
     term.write(tolerated_table(*nodes));
     return term.refuse(exit_denied, "these recent callers would be refused",
-                       "give them logins and rules, or enforce with --yes");
+                       "give them logins and rules, or enforce with --yes; your own earlier commands without "
+                       "the secret count too, until they are older than --since");
   }
   if (const auto silent = std::ranges::find_if(*nodes, is_silent); needs_consent && silent != nodes->end())
     return term.refuse(exit_denied, joined("node ", silent->node, " has not said whom it would refuse"),

@@ -2,7 +2,6 @@
 
 #include "client/queue_setup.hpp"
 #include "node/entry_checks.hpp"
-#include "schema/apply_topic.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/internal_topics.hpp"
@@ -49,7 +48,7 @@ result<std::string> read_decoded(const std::string& path) {
 
 result<void> check_user_topic(const std::string& name) {
   PESSOA_CHECK(check_topic_name(name));
-  if (!is_hidden_topic(name) && name != apply_topic) return {};
+  if (!is_hidden_topic(name)) return {};
   return {ec::invalid_argument, name + " is one of Pessoa's own topics: leave it out"};
 }
 

@@ -55,6 +55,11 @@ std::string counts_as_lines(const streams::problem_counts& counts, const streams
   return out;
 }
 
+bool has_no_worker(streams::condition condition) {
+  using enum streams::condition;
+  return condition == failed || condition == lost || condition == stopped || condition == inactive;
+}
+
 } // namespace
 
 std::string status_as_text(const streams::application_status& status) {
@@ -63,6 +68,11 @@ std::string status_as_text(const streams::application_status& status) {
   if (!status.problem.empty()) out += labelled_lines("note:", status.problem);
   if (!status.statement.empty()) out += labelled_lines("statement:", status.statement);
   if (status.last_error) out += error_as_lines(*status.last_error);
+  if (has_no_worker(status.condition))
+    out +=
+        labelled_lines("to resume:", status.statement.empty()
+                                         ? "start its program again"
+                                         : "give the statement to 'pessoa sql' again, with the same flags");
   return status.counts ? out + counts_as_lines(*status.counts, status.causes) : out;
 }
 

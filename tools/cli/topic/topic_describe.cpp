@@ -64,6 +64,7 @@ void print_table(console& term, const client::topic_description& found) {
     auto remark = changed ? "* changed from " + setting_with_unit(key, usual->second) : "";
     if (changed && key == "compression.type")
       remark = "* acts as producer: batches keep their producer's codec";
+    if (key == "min.insync.replicas" && value == "0") remark = "0: a majority of the replicas, or one of two";
     config.row({key, setting_with_unit(key, value), remark});
   }
   term.write(config.text());

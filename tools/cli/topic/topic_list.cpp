@@ -1,5 +1,4 @@
 // pessoa topic list
-#include "schema/apply_topic.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/common/program/json.hpp"
 #include "services/common/program/table.hpp"
@@ -20,9 +19,7 @@ int show_topics(console& term, const list_options& o, const client::cluster& clu
   auto topics = cluster.topics();
   if (!topics) return fail(term, topics.error());
   // Internal topics are not listed.
-  if (!o.internal)
-    std::erase_if(*topics,
-                  [](auto& topic) { return is_hidden_topic(topic.name) || topic.name == apply_topic; });
+  if (!o.internal) std::erase_if(*topics, [](auto& topic) { return is_hidden_topic(topic.name); });
   json rows = json::array();
   table text{{"name", ">partitions", ">replicas", "id"}};
   for (auto& topic : *topics) {
