@@ -18,11 +18,12 @@ client::result<void> check_selector(release& of, const std::string& kind, const 
   PESSOA_TRY(const auto object, of.api().get(of.api().path_of(kind, of.name())));
   const json::json_pointer place{path};
   if (!object.contains(place) || object.at(place).size() <= 1) return {};
-  const json patch{{"op", "replace"}, {"path", path}, {"value", {{name_label, of.name()}}}};
+  // As YAML, because Helm escapes double quotes when it prints a log.
+  const auto patch = joined("[{op: replace, path: ", path, ", value: {", name_label, ": ", of.name(), "}}]");
   return with_remedy(ec::invalid_argument,
                      joined(kind, '/', of.name(), " selects labels that the chart's pods lack"),
                      joined("kubectl -n ", of.api().namespace_name(), " patch ", kind, '/', of.name(),
-                            " --type=json -p '[", print(patch), "]'"));
+                            " --type=json -p '", patch, "'"));
 }
 
 client::result<void> check_settings(const json& stateful_set, const wanted_shape& wanted) {
