@@ -1,5 +1,7 @@
 """Upgrades with forgotten or impossible values, without hooks, and rollbacks that must not do all that they would."""
-from helm_release import NAME, ReleaseTest, must, run, wait_until
+import json
+
+from helm_release import NAME, PESSOA, ReleaseTest, must, run, wait_until
 
 
 class Mistakes(ReleaseTest):
@@ -13,7 +15,8 @@ class Mistakes(ReleaseTest):
 
     def test_mistaken_upgrade_without_the_bucket_is_refused(self):
         self.upgrade(replicas=1, bucket={"url": "/var/lib/pessoa/bucket"})
-        wait_until(lambda: "" if self.report("bucket", "status")["archive"] else "the cluster has no archive")
+        status = *self.in_cluster, PESSOA, "bucket", "--output", "json", "-b", self.variables["PESSOA_BOOTSTRAP"]
+        wait_until(lambda: "" if json.loads(run(*status)[1])["archive"] else "the cluster has no archive")
         self.assertIn("set bucket.url", self.failing_upgrade(bucket={"url": ""}))
 
     def test_mistaken_shrink_without_hooks_is_reported(self):

@@ -252,23 +252,22 @@ class Records(LakeWorld, SinkHistory):
     def test_select_keeps_the_described_types(self):
         self.ok("topic", "create", "t")
         self.describe("t", {"name": "price", "type": "decimal", "precision": 5, "scale": 2}, {"name": "code", "type": "text"},
-                      {"name": "real", "type": "float"}, {"name": "any", "type": "json"}, {"name": "secret", "type": "text"})
-        self.produce("t", [{"price": "1.50", "code": "2026-01-05", "real": 1, "any": {"a": 1}, "secret": "s"}])
-        select = "-c", "select=price, code, real, \"any\", price / 2 AS half"
+                      {"name": "real", "type": "float"}, {"name": "any", "type": "json"}, {"name": "exact", "type": "decimal"})
+        self.produce("t", [{"price": "1.50", "code": "2026-01-05", "real": 1, "any": {"a": 1}, "exact": 2}])
+        select = "-c", "select=price, code, real, \"any\", price / 2 AS half, exact AS kept, exact * 2 AS exact, real * 1e30 AS huge"
         self.fill("t", *select)
         self.assertEqual(self.types("t"), {"price": "decimal(5, 2)", "code": "string", "real": "double", "any": "string",
-                                           "half": "decimal(38, 9)"})
+                                           "half": "decimal(38, 9)", "kept": "string", "exact": "long", "huge": "double"})
         self.assertEqual(self.verify("t", *select)["equal"], 1)
 
     def test_a_column_that_becomes_a_quotient_keeps_small_values(self):
-        self.ok("topic", "create", "t")
-        self.describe("t", {"name": "n", "type": "integer"})
-        self.produce("t", [{"n": 2}])
-        self.fill("t", "-c", "select=n AS share")
+        self.produce("shares", [{"share": 2}])
+        self.fill("shares")
         self.produce("t", [{"n": 1}])
-        select = "-c", "select=n / 30000.0 AS share"
-        self.fill("t", *select)
-        self.assertEqual([row["share"] for row in self.rows("t")], [2, Decimal("0.00003333333333333333")])
+        self.spawn([BINARY, "sql", "INSERT INTO shares SELECT n / 30000.0 AS share FROM t"])
+        self.until(lambda: b"333" in self.run_command("consume", "shares", "-e").out, "the query has written its result")
+        self.fill("shares")
+        self.assertEqual(sorted(row["share"] for row in self.rows("shares")), [Decimal("0.00003333333333333333"), 2])
 
     def test_an_inferred_decimal_becomes_text_without_added_zeros(self):
         self.produce("t", [{"n": 20}, {"n": 1.5}])

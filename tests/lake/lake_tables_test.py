@@ -271,6 +271,14 @@ class Tables(LakeWorld):
         self.restore_elsewhere()
         self.cannot_fill("ahead of the restored cluster: it has topic t, partition 1", "t")
 
+    def test_verify_takes_a_restore_without_a_cut_for_the_same_topic(self):
+        self.create_table_topic("t")
+        self.put("t", {1: {"n": 1}})
+        self.fill("t")
+        self.back_up("--no-cut")
+        self.restore_elsewhere()
+        self.assertFalse(self.verify("t")["differs"])
+
     def test_a_table_of_all_records_blocks_after_a_restore_without_a_cut(self):
         self.produce("t", [{"n": 1}])
         self.fill("t")

@@ -50,9 +50,9 @@ bool is_earlier_release(const std::string& version, const std::string& than) {
 std::set<std::string> find_dropped_settings(const std::map<std::string, std::string>& variables,
                                             const std::vector<std::string>& arguments,
                                             const std::set<std::string>& wanted) {
-  static const std::set<std::string> of_the_chart{"advertise", "bucket", "data",           "host",
-                                                  "join",      "new",    "peer-advertise", "rack",
-                                                  "rejoin",    "secret", "secret-file"};
+  static const std::set<std::string> of_the_chart{"advertise", "bucket",     "data",           "host",
+                                                  "join",      "new",        "peer-advertise", "rejoin",
+                                                  "secret",    "secret-file"};
   constexpr std::string_view prefix = "PESSOA_",
                              usual_names = "pessoa,pessoa.$(POD_NAMESPACE),$(DOMAIN),$(DOMAIN).cluster.local";
   std::set<std::string> dropped;

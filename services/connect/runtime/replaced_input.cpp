@@ -3,6 +3,7 @@
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
 #include "services/connect/runtime/keyed_sink.hpp"
+#include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/setup.hpp"
 
 #include <algorithm>
@@ -22,12 +23,6 @@ struct stale_copy {
 std::string position_or_empty(const positions& stored, std::string_view prefix, const std::string& topic) {
   const auto found = stored.find(joined(prefix, topic));
   return found == stored.end() ? "" : found->second;
-}
-
-// A restore without a cut does not record its origin.
-bool continues_topic(const client::topic_info& topic, const std::string& id) {
-  if (topic.origins.empty()) return id == topic.id || topic.restore_source != 0 || topic.mirror;
-  return id == topic.id || std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0;
 }
 
 result<std::optional<stale_copy>> find_stale_copy(const std::string& connector, int32_t rules, sink& to,

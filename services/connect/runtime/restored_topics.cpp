@@ -26,6 +26,12 @@ bool is_unpromoted(const client::topic_info& topic) {
   return topic.mirror && topic.restoring && !topic.origins.empty();
 }
 
+// A restore without a cut does not record its origin.
+bool continues_topic(const client::topic_info& topic, const std::string& id) {
+  if (topic.origins.empty()) return id == topic.id || topic.restore_source != 0 || topic.mirror;
+  return id == topic.id || std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0;
+}
+
 const std::string& sink_partition::topic_id_at(int64_t offset) const {
   if (is_unpromoted(topic)) return topic.origins.front().id;
   const auto* first = &topic.id;

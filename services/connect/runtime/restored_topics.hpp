@@ -15,6 +15,9 @@ inline constexpr const char* if_records_are_shared =
 // A mirror whose records are all its source's, up to ends that are not known yet.
 [[nodiscard]] bool is_unpromoted(const client::topic_info& topic);
 
+// Whether it is the topic with that id, or may be a copy of it. `topic` is as sinks know it.
+[[nodiscard]] bool continues_topic(const client::topic_info& topic, const std::string& id);
+
 // The first offset above `from` at which topic_id_at() may change; INT64_MAX if there is none.
 [[nodiscard]] int64_t next_id_change(const sink_partition& partition, int64_t from);
 

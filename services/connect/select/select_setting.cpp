@@ -82,8 +82,8 @@ selection_describer read_selection_describer(settings& given) {
     for (const auto& text : texts)
       if (const auto compiled = compile_select(text, {}, topic, described);
           compiled && (compiled->topic.empty() || compiled->topic == topic))
-        return describe_selected(*compiled);
-    return std::optional<sql::record_description>{};
+        return selection_description{describe_selected(*compiled), compiled->computed};
+    return selection_description{};
   };
 }
 

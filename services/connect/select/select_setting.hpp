@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace pessoa::connect {
@@ -18,9 +19,13 @@ struct select_effects {
 };
 select_effects read_select_effects(settings& given);
 
-// The description of the results for a topic that has this one. None if they are no objects, or if the statement does not fit.
-using selection_describer = std::function<std::optional<sql::record_description>(
-    const std::string& topic, const sql::record_description& input)>;
+struct selection_description {
+  // None if they are no objects, or if the statement does not fit the input.
+  std::optional<sql::record_description> results = {};
+  std::set<std::string> computed = {}; // the names of those that are more than a column of the input
+};
+using selection_describer =
+    std::function<selection_description(const std::string& topic, const sql::record_description& input)>;
 // Requires: the setting is given.
 selection_describer read_selection_describer(settings& given);
 

@@ -102,6 +102,8 @@ client::result<select_statement> compile_select(const std::string& text, const s
     PESSOA_TRY(out.key, sql::make_plan(std::move(alone), options));
     out.key_reads_only_key = reads_only(*out.key, is_part_of_key);
   }
+  for (const auto& each : parsed.select)
+    if (each.alias && each.value.of != node_kind::column) out.computed.insert(*each.alias);
   auto& first = parsed.select.front();
   if (first.alias == "_value") out.form = select_statement::value_form::text;
   if (parsed.select.size() == 1 && first.value.of == node_kind::star && first.value.path.empty()) {

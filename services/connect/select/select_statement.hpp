@@ -4,6 +4,8 @@
 #include "pessoa/error.hpp"
 #include "services/sql/planner/plan.hpp"
 
+#include <set>
+
 namespace pessoa::connect {
 
 struct select_statement {
@@ -19,6 +21,7 @@ struct select_statement {
   std::shared_ptr<const sql::plan> key;    // of the result AS _key; null: records keep their keys
   std::string key_text;                    // its expression in a normal form
   value_form form = value_form::object;
+  std::set<std::string> computed; // the names of the results that are more than a column
   bool filters = false;
   bool key_reads_only_key = true; // so a tombstone gets the same new key as its row
   bool drops_keys = false;        // NULL AS _key

@@ -314,12 +314,8 @@ private:
     topic_types types{found.records, found.is_from_registry || found.publisher.starts_with("connector ")
                                          || found.publisher == "command"};
     if (!describe_selection_ || !found.records) return types;
-    types.description = describe_selection_(topic, *found.records);
-    if (!types.description) return types;
-    for (const auto& each : types.description->columns)
-      if (const auto* input = found.records->find(each.name); input == nullptr || input->type != each.type)
-        types.computed.insert(each.name);
-    return types;
+    auto selected = describe_selection_(topic, *found.records);
+    return topic_types{std::move(selected.results), types.is_json_exact, std::move(selected.computed)};
   }
 
   result<table_offsets> find_log_starts(const client::topic_info& topic) const {

@@ -152,14 +152,17 @@ void follow_field(fields& siblings, const field& wanted, const std::string& pref
 bool is_inferred(const topic_types& types, const std::string& name) {
   if (!types.description) return true;
   const auto* described = types.description->find(name);
-  return described == nullptr ? types.description->is_open
-                              : described->type.kind == sql::data_kind::json && !types.is_exact(name);
+  if (described == nullptr) return types.description->is_open;
+  const bool is_computed = types.computed.contains(name);
+  if (described->type.kind == sql::data_kind::decimal) return is_computed && !described->type.scale;
+  return described->type.kind == sql::data_kind::json && (is_computed || !types.is_json_exact);
 }
 
 // A query's sum or average, whose scale its description leaves open.
 bool is_computed_decimal(const topic_types& types, const std::string& name) {
-  const auto* described =
-      types.description && !types.is_exact(name) ? types.description->find(name) : nullptr;
+  const auto* described = types.description && !types.is_json_exact && !types.computed.contains(name)
+                              ? types.description->find(name)
+                              : nullptr;
   return described != nullptr && described->type.kind == sql::data_kind::decimal && !described->type.scale;
 }
 

@@ -15,11 +15,8 @@ struct topic_types {
   std::optional<sql::record_description> description;
   // Queries and loads call a column json if they do not know its type. Such a column is inferred.
   bool is_json_exact = false;
-  std::set<std::string> computed = {}; // the columns that the sink's select computes, as a query does
-
-  [[nodiscard]] bool is_exact(const std::string& column) const {
-    return is_json_exact && !computed.contains(column);
-  }
+  // The columns that the sink's select computes. Those of json, or of numbers without a scale, are inferred.
+  std::set<std::string> computed = {};
 };
 
 // Columns on their way to a new schema. New fields have the id 0, and so has a field whose type cannot be promoted.

@@ -149,7 +149,8 @@ private:
       count += static_cast<uint64_t>(log.end - log.start);
     }
     has_former_topic_ = has_former_topic(table_.offsets(), known);
-    is_stale_ = is_keyed_ && !find_foreign_id(table_.offsets(), known).empty();
+    const auto foreign_id = find_foreign_id(table_.offsets(), known);
+    is_stale_ = is_keyed_ && !foreign_id.empty() && !continues_topic(known, foreign_id);
     return count;
   }
 
