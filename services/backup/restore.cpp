@@ -88,7 +88,8 @@ private:
     if (!origins.empty()) origins.front().cut = cut_beside(changed_, saved.cut);
     auto created = access_.begin_restore(wanted, saved.fingerprint(), origins);
     if (!created && created.error().reason == error_reason::unknown_topic_setting)
-      return with_hint({created.error().code, joined("topic ", saved.name, ": ", created.error().message)},
+      return with_hint({created.error().code, joined("topic ", saved.name, ": ", created.error().message),
+                        created.error().reason},
                        "upgrade all nodes to the release that the backup is from");
     if (created || created.error().code != ec::unsupported_version) return created;
     return access_.begin_restore(wanted, saved.fingerprint(), {});
