@@ -5,6 +5,7 @@
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace pessoa::sim {
 
@@ -22,6 +23,18 @@ offset end_of_frames(const node_place& node, const partition_key& key, Predicate
   return end;
 }
 
+// The first offset from `from` on that the node has not set aside.
+template <class Predicate>
+offset end_of_set_aside(const node_place& node, const partition_key& key, offset from, Predicate counts) {
+  std::set<std::pair<offset, offset>> ranges;
+  each_set_aside_batch(node, [&](const partition_key& of, const batch_header& batch) {
+    if (of == key && counts(batch)) ranges.emplace(batch.base_offset, batch.next_offset());
+  });
+  for (const auto& [begin, end] : ranges)
+    if (begin <= from) from = std::max(from, end);
+  return from;
+}
+
 } // namespace
 
 void bucket_checks::look_at_eviction(const node_place& node, const partition_key& key,
@@ -29,7 +42,7 @@ void bucket_checks::look_at_eviction(const node_place& node, const partition_key
   const auto& bucket = world_.bucket();
   const auto server = bucket.server_of(node.on().address());
   auto& known = replicas_[{node.on().address(), key}];
-  const auto before = known;
+  auto before = known;
   const bool has_trouble = server != bucket_server::sound || !bucket.harmed().empty();
   // A batch that a later leader lacked is truncated, and the bucket has other records at its offsets.
   const auto is_copy = [&](const batch_header& batch) {
@@ -41,6 +54,9 @@ void bucket_checks::look_at_eviction(const node_place& node, const partition_key
 
   const auto from = std::max({before.local_start, starts.log_start, partitions_[key].passed});
   if (from >= starts.local_start || is_damaged_(key)) return;
+  // A replica that is set aside starts again as a new one, and its records stay on the disk.
+  if (end_of_set_aside(node, key, from, is_copy) >= std::min(before.end, starts.local_start))
+    before.end = offset{0};
   auto why = find_harm(node, key, from, starts.local_start, before);
   if (server != bucket_server::sound && node.lives() == before.life && from < before.end)
     why = server == bucket_server::careless ? "its server ignores conditions" : "it does not see the bucket";

@@ -1,8 +1,10 @@
 #include "simulations/check/copies.hpp"
 
 #include "actors/controller/metadata_log.hpp"
+#include "persistence/data_directory.hpp"
 #include "persistence/log/frame.hpp"
 #include "persistence/log/log_files.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/batch/marker.hpp"
 #include "simulations/check/journalled.hpp"
 
@@ -90,6 +92,28 @@ void each_frame(const node_place& node, const partition_key& key, const frame_ta
     if (base != end) continue;
     end = found.view.next_offset();
     take(found.view, found.frame.subspan(persistence::frame_header_size, found.view.header.batch_length));
+  }
+}
+
+std::optional<partition_key> partition_of_folder(const std::string& name) {
+  if (name.ends_with(".tmp")) return std::nullopt;
+  return persistence::parse_partition_name(name.substr(0, name.find('.')));
+}
+
+void each_set_aside_batch(const node_place& node,
+                          const std::function<void(const partition_key&, const batch_header&)>& take) {
+  const auto root = node.settings().data + "/set-aside";
+  for (const auto& name : node.disk().names_in(root)) {
+    const auto key = partition_of_folder(name);
+    if (!key) continue;
+    const auto folder = joined(root, "/", name);
+    each_frame(node, folder, *key, [&](auto& frame, byte_view) { take(*key, frame.batch); });
+    auto tail = node.disk().content(folder + "/records").value_or(byte_view{});
+    for (auto header = parse_batch_header(tail); header && header->size() <= tail.size();
+         header = parse_batch_header(tail)) {
+      take(*key, *header);
+      tail = tail.subspan(header->size());
+    }
   }
 }
 

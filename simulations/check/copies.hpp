@@ -17,6 +17,12 @@ void each_frame(const node_place& node, const std::string& directory, const part
 // The same for a replica, and then the frames behind them that only the journal has.
 void each_frame(const node_place& node, const partition_key& key, const frame_taker& take);
 
+// For a folder below `topics/` or `set-aside/`; nullopt for a temporary one.
+std::optional<partition_key> partition_of_folder(const std::string& name);
+// Visits the batches of the replicas and tails that the node has set aside.
+void each_set_aside_batch(const node_place& node,
+                          const std::function<void(const partition_key&, const batch_header&)>& take);
+
 // As the replica's `state` file has them; 0 if that cannot be read.
 struct replica_starts {
   offset log_start{0}, local_start{0};

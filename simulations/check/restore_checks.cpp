@@ -1,7 +1,6 @@
 #include "simulations/check/restore_checks.hpp"
 
 #include "actors/routing.hpp"
-#include "persistence/data_directory.hpp"
 #include "persistence/log/log_files.hpp"
 #include "schema/base/joined.hpp"
 #include "simulations/check/archived_objects.hpp"
@@ -38,29 +37,14 @@ void restore_checks::look_at(const protocol::metadata_image& image, const node_p
 
 std::set<restore_checks::batch> restore_checks::on_disks(where which) const {
   std::set<batch> out;
+  const auto add = [&](const partition_key& key, const batch_header& header) {
+    out.emplace(key, header.base_offset, header.epoch, header.crc);
+  };
   for (auto& node : world_.nodes()) {
-    for (std::string folder : {"/topics", "/set-aside"}) {
-      if (which == where::logs && folder != "/topics") continue;
-      folder.insert(0, node.settings().data);
-      for (auto& name : node.disk().names_in(folder)) {
-        auto key = persistence::parse_partition_name(name.substr(0, name.find('.')));
-        if (!key || name.ends_with(".tmp")) continue;
-        auto add = [&](const batch_header& header) {
-          out.emplace(*key, header.base_offset, header.epoch, header.crc);
-        };
-        const auto add_frame = [&](auto& frame, byte_view) { add(frame.batch); };
-        if (folder.ends_with("/topics"))
-          each_frame(node, *key, add_frame);
-        else
-          each_frame(node, folder + "/" + name, *key, add_frame);
-        auto tail = node.disk().content(folder + "/" + name + "/records").value_or(byte_view{});
-        for (auto header = parse_batch_header(tail); header && header->size() <= tail.size();
-             header = parse_batch_header(tail)) {
-          add(*header);
-          tail = tail.subspan(header->size());
-        }
-      }
-    }
+    for (auto& name : node.disk().names_in(node.settings().data + "/topics"))
+      if (const auto key = partition_of_folder(name))
+        each_frame(node, *key, [&](auto& frame, byte_view) { add(*key, frame.batch); });
+    if (which != where::logs) each_set_aside_batch(node, add);
   }
   return out;
 }
