@@ -243,6 +243,22 @@ class OnPostgres(CaptureWorld):
         self.is_blocked(sink, "(?s)records of topic shop.t from another restore.*delete the row.*only give that row the topic_id")
 
     @long_test
+    def test_sink_blocks_after_a_restore_that_lacks_an_added_partition(self):
+        self.sql("CREATE TABLE events (n int)")
+        sink = self.sink(table="events")
+        self.produce("shop.t", [{"n": 1}])
+        self.back_up()
+        self.ok("topic", "alter", "shop.t", "--partitions", "2")
+        self.ok("produce", "shop.t", "-p", "1", stdin=b'{"n":-1}\n')
+        self.catch_up(sink)
+        self.restore_elsewhere()
+        self.produce("shop.t", [{"n": 2}])
+        self.is_blocked(sink, "(?s)a partition that was added after the backup.*delete the row.*and partition 1")
+        self.sql("DELETE FROM events WHERE n = -1; DELETE FROM pessoa_offsets WHERE partition = 1")
+        self.catch_up(sink)
+        self.assertEqual(self.sql("SELECT n FROM events ORDER BY n"), ["1", "2"])
+
+    @long_test
     def test_source_blocks_after_a_restore_if_its_slot_is_ahead(self):
         self.catch_up(self.source())
         self.back_up()
