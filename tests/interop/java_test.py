@@ -96,7 +96,9 @@ class Tools(Java):
 
     def test_records_and_groups(self) -> None:
         self.ok("topic", "create", "t", "-p", "4")
-        producer = self.spawn(PRODUCER, "--bootstrap-server", self.kafka, "--topic", "t", stdin=subprocess.PIPE)
+        # Small batches reach every partition. The consumer can end before it has a position to commit for an empty one.
+        producer = self.spawn(PRODUCER, "--bootstrap-server", self.kafka, "--topic", "t", "--producer-property", "batch.size=256",
+                              stdin=subprocess.PIPE)
         assert producer.stdin is not None
         producer.stdin.write(lines(range(1000)))
         producer.stdin.flush()
