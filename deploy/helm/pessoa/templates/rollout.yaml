@@ -78,6 +78,8 @@ spec:
             - apply
             - /etc/pessoa-apply/apply.toml
             - --bootstrap={{ include "pessoa.bootstrap" $ }}
+            {{- /* The cluster's DNS can give the address of a deleted Service for 30 s. */}}
+            - --wait=1m
             {{- if .allowDestructive }}
             - --allow-destructive
             {{- end }}
