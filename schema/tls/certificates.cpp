@@ -178,6 +178,14 @@ result<credential> parse_credential(const std::string& chain_pem, const std::str
   return out;
 }
 
+void trust_authorities(SSL_CTX* context, const std::vector<certificate_ptr>& authorities) {
+  for (const auto& authority : authorities) {
+    // OpenSSL caches the extensions at their first use, which must not be in concurrent handshakes.
+    X509_get_extension_flags(authority.get());
+    X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
+  }
+}
+
 std::string to_pem(X509* certificate) {
   const bio_ptr out{BIO_new(BIO_s_mem())};
   PEM_write_bio_X509(out.get(), certificate);

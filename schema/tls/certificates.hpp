@@ -26,6 +26,9 @@ result<std::vector<certificate_ptr>> parse_certificates(const std::string& pem, 
 result<credential> parse_credential(const std::string& chain_pem, const std::string& key_pem,
                                     const std::string& origin);
 
+// Adds them to the context's store. Any thread may then verify against them.
+void trust_authorities(SSL_CTX* context, const std::vector<certificate_ptr>& authorities);
+
 std::string to_pem(X509* certificate);
 std::string subject_of(X509* certificate);
 int64_t expiry_of(X509* certificate); // seconds since 1970

@@ -40,8 +40,7 @@ result<context_ptr> make_context(const credential* own, const std::vector<certif
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_max_cert_list(context, 32L << 10U);
   SSL_CTX_set_verify(context, verification, tls_stream::note_verdict);
-  for (const auto& authority : trusted)
-    X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
+  trust_authorities(context, trusted);
   // As in Java's trust stores, an issuing authority needs no root, which would admit its siblings too.
   if (!trusted.empty()) X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
   if (own == nullptr) return out;

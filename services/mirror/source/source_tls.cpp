@@ -109,8 +109,7 @@ result<tls::context_ptr> make_source_context(const source_tls_settings& settings
     SSL_CTX_set_default_verify_paths(context);
   } else {
     PESSOA_TRY(const auto trusted, read_authorities(settings));
-    for (const auto& authority : trusted)
-      X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
+    tls::trust_authorities(context, trusted);
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
   }
   if (settings.certificate.origin.empty()) return out;
