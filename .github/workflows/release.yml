@@ -1,4 +1,4 @@
-# A tag such as v0.6.0 makes a release with the downloads of scripts/package, the image and the Helm chart, and v0.6.0-rc1 a pre-release.
+# A tag such as v0.7.0 makes a release with the downloads of scripts/package, the image and the Helm chart, and v0.7.0-rc1 a pre-release.
 # The image is attached as a file for `docker load`. To push it too, set the repository's variable IMAGE_REPOSITORY to a full name without
 # a tag, such as REGISTRY/OWNER/pessoa, and the secrets REGISTRY_USER and REGISTRY_PASSWORD. The chart names that image by default.
 name: release

@@ -106,7 +106,7 @@ public:
   [[nodiscard]] std::string
   address() const; // HOST:PORT of the node that control calls go to; empty while reconnecting
   [[nodiscard]] int32_t node() const;             // its id; -1 while reconnecting
-  [[nodiscard]] std::string node_version() const; // "0.6.0"
+  [[nodiscard]] std::string node_version() const; // "0.7.0"
   [[nodiscard]] const client::settings& settings() const;
 
   // -- questions, asked of a node now; wait up to "default.api.timeout.ms" ---

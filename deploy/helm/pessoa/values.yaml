@@ -1,6 +1,6 @@
 # docs/kubernetes.md explains these values.
 
-# The image with its tag, such as registry.example.com/pessoa:0.6.0. Required.
+# The image with its tag, such as registry.example.com/pessoa:0.7.0. Required.
 image: ""
 imagePullSecrets: []
 

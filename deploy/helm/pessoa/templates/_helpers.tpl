@@ -60,7 +60,7 @@ tolerations: {{ toJson . }}
 {{- end }}
 
 {{- define "pessoa.container" -}}
-image: {{ required "set the value image, such as --set image=registry.example.com/pessoa:0.6.0" .Values.image | quote }}
+image: {{ required "set the value image, such as --set image=registry.example.com/pessoa:0.7.0" .Values.image | quote }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
   allowPrivilegeEscalation: false
