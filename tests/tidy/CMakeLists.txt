@@ -17,10 +17,7 @@ set_tests_properties("tidy: every rule finds its planted violation" PROPERTIES T
 # clang-tidy. After a change to a common header it keeps every core busy for minutes, so it runs alone.
 add_test(NAME "tidy: clang-tidy"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py --build ${CMAKE_BINARY_DIR})
-add_test(NAME "tidy: clang-tidy on all files"
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py --build ${CMAKE_BINARY_DIR} --all)
-set_tests_properties("tidy: clang-tidy" "tidy: clang-tidy on all files" PROPERTIES TIMEOUT 3000 RUN_SERIAL ON LABELS tidy)
-pessoa_long_tests("tidy: clang-tidy on all files")
+set_tests_properties("tidy: clang-tidy" PROPERTIES TIMEOUT 3000 RUN_SERIAL ON LABELS tidy)
 add_test(NAME "tidy: clang-tidy reports new files only" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
 set_tests_properties("tidy: clang-tidy reports new files only" PROPERTIES TIMEOUT 120 LABELS tidy)
 

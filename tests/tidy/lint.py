@@ -1,16 +1,12 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy on the C++ files that differ from the commit in linted_commit.txt, or include one that does.
+"""Runs clang-tidy on the C++ files, except those that unlinted.txt lists and those that the cache knows as clean.
 
-It lints all files if git does not know that commit, and never those that unlinted.txt lists.
-
-usage: lint.py --build DIR [--jobs N] [--cache DIR] [--all | --record | --only FILE...] [FILE...]
+usage: lint.py --build DIR [--jobs N] [--cache DIR] [--only FILE]... [FILE...]
        lint.py --update-list
 
---all           lint all files, whatever the record says
 --build DIR     a build tree in which the generated headers have been built
 --cache DIR     where clean files are remembered, for all work trees (default: pessoa/lint in the user's cache)
 --only FILE     lint no other file than this one, a path from the root
---record        if nothing is found, record the present commit as clean; commit the record afterwards
 --jobs N        how many clang-tidy processes run at once (default: one per core)
 FILE...         lint these too, even if they are listed
 --update-list   rewrite unlinted.txt after listed files were moved or removed; needs the git history
@@ -20,7 +16,6 @@ Exit status: 0 clean, 1 findings, 2 usage.
 from __future__ import annotations
 
 import argparse
-import hashlib
 import json
 import os
 import re
@@ -38,13 +33,13 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from layers import reached  # noqa: E402
-from lint_record import RECORD, UNLINTED, committed_head, files_to_lint, move_record  # noqa: E402
+from lint_cache import Fingerprints, forget_unused, remember  # noqa: E402
 from tree import Tree  # noqa: E402
 
+UNLINTED = "tests/tidy/unlinted.txt"
 UNLINTED_COMMIT = "63af63f"
 # clang-tidy spends most of its time in the headers of libraries, so files share a translation unit.
 BATCH_FILES_MAX = 40
-CACHE_SECONDS = 30 * 86400
 # The build precompiles these for every target with actors, and sources rely on it.
 CAF_PRELUDE = ["#include <caf/event_based_actor.hpp>", "#include <caf/typed_event_based_actor.hpp>"]
 _DIAGNOSTIC = re.compile(r"^(?:(.+?):\d+:\d+: )?(?:error|warning): .*\[([\w.,-]+)\]$", re.M)
@@ -70,7 +65,7 @@ def compiler_flags(build: Path) -> list[str]:
         for word in words:
             if word == "-isystem":
                 word += next(words)
-            if word.startswith(("-I", "-isystem", "-D")):
+            if word.startswith(("-I", "-isystem", "-D")) and not word.endswith("_EXPORTS"):  # CMake's, for each shared library
                 flags.setdefault(word.split("=")[0], word)
     return ["-xc++", "-std=c++20", "-w", "-ferror-limit=0", *flags.values()]
 
@@ -86,31 +81,12 @@ def batches_of(paths: list[str]) -> list[list[str]]:
 
 
 class Linter:
-    def __init__(self, tree: Tree, build: Path, paths: list[str]) -> None:
-        self.tree, self.build, self.paths = tree, build, set(paths)
+    def __init__(self, tree: Tree, build: Path, reported: set[str]) -> None:
+        self.tree, self.build, self.reported = tree, build, reported
         self.work = build / "lint"
         self.work.mkdir(exist_ok=True)
         self.flags = compiler_flags(build)
         self.config = Path(tree.root, ".clang-tidy")
-        version = subprocess.run(["clang-tidy", "--version"], capture_output=True, text=True, check=True).stdout
-        self.setup = [version, self.config.read_text(), Path(__file__).read_text()]
-        self.setup += sorted(flag.replace(str(build), "BUILD").replace(tree.root, "ROOT") for flag in self.flags)
-        # Stands for the generated headers.
-        self.setup += [file.text for file in tree.files
-                       if file.suffix == ".capnp" or file.path.startswith(("kafka/definitions/", "kafka/generator/"))]
-
-    def fingerprint(self, path: str) -> str:
-        """Changes with the file, the headers of ours that it reaches, and the setup."""
-        seen, queue = {path}, [path]
-        while queue:
-            file = self.tree.by_path[queue.pop()]
-            for include in file.includes:
-                header = self.tree.resolve(file, include)
-                if header and header in self.tree.by_path and header not in seen:
-                    seen.add(header)
-                    queue.append(header)
-        texts = [*self.setup, path, *(self.tree.by_path[p].text for p in sorted(seen))]
-        return hashlib.sha256("\0".join(texts).encode()).hexdigest()
 
     def lint(self, batch: list[str]) -> set[Finding]:
         """Files that compile alone may clash in one unit, by a local name. Those are linted again without the others."""
@@ -154,37 +130,31 @@ class Linter:
                 path = ""  # clang stops there, so no file of the batch counts as linted
             elif is_compile_error and path not in batch:  # in a template: the file that instantiates it is broken
                 path = next((p for p in map(self.path_of, reversed(_NOTE.findall(text))) if p in batch), path)
-            if is_compile_error or path in self.paths:
+            if is_compile_error or path in self.reported:
                 findings.add(Finding(path, is_compile_error, text.replace(self.tree.root + "/", "")))
         return findings
 
 
-def remember(cache: Path, fingerprints: list[str]) -> None:
-    """An empty file for each, so that several runs can share the folder."""
-    try:
-        cache.mkdir(parents=True, exist_ok=True)
-        for fingerprint in fingerprints:
-            (cache / fingerprint).touch()
-        for entry in cache.glob("[0-9a-f]" * 64):
-            if time.time() - entry.stat().st_mtime > CACHE_SECONDS:
-                entry.unlink(missing_ok=True)
-    except OSError as failure:
-        print(f"lint: the next run starts again, because the cache cannot be written: {failure}")
-
-
 def lint(tree: Tree, build: Path, also: list[str], chosen: set[str], cache: Path, jobs: int) -> int:
     started = time.monotonic()
-    unlinted = set(tree.by_path[UNLINTED].text.splitlines()) - set(also)
-    paths = [file.path for file in tree.code if file.path not in unlinted and file.path in chosen]
-    linter = Linter(tree, build, paths)
-    fingerprints = {path: linter.fingerprint(path) for path in paths}
-    pending = [path for path in paths if not (cache / fingerprints[path]).exists()]
-    batches = batches_of(pending)
+    unlinted = set(tree.by_path[UNLINTED].text.splitlines())
+    # A chosen file can cause a finding in a template of a file that is not chosen.
+    linter = Linter(tree, build, {file.path for file in tree.code} - unlinted | set(also))
+    paths = sorted(linter.reported & chosen)
+    hashes = Fingerprints(tree.root, str(build), linter.flags, [linter.config.read_text(), Path(__file__).read_text()], unlinted)
+    fingerprints = {path: hashes.of(path) for path in paths}
+    pending = {path for path in paths if not (cache / fingerprints[path]).exists()}
+    remember(cache, [fingerprints[path] for path in paths if path not in pending])
+    forget_unused(cache)
+
+    def lint_and_remember(batch: list[str]) -> set[Finding]:
+        """A finding in a template may depend on the file that instantiates it, so its whole batch stays out of the cache."""
+        if not (findings := linter.lint(batch)):
+            remember(cache, [fingerprints[path] for path in batch if hashes.is_unchanged(path)])
+        return findings
+
     with ThreadPoolExecutor(jobs) as pool:
-        results = list(pool.map(linter.lint, batches))
-    # A finding in a template may depend on the file that instantiates it, so its whole batch stays out of the cache.
-    unclean = {path for batch, findings in zip(batches, results) if findings for path in batch}
-    remember(cache, [fingerprints[path] for path in paths if path not in unclean])
+        results = list(pool.map(lint_and_remember, batches_of(list(pending))))
     texts = sorted({finding.text for findings in results for finding in findings})
     for text in texts:
         print(text)
@@ -214,10 +184,7 @@ def main(arguments: list[str]) -> int:
     parser.add_argument("--build", type=Path)
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("--cache", type=Path, default=Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "pessoa/lint"))
-    choice = parser.add_mutually_exclusive_group()
-    choice.add_argument("--all", action="store_true")
-    choice.add_argument("--record", action="store_true")
-    choice.add_argument("--only", action="append")
+    parser.add_argument("--only", action="append")
     parser.add_argument("--update-list", action="store_true")
     parser.add_argument("files", nargs="*")
     options = parser.parse_args(arguments)
@@ -226,29 +193,15 @@ def main(arguments: list[str]) -> int:
         return update_list(tree)
     if not options.build or not (options.build / "compile_commands.json").exists():
         parser.error("--build must name a build tree, such as build/dev after scripts/test")
-    if not shutil.which("clang-tidy"):
-        parser.error("clang-tidy is not installed; run scripts/setup")
+    if not shutil.which("clang-tidy") or not shutil.which("clang"):
+        parser.error("clang or clang-tidy is not installed; run scripts/setup")
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
     also = [os.path.relpath(os.path.realpath(name), tree.root) for name in options.files]
     for path in also:
         if path not in tree.by_path or not tree.by_path[path].is_code:
             parser.error(f"{path} is not a C++ file of the tree")
-    commit = committed_head(tree) if options.record else ""
-    if options.record and not commit:
-        parser.error("--record names a commit, so commit the changes to C++ files and to the linter first")
-    if options.only:
-        chosen = set(options.only)
-    elif options.all:
-        chosen = set(tree.by_path)
-    else:
-        chosen, how = files_to_lint(tree)
-        print(f"lint: {how}", flush=True)
-    status = lint(tree, options.build.resolve(), also, chosen | set(also), options.cache, options.jobs)
-    if commit and status == 0:
-        move_record(tree, commit)
-        print(f"lint: recorded {commit[:8]} as clean; commit {RECORD}")
-    return status
+    return lint(tree, options.build.resolve(), also, {*(options.only or tree.by_path), *also}, options.cache, options.jobs)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """lint.py on small trees, with the real clang-tidy and the project's checks."""
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -38,9 +39,9 @@ class SmallTree(unittest.TestCase):
         (self.root / path).parent.mkdir(parents=True, exist_ok=True)
         (self.root / path).write_text(text)
 
-    def lint(self, status, *arguments):
+    def lint(self, status, *arguments, env=None):
         done = subprocess.run([sys.executable, HERE / "lint.py", "--root", self.root, "--build", self.root / "build",
-                               "--cache", self.cache, *arguments], capture_output=True, text=True, timeout=60)
+                               "--cache", self.cache, *arguments], capture_output=True, text=True, timeout=60, env=env)
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
@@ -105,79 +106,74 @@ class LintTest(SmallTree):
         self.assertIn("clang-tidy failed on lib/new.cpp", self.lint(1))
 
 
-class RecordTest(SmallTree):
-    def setUp(self):
-        super().setUp()
-        self.write(".gitignore", "build\n")
-        self.write("lib/number.hpp", "#pragma once\nusing number = double;\n")
-        self.write("lib/middle.hpp", '#pragma once\n#include "lib/number.hpp"\n')
-        self.write("lib/ratio.cpp", '#include "lib/middle.hpp"\ndouble ratio(number a, number b) { return 2.0 * (a / b); }\n')
-        self.git("init", "--quiet")
-        self.commit()
-        self.assertIn("0 findings in 4 files", self.lint(0, "--record"))
-        self.commit()
-        self.record = self.root / "tests/tidy/linted_commit.txt"
+class CacheTest(SmallTree):
+    """Each case ends with a finding that a clean run before it must not hide."""
 
-    def git(self, *arguments):
-        subprocess.run(["git", "-C", self.root, "-c", "user.name=test", "-c", "user.email=test@localhost", "-c", "commit.gpgsign=false",
-                        *arguments], check=True)
+    RATIO = "double ratio(number a, number b) { return 2.0 * (a / b); }\n"
+    TEMPLATE = "#pragma once\ntemplate <class T> double ratio(T a, T b) { return 2.0 * (a / b); }\n"
 
-    def commit(self):
-        self.git("add", "--all")
-        self.git("commit", "--quiet", "--message", "change")
+    def set_flags(self, flags):
+        self.write("build/compile_commands.json", json.dumps([{"command": f"g++ -I{self.root} {flags}"}]))
 
-    def test_an_unchanged_tree_lints_nothing_unless_all_is_asked_for(self):
-        self.assertIn("in 0 files", self.lint(0))
-        self.assertIn("in 4 files", self.lint(0, "--all"))
+    def test_a_generated_header_and_its_includes_lint_only_their_includers(self):
+        self.set_flags(f"-I{self.root}/build/generated")
+        self.write("build/generated/wire.h", '#include "lib/number.hpp"\n')
+        self.write("lib/number.hpp", "using number = double;\n")
+        self.write("lib/ratio.cpp", '#include "wire.h"\n' + self.RATIO)
+        self.lint(0)
+        self.write("lib/number.hpp", "using number = int;\n")
+        self.assertIn("(1 unchanged", self.lint(1))
+        self.write("lib/number.hpp", "using number = double;\n")
+        self.write("build/generated/wire.h", "using number = int;\n")
+        self.assertIn("(2 unchanged", self.lint(1))
 
-    def test_a_fault_in_a_changed_or_new_file_fails_before_and_after_its_commit(self):
-        for path in "lib/new.cpp", "lib/middle.hpp", "lib/added.cpp":
-            with self.subTest(path=path):
-                self.setUp()
-                with (self.root / path).open("a") as file:
-                    file.write(faulty("planted"))
-                self.assertRegex(self.lint(1), path + ":.*bugprone-integer-division")
-                self.commit()
-                self.lint(1)
+    def test_an_upgraded_library_lints_its_includers(self):
+        header = Path(self.enterContext(tempfile.TemporaryDirectory()), "library.h")
+        self.set_flags(f"-isystem {header.parent}")
+        header.write_text("using number = double;\n")
+        self.write("lib/ratio.cpp", "#include <library.h>\n" + self.RATIO)
+        self.lint(0)
+        header.write_text("using number = int;\n")
+        self.assertIn("(1 unchanged", self.lint(1))
 
-    def test_a_changed_header_lints_its_indirect_includers_and_no_other_file(self):
-        self.write("lib/number.hpp", "#pragma once\nusing number = int;\n")
-        self.assertRegex(self.lint(1), r"lib/ratio.cpp:2:[\s\S]* 1 findings in 3 files")
+    def test_a_macro_of_ours_lints_only_the_files_that_name_it(self):
+        self.write("lib/ratio.cpp", "using number = PESSOA_NUMBER;\n" + self.RATIO)
+        self.set_flags("-DPESSOA_NUMBER=double")
+        self.lint(0)
+        self.set_flags("-DPESSOA_NUMBER=int -Dadded_EXPORTS -I/added")
+        self.assertIn("(1 unchanged", self.lint(1))
 
-    def test_a_changed_schema_lints_the_includers_of_its_generated_header(self):
-        self.write("lib/wire.capnp", "")
-        self.write("build/lib/wire.capnp.h", "")
-        self.write("build/compile_commands.json", json.dumps([{"command": f"g++ -I{self.root} -I{self.root}/build"}]))
-        self.write("lib/codec.cpp", '#include "lib/wire.capnp.h"\n')
-        self.commit()
-        self.lint(0, "--record")
-        self.write("lib/wire.capnp", "# changed\n")
-        self.assertIn("in 1 files", self.lint(0))
+    def test_a_chosen_file_answers_for_the_templates_that_it_instantiates(self):
+        self.write("lib/ratio.hpp", self.TEMPLATE)
+        self.write("lib/new.cpp", '#include "lib/ratio.hpp"\ndouble half() { return ratio(1, 2); }\n')
+        self.assertIn("lib/ratio.hpp:2:", self.lint(1, "--only", "lib/new.cpp"))
 
-    def test_a_file_that_leaves_the_list_of_old_files_is_linted(self):
-        self.write("tests/tidy/unlinted.txt", "lib/old.hpp\n")
-        self.assertIn("lib/old.cpp:1:", self.lint(1))
+    def test_a_header_that_leaves_the_list_of_old_files_lints_its_includers(self):
+        self.write("lib/old.hpp", self.TEMPLATE)
+        self.write("lib/new.cpp", '#include "lib/old.hpp"\ndouble half() { return ratio(1, 2); }\n')
+        self.lint(0)
+        self.write("tests/tidy/unlinted.txt", "lib/old.cpp\n")
+        self.assertIn("lib/old.hpp:2:", self.lint(1))
 
-    def test_all_files_are_linted_without_the_recorded_commit(self):
-        for text in "0" * 40, "HEAD", "":
-            self.record.write_text(text + "\n")
-            self.assertIn("in 4 files", self.lint(0))
+    def test_other_checks_lint_all_files(self):
+        checks = (self.root / ".clang-tidy").read_text()
+        self.write(".clang-tidy", checks.replace("  bugprone-integer-division,\n", ""))
+        self.write("lib/new.cpp", faulty("new_source"))
+        self.lint(0)
+        self.write(".clang-tidy", checks)
+        self.lint(1)
 
-    def test_all_files_are_linted_with_other_checks(self):
-        self.write(".clang-tidy", (self.root / ".clang-tidy").read_text() + "# changed\n")
-        self.assertIn("in 4 files", self.lint(0))
-
-    def test_the_record_moves_only_to_a_clean_commit(self):
-        before = self.record.read_text()
-        self.write("lib/a.cpp", faulty("a"))
-        self.commit()
-        self.lint(1, "--record")
-        self.write("lib/a.cpp", clean("a"))
-        self.assertIn("commit the changes", self.lint(2, "--record"))
-        self.assertEqual(self.record.read_text(), before)
-        self.commit()
-        self.lint(0, "--record")
-        self.assertIn("in 0 files", self.lint(0))
+    def test_a_file_that_is_edited_during_the_run_is_not_remembered(self):
+        self.write("lib/new.cpp", faulty("new_source"))
+        self.write("build/bin/clang-tidy", f"""#!/bin/sh
+            [ "$1" = --version ] || [ -z "$EDIT" ] || : >{self.root}/lib/new.cpp
+            exec {shutil.which("clang-tidy")} "$@"
+            """)
+        (self.root / "build/bin/clang-tidy").chmod(0o755)
+        env = {**os.environ, "PATH": f"{self.root}/build/bin:{os.environ['PATH']}"}
+        self.lint(0, env={**env, "EDIT": "1"})
+        self.write("lib/new.cpp", faulty("new_source"))
+        self.lint(1, env=env)
 
 
 if __name__ == "__main__":
