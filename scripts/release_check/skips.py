@@ -8,8 +8,6 @@ RUN_ELSEWHERE = {
     # The stage `all-tests` runs these.
     "scripts/test --all runs it",
     "it tests the checkers, which needs no sanitizer",
-    "PESSOA_OLD_BIN names a release that counts markers as tombstones",
-    "PESSOA_OLD_BIN names a release whose coordinator admits such a topic",
     "a real server cannot be made to fail so",
     "it needs a server that knows the issuer",
     "it needs no server",

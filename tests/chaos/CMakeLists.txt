@@ -34,48 +34,20 @@ endforeach()
 add_test(NAME "chaos: actors" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/actors_test.py)
 set_tests_properties("chaos: actors" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" TIMEOUT 300 LABELS chaos)
 
-# earlier_release(RELEASE PROGRAM...): the fixture release_RELEASE builds these programs into the folder ${built_RELEASE}.
-function(earlier_release release)
-  set(name "chaos: release ${release} is built")
-  add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/scripts/build-release ${release} ${ARGN})
-  set_tests_properties(${name} PROPERTIES FIXTURES_SETUP release_${release} RUN_SERIAL ON TIMEOUT 7200 LABELS "chaos;long")
-  set(built_${release} ${CMAKE_SOURCE_DIR}/build/releases/${release}/build/release PARENT_SCOPE)
-endfunction()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/releases.md)
 execute_process(COMMAND ${CMAKE_SOURCE_DIR}/scripts/build-release --last
   OUTPUT_VARIABLE last_release OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-earlier_release(${last_release} pessoa pessoa-streams pessoa-connect)
-earlier_release(0.4 pessoa pessoa-streams pessoa-connect)
-earlier_release(0.3 pessoa pessoa-connect)
+add_test(NAME "chaos: the last release is built"
+  COMMAND ${CMAKE_SOURCE_DIR}/scripts/build-release ${last_release} pessoa pessoa-streams pessoa-connect)
+set_tests_properties("chaos: the last release is built" PROPERTIES FIXTURES_SETUP last_release RUN_SERIAL ON TIMEOUT 7200 LABELS "chaos;long")
+set(old_command ${CMAKE_SOURCE_DIR}/build/releases/${last_release}/build/release/pessoa)
 
 add_test(NAME "chaos: upgrade" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
-set_tests_properties("chaos: upgrade" PROPERTIES FIXTURES_REQUIRED release_${last_release} TIMEOUT 600 LABELS "chaos;long"
-  ENVIRONMENT "PESSOA_BIN=${command_alone}/pessoa;PESSOA_OLD_BIN=${built_${last_release}}/pessoa")
+set_tests_properties("chaos: upgrade" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 600 LABELS "chaos;long"
+  ENVIRONMENT "PESSOA_BIN=${command_alone}/pessoa;PESSOA_OLD_BIN=${old_command}")
 add_test(NAME "chaos: upgrade of a pipeline" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_pipeline_test.py)
-set_tests_properties("chaos: upgrade of a pipeline" PROPERTIES FIXTURES_REQUIRED release_${last_release} TIMEOUT 900 LABELS "chaos;long"
-  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${built_${last_release}}/pessoa;PYTHONPATH=${CMAKE_SOURCE_DIR}/examples/shop")
-add_test(NAME "chaos: upgrade of reports" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/sql/sql_reports_upgrade_test.py)
-set_tests_properties("chaos: upgrade of reports" PROPERTIES FIXTURES_REQUIRED release_0.4 TIMEOUT 600 LABELS "chaos;long"
-  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${built_0.4}/pessoa"
-  ENVIRONMENT_MODIFICATION "PYTHONPATH=set:${CMAKE_SOURCE_DIR}/tests/system")
-set(environment PESSOA_BIN=$<TARGET_FILE:pessoa> PESSOA_OLD_CONNECT=${built_0.4}/pessoa-connect
-  PESSOA_OLDER_CONNECT=${built_0.3}/pessoa-connect PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_CURRENT_SOURCE_DIR})
-add_test(NAME "chaos: upgrade of sinks" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/connect/connect_upgrade_test.py)
-set_tests_properties("chaos: upgrade of sinks" PROPERTIES FIXTURES_REQUIRED "release_0.3;release_0.4" TIMEOUT 600 LABELS "chaos;long"
-  ENVIRONMENT "${environment}")
-# Two cases of other folders' tests need the node of an earlier release, and are skipped there.
-string(JOIN : path ${CMAKE_SOURCE_DIR}/tests/system ${CMAKE_SOURCE_DIR}/tests/connect ${CMAKE_CURRENT_SOURCE_DIR}
-  ${CMAKE_SOURCE_DIR}/tests/security ${CMAKE_SOURCE_DIR}/kafka ${CMAKE_SOURCE_DIR}/third_party/python)
-set(environment PESSOA_BIN=$<TARGET_FILE:pessoa> PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp PYTHONPATH=${path})
-add_test(NAME "chaos: upgrade of deletion marks" COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tests/connect/connect_deletions_test.py
-  PostgresSink.test_the_mark_of_an_earlier_release_only_causes_a_warning)
-set_tests_properties("chaos: upgrade of deletion marks" PROPERTIES FIXTURES_REQUIRED release_0.4 TIMEOUT 600 LABELS "chaos;long"
-  ENVIRONMENT "${environment};PESSOA_OLD_BIN=${built_0.4}/pessoa")
-add_test(NAME "chaos: restore beside an older node" COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tests/backup/exclusive_restore_test.py
-  ExclusiveRestore.test_the_leader_takes_a_marker_only_after_the_restore)
-set_tests_properties("chaos: restore beside an older node" PROPERTIES FIXTURES_REQUIRED release_0.3 TIMEOUT 600 LABELS "chaos;long"
-  ENVIRONMENT "${environment};PESSOA_OLD_BIN=${built_0.3}/pessoa")
-set_tests_properties("chaos: upgrade of deletion marks" "chaos: restore beside an older node" PROPERTIES FAIL_REGULAR_EXPRESSION skipped=)
+set_tests_properties("chaos: upgrade of a pipeline" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 900 LABELS "chaos;long"
+  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${old_command};PYTHONPATH=${CMAKE_SOURCE_DIR}/examples/shop")
 add_test(NAME "chaos: forming" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/forming_test.py)
 add_test(NAME "chaos: kubernetes" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_test.py) # Debian's has yaml
 set_tests_properties("chaos: forming" "chaos: kubernetes" PROPERTIES

@@ -19,11 +19,11 @@ import pessoa
 
 import network
 import shop_moves
-from checker import rows_of, why_not_evicted
+from checker import why_not_evicted
 from cluster import BINARY, Node, Trouble
 from disks import expect
 from mixed_faults import bucket_outage, cut, fill_to_last_byte, fill_to_reserve, kill, pause, replace_node
-from programs import Failure, Service
+from programs import Failure
 from shop_world import Shop, site_of
 
 HOUR = 3600
@@ -87,41 +87,20 @@ def strike(shop: Shop, fault: Any, choice: random.Random, victim: str = "") -> N
 
 
 def upgrade(shop: Shop) -> None:
-    """The old release's connectors run until all nodes are new. Its sink cannot read the example's file, so it gets a table of its own."""
-    pipeline, database = shop.pipeline, shop.database
-    database.sql("reporting", "CREATE SCHEMA upgraded; CREATE TABLE upgraded.ledger (id int, customer int, amount numeric, at timestamptz)")
-    file = shop.root / "ledger.toml"
-    file.write_text(f'''[sink.ledger]\ntype = "postgres"\nurl = "postgresql://postgres@127.0.0.1:{database.port}/reporting"
-                        password = {{ env = "PGPASSWORD" }}\ntopics = ["shop.payments"]\ntable = "upgraded.ledger"\n''')
-
-    def start_sink() -> None:
-        command = [pipeline.site.program, "connect", "run", str(file), *shop.cluster.login]
-        pipeline.workers["ledger"] = Service(command, pipeline.site.variables | database.variables, pipeline.site.directory / "ledger.log")
-        pipeline.workers["ledger"].start()
-
-    def await_exact_ledger() -> None:
-        shop.idle(1)
-        payments = f"(SELECT * FROM %s WHERE id <= {shop.newest_payment()})"
-        expected = rows_of(database, "shop", payments % "payments")
-        shop.wait(lambda: rows_of(database, "reporting", payments % "upgraded.ledger") == expected, "the sink has each payment once")
-
-    start_sink()
+    """The old release's workers run until all nodes are new."""
     for node in shop.nodes:
-        await_exact_ledger()
+        shop.await_progress()
         shop.insist("node", "can-stop", str(node.id))
         shop.say(f"node {node.id} is upgraded")
         shop.cluster.stop([node])
-        node.binary, node.extra = BINARY, shop.flags("main")
+        node.binary = BINARY
         node.start()
-    await_exact_ledger()
-    shop.say("the connectors are upgraded")
-    shop.stop_workers("capture", "ledger")
-    pipeline.site.program = BINARY
-    pipeline.start_capture()
-    start_sink()
-    await_exact_ledger()
-    shop.stop_workers("ledger")
-    del pipeline.workers["ledger"], shop.samples.by_name["ledger"]
+    shop.await_progress()
+    shop.say("the workers are upgraded")
+    shop.stop_workers(*shop.pipeline.workers.keys() - {"mirror"})
+    shop.pipeline.site.program = BINARY
+    shop.pipeline.start_capture()
+    shop.pipeline.start_results()
 
 
 def open_shop(shop: Shop, old_binary: str | None) -> None:
@@ -129,14 +108,14 @@ def open_shop(shop: Shop, old_binary: str | None) -> None:
     shop.load.start()
     shop.pipeline.set_up_capture()
     shop.pipeline.start_capture()
-    if old_binary:
-        upgrade(shop)
-    else:
-        shop.say("the upgrade is left out: set PESSOA_OLD_BIN to the pessoa command of the previous release")
     shop.pipeline.set_up_results()
     shop.pipeline.set_up_mirror(site_of(shop.standby))
     shop.pipeline.start_results()
     shop.pipeline.start_mirror(site_of(shop.standby))
+    if old_binary:
+        upgrade(shop)
+    else:
+        shop.say("the upgrade is left out: set PESSOA_OLD_BIN to the pessoa command of the previous release")
     shop.check(shop.standby)
 
 

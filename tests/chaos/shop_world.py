@@ -53,13 +53,13 @@ class Shop(World):
         self.standby = self.start_named_cluster("standby", loopback_places(1))
         self.move_to(self.cluster)
 
-    def flags(self, name: str, has_bucket: bool = True) -> list[str]:
+    def flags(self, name: str) -> list[str]:
         bucket = ("--bucket", str((self.store if name == "main" else self.root / name) / "bucket"), *HASTE, *SMALL_CACHE)
-        return [*NODE_FLAGS, *SHORT_METADATA_LOG, "--secret-file", str(self.root / name / "secret"), *(bucket if has_bucket else ())]
+        return [*NODE_FLAGS, *SHORT_METADATA_LOG, "--secret-file", str(self.root / name / "secret"), *bucket]
 
     def start_named_cluster(self, name: str, places, old_binary: str | None = None) -> Cluster:
         (self.root / name).mkdir()
-        cluster = Cluster(str(self.root / name), places, self.flags(name, has_bucket=not old_binary), old_binary or BINARY)
+        cluster = Cluster(str(self.root / name), places, self.flags(name), old_binary or BINARY)
         self.cleanup.callback(cluster.close)
         cluster.login = ("--secret-file", str(self.root / name / "secret"))
         self.clusters.append(cluster)

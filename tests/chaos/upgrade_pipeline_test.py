@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A cluster of PESSOA_OLD_BIN with a query, a sink, a queue and a bucket is upgraded under load, and then uses the new features."""
+"""A cluster of PESSOA_OLD_BIN with a query, a sink, a queue and a bucket is upgraded under load, and then uses more features."""
 import itertools
 import json
 import os

@@ -20,7 +20,7 @@ class Examples(ConnectWorld):
     def test_each_file_is_valid(self):
         """`reset` loads the file before it looks for the name, and so reaches no server."""
         paths = sorted(FILES.glob("*-s*.toml"))
-        self.assertGreaterEqual(len(paths), 8)  # as in the releases
+        self.assertGreaterEqual(len(paths), 9)
         for path in paths:
             self.fails(4, "the file has no connector", "connect", "reset", path, "absent")
 

@@ -96,8 +96,8 @@ def test_dead_jobs_are_discarded(cluster, ten, until):
 
 
 def test_the_guides_account_is_never_overdrawn(cluster, bootstrap):
-    program = ROOT / "examples/python/account.py"
-    assert program.read_text() in (ROOT / "docs/keys.md").read_text()
+    program = Path(os.environ.get("PESSOA_EXAMPLE_SOURCES", ROOT / "examples"), "python/account.py")
+    assert (ROOT / "examples/python/account.py").read_text() in (ROOT / "docs/keys.md").read_text()
     cluster.admin().create_topic("accounts", 3, config=KEYED)
 
     def book(amount):

@@ -68,23 +68,21 @@ def check_that_wrong_data_is_found(root, variables):
 
 
 def test_results_are_exact_and_wrong_ones_are_found(home):
-    lake = ["--lake"] if (SHOP / "lake.py").exists() else []  # the shops of earlier releases have none
-    with subprocess.Popen([sys.executable, home / "shop/run.py", "--stay", *lake], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+    with subprocess.Popen([sys.executable, home / "shop/run.py", "--stay", "--lake"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, encoding="utf-8", cwd="/") as shop:
         printed = ""
         while (line := shop.stdout.readline()) and not line.startswith("export "):
             printed += line
         assert "all results are exact" in printed, printed
-        if (SHOP / "desk.py").exists():  # the shops of earlier releases have none
-            assert "the revenue of {" in printed and "shop: reminding " in printed, printed
-        assert printed.count(": ok, ") == 5 * len(lake), printed
+        assert "the revenue of {" in printed and "shop: reminding " in printed, printed
+        assert printed.count(": ok, ") == 5, printed
         (root,) = home.glob("pessoa-shop-*")
         for audit in root.glob("*/node-?/audit.log"):
             assert [line for line in audit.read_text().splitlines() if '"denied"' in line] == []
         check_that_wrong_data_is_found(root, dict(word.split("=", 1) for word in shlex.split(line)[1:]))
         children = Path(f"/proc/{shop.pid}/task/{shop.pid}/children").read_text().split()
     assert shop.returncode == 0
-    assert len(children) == 9 + len(lake) + len(list(SHOP.glob("queries/*.sql")))
+    assert len(children) == 10 + len(list(SHOP.glob("queries/*.sql")))
     assert not [child for child in children if Path("/proc", child).exists()]
     assert [path.name for path in home.iterdir()] == ["shop"]
 

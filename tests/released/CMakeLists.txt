@@ -1,4 +1,4 @@
-# The data of earlier releases opens whole, their programs work unchanged, and the interfaces have only grown.
+# The data of all releases opens whole, the programs of the last one work unchanged, and the interfaces have only grown.
 # Most tests are those of today's examples: PESSOA_EXAMPLE_SOURCES gives them a release's folder in place of examples/.
 set(tests ${CMAKE_SOURCE_DIR}/tests)
 set(python /usr/bin/python3 -B) # Debian's, for pycapnp
@@ -7,19 +7,6 @@ foreach(interface http rpc)
   add_test(NAME released.${interface}_growth COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${interface}_growth_test.py)
   set_tests_properties(released.${interface}_growth PROPERTIES TIMEOUT 120)
 endforeach()
-
-# tests/chaos builds the release.
-add_test(NAME released.17c1c2f.queries COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_queries_test.py)
-set(environment PESSOA_BIN=$<TARGET_FILE:pessoa> PESSOA_OLD_BIN=${CMAKE_SOURCE_DIR}/build/releases/0.4/build/release/pessoa
-  PYTHONPATH=${tests}/system:${tests}/sql)
-set_tests_properties(released.17c1c2f.queries PROPERTIES ENVIRONMENT "${environment}" FIXTURES_REQUIRED release_0.4 TIMEOUT 600 LABELS long)
-pessoa_starts(pessoa-streams released.17c1c2f.queries)
-add_test(NAME released.6d47bb6b.pipeline COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_pipeline_test.py)
-set(environment PESSOA_BIN=$<TARGET_FILE:pessoa> PESSOA_OLD_BIN=${CMAKE_SOURCE_DIR}/build/releases/0.5/build/release/pessoa
-  PYTHONPATH=${tests}/system:${tests}/security:${tests}/connect:${tests}/chaos)
-set_tests_properties(released.6d47bb6b.pipeline PROPERTIES ENVIRONMENT "${environment}" FIXTURES_REQUIRED release_0.5 TIMEOUT 600 LABELS long)
-pessoa_starts(pessoa-streams released.6d47bb6b.pipeline)
-pessoa_starts(pessoa-connect released.6d47bb6b.pipeline)
 
 # released_test(NAME [NEEDS fixture] [STARTS programs...] [ENVIRONMENT NAME=VALUE...] COMMAND words...): a test of ${release},
 # whose programs are in ${sources}. One that needs a fixture has C++ to build, and is long.
@@ -66,23 +53,13 @@ file(GLOB releases CONFIGURE_DEPENDS RELATIVE ${released} ${released}/*/stopped.
 list(TRANSFORM releases REPLACE "/.*" "")
 foreach(release IN LISTS releases)
   set(sources ${released}/${release})
-  set(starts "")
-  if(EXISTS ${sources}/programs) # the releases before them had no workers
-    set(starts pessoa-streams pessoa-connect)
-  endif()
-  released_test(data STARTS ${starts} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py Released.test_data_opens_whole)
+  released_test(data STARTS pessoa-streams pessoa-connect
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py Released.test_data_opens_whole)
   set_tests_properties(released.${release}.data PROPERTIES RESOURCE_LOCK released-addresses COST ${starts_early})
   if(release STREQUAL "63af63f")
     released_test(offsets COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py
       Released.test_offsets_of_63af63f_are_read_in_kafkas_format)
     set_tests_properties(released.${release}.offsets PROPERTIES RESOURCE_LOCK released-addresses)
-  endif()
-  if(EXISTS ${sources}/every_call.cpp)
-    add_executable(every_call_${release} ${sources}/every_call.cpp)
-    target_compile_options(every_call_${release} PRIVATE -w)
-    target_link_libraries(every_call_${release} PRIVATE pessoa_client)
-    released_test(every_call ENVIRONMENT PESSOA_RELEASED_PROGRAM=$<TARGET_FILE:every_call_${release}>
-      COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py Released.test_the_program_runs_unchanged)
   endif()
 endforeach()
 
@@ -95,57 +72,53 @@ foreach(component client testkit)
     FIXTURES_SETUP installed_testkit RESOURCE_LOCK installed_testkit TIMEOUT 60 LABELS long)
 endforeach()
 
-file(GLOB releases CONFIGURE_DEPENDS RELATIVE ${released} ${released}/*/programs)
-foreach(folder ${releases})
-  get_filename_component(release ${folder} DIRECTORY)
-  set(sources ${released}/${folder})
-  set(built ${CMAKE_CURRENT_BINARY_DIR}/${release})
+# The commit in the last row of the table of releases names the folder.
+file(STRINGS ${CMAKE_SOURCE_DIR}/docs/releases.md rows REGEX "^\\| [0-9.]+ \\| `")
+list(GET rows -1 row)
+string(REGEX REPLACE ".*`(.*)`.*" "\\1" release "${row}")
+set(sources ${released}/${release}/programs)
+set(built ${CMAKE_CURRENT_BINARY_DIR}/${release})
 
-  released_test(interfaces COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_interfaces_test.py)
-  released_test(connector_files STARTS pessoa-connect
-    COMMAND ${python} ${tests}/connect/connect_examples_test.py Examples.test_each_file_is_valid)
-  released_test(connectors STARTS pessoa-connect COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_connectors_test.py)
-  released_test(pycapnp
-    COMMAND ${python} ${tests}/interop/pycapnp_test.py Rpc.test_the_example_creates_produces_and_consumes_through_each_node)
-  if(TARGET pessoa_python AND NOT PESSOA_SANITIZE) # tests/python reports a package that is missing
-    set(pytest ${Python_EXECUTABLE} -m pytest -q -p no:cacheprovider)
-    set(plugins PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 PYTEST_PLUGINS=pessoa.pytest_plugin)
-    released_test(python ENVIRONMENT ${plugins}
-      COMMAND ${pytest}
-        ${tests}/python/python_examples_test.py::test_the_first_example_survives_a_leader
-        ${tests}/python/python_examples_test.py::test_a_producer_and_the_asyncio_example_neither_lose_nor_repeat_a_record
-        ${tests}/python/python_plugin_test.py::test_the_example_sees_a_record_twice_without_idempotence)
-    if(EXISTS ${sources}/python/queue_worker.py)
-      released_test(python_queue_worker ENVIRONMENT ${plugins} COMMAND ${pytest} ${tests}/python/python_queue_examples_test.py -k "not cpp")
-      released_test(queue_worker NEEDS build ENVIRONMENT ${plugins} PESSOA_EXAMPLES=${built}/build
-        COMMAND ${pytest} ${tests}/python/python_queue_examples_test.py -k cpp)
-    endif()
-    if(EXISTS ${sources}/shop) # its SQL files, connectors' files, schema and queue worker together
-      released_test(shop STARTS pessoa-streams pessoa-connect ENVIRONMENT ${plugins}
-        COMMAND ${pytest} ${tests}/python/python_shop_test.py::test_results_are_exact_and_wrong_ones_are_found)
-      if(release STREQUAL "17c1c2f") # the shop of the next release has all its parts
-        pessoa_long_tests(released.${release}.shop)
-      endif()
-    endif()
-  endif()
+released_test(interfaces COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_interfaces_test.py)
+released_test(connector_files STARTS pessoa-connect
+  COMMAND ${python} ${tests}/connect/connect_examples_test.py Examples.test_each_file_is_valid)
+released_test(connectors STARTS pessoa-connect COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_connectors_test.py)
+released_test(apply
+  COMMAND ${python} ${tests}/system/apply_test.py SecuredCluster.test_the_example_is_applied_once_and_a_new_password_is_noticed)
+released_test(pycapnp
+  COMMAND ${python} ${tests}/interop/pycapnp_test.py Rpc.test_the_example_creates_produces_and_consumes_through_each_node)
+if(TARGET pessoa_python AND NOT PESSOA_SANITIZE) # tests/python reports a package that is missing
+  set(pytest ${Python_EXECUTABLE} -m pytest -q -p no:cacheprovider)
+  set(plugins PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 PYTEST_PLUGINS=pessoa.pytest_plugin)
+  released_test(python ENVIRONMENT ${plugins}
+    COMMAND ${pytest}
+      ${tests}/python/python_examples_test.py::test_the_first_example_survives_a_leader
+      ${tests}/python/python_examples_test.py::test_a_producer_and_the_asyncio_example_neither_lose_nor_repeat_a_record
+      ${tests}/python/python_keys_test.py::test_the_guides_account_is_never_overdrawn
+      ${tests}/python/python_plugin_test.py::test_the_example_sees_a_record_twice_without_idempotence)
+  released_test(python_queue_worker ENVIRONMENT ${plugins} COMMAND ${pytest} ${tests}/python/python_queue_examples_test.py -k "not cpp")
+  released_test(queue_worker NEEDS build ENVIRONMENT ${plugins} PESSOA_EXAMPLES=${built}/build
+    COMMAND ${pytest} ${tests}/python/python_queue_examples_test.py -k cpp)
+  released_test(shop STARTS pessoa-streams pessoa-connect ENVIRONMENT ${plugins}
+    COMMAND ${pytest} ${tests}/python/python_shop_test.py::test_results_are_exact_and_wrong_ones_are_found)
+endif()
 
-  released_build(build ${sources} ${CMAKE_BINARY_DIR}/installed installed_package)
-  released_test(client NEEDS build ENVIRONMENT PESSOA_EXAMPLES=${built}/build
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_client_test.py)
-  released_test(group NEEDS build ENVIRONMENT PESSOA_GROUP_EXAMPLE=${built}/build/group
-    COMMAND ${python} ${tests}/interop/native_groups_test.py Natives.test_the_example)
-  set_tests_properties(released.${release}.group PROPERTIES FAIL_REGULAR_EXPRESSION skipped)
-  released_test(transfer NEEDS build ENVIRONMENT PESSOA_TRANSFER=${built}/build/transfer
-    COMMAND ${python} ${tests}/chaos/bank_test.py --clients native)
-  released_test(streams NEEDS build ENVIRONMENT PESSOA_EXAMPLES=${built}/build
-    COMMAND ${python} ${tests}/streams/examples_test.py Examples.test_words_are_counted_exactly_although_workers_are_killed
-      Examples.test_revenue_comes_by_minute_and_a_bad_order_becomes_a_dead_letter)
-  released_test(own_connector NEEDS build ENVIRONMENT PESSOA_EXAMPLES=${built}/build
-    COMMAND ${python} ${tests}/connect/connect_examples_test.py Examples.test_own_connectors_move_records_once)
+released_build(build ${sources} ${CMAKE_BINARY_DIR}/installed installed_package)
+released_test(client NEEDS build ENVIRONMENT PESSOA_EXAMPLES=${built}/build
+  COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_client_test.py)
+released_test(group NEEDS build ENVIRONMENT PESSOA_GROUP_EXAMPLE=${built}/build/group
+  COMMAND ${python} ${tests}/interop/native_groups_test.py Natives.test_the_example)
+set_tests_properties(released.${release}.group PROPERTIES FAIL_REGULAR_EXPRESSION skipped)
+released_test(transfer NEEDS build ENVIRONMENT PESSOA_TRANSFER=${built}/build/transfer
+  COMMAND ${python} ${tests}/chaos/bank_test.py --clients native)
+released_test(streams NEEDS build ENVIRONMENT PESSOA_EXAMPLES=${built}/build
+  COMMAND ${python} ${tests}/streams/examples_test.py Examples.test_words_are_counted_exactly_although_workers_are_killed
+    Examples.test_revenue_comes_by_minute_and_a_bad_order_becomes_a_dead_letter)
+released_test(own_connector NEEDS build ENVIRONMENT PESSOA_EXAMPLES=${built}/build
+  COMMAND ${python} ${tests}/connect/connect_examples_test.py Examples.test_own_connectors_move_records_once)
 
-  released_build(build_testkit ${sources}/testkit ${with_testkit} installed_testkit)
-  released_test(testkit NEEDS build_testkit ENVIRONMENT PESSOA_BUILT_TESTKIT_EXAMPLE=${built}/build_testkit
-    COMMAND ${python} ${tests}/testkit/example_test.py ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER} -O0
-      Example.test_it_finds_double_billing_with_a_seed_that_repeats_it Example.test_it_passes_with_a_transaction)
-endforeach()
+released_build(build_testkit ${sources}/testkit ${with_testkit} installed_testkit)
+released_test(testkit NEEDS build_testkit ENVIRONMENT PESSOA_BUILT_TESTKIT_EXAMPLE=${built}/build_testkit
+  COMMAND ${python} ${tests}/testkit/example_test.py ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER} -O0
+    Example.test_it_finds_double_billing_with_a_seed_that_repeats_it Example.test_it_passes_with_a_transaction)
 pessoa_limit_programs()

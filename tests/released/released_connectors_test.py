@@ -8,6 +8,8 @@ from pathlib import Path
 from connect_servers import Postgres
 from connect_world import ConnectWorld
 from local_server import LocalServer
+from s3_stand_in import S3StandIn
+from search_stand_in import SearchStandIn
 from world import PATIENCE
 
 FILES = Path(os.environ["PESSOA_EXAMPLE_SOURCES"], "connect")
@@ -40,6 +42,28 @@ class Connectors(ConnectWorld):
         self.run_file("http-sink.toml", {"localhost:8080": server.url.removeprefix("http://")})
         self.assertEqual([(each.method, each.path, each.headers["Authorization"], json.loads(each.body)) for each in server.requests],
                          [("POST", "/orders", "Bearer t0ken", {"cents": 100_001})])
+
+    def test_a_topic_comes_back_from_the_bucket(self):
+        server = S3StandIn(self.addCleanup)
+        server.buckets["lake"] = {}
+        self.env["S3_SECRET_KEY"] = server.PASSWORD
+        self.put_records("shop.orders", ("1", "first"), ("2", "second"))
+        for name in "s3-sink.toml", "s3-source.toml":
+            self.run_file(name, {"http://localhost:9000": server.url})
+        self.assertEqual([(each["key"], each["value"]) for each in self.records("restored.shop.orders")], [("1", "first"), ("2", "second")])
+
+    def test_an_index_follows_the_orders(self):
+        server = SearchStandIn(self.addCleanup)
+        self.put_records("shop.orders", ('{"id":1}', '{"id":1,"cents":10}'), ('{"id":2}', '{"id":2,"cents":20}'), ('{"id":2}', None))
+        self.run_file("elasticsearch-sink.toml", {"http://localhost:9200": server.url})
+        self.assertEqual(server.documents("orders"), {"1": {"id": 1, "cents": 10}})
+
+    def test_each_topic_becomes_a_table_of_the_lake(self):
+        self.produce("orders", [{"cents": 10}, {"cents": 20}])
+        self.produce("shop.payments", [{"cents": 30}])
+        self.run_file("iceberg-sink.toml", {'to = "lake"': f'to = "{self.path("lake")}"'})
+        report = json.loads(self.ok("lake", "verify", "--file", self.path("iceberg-sink.toml"), "--output", "json").out)
+        self.assertEqual([table["equal"] for table in report["tables"]], [2, 1])
 
     def test_a_table_follows_the_captured_one(self):
         server = Postgres(self.addCleanup, "fsync=off")

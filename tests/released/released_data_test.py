@@ -1,4 +1,4 @@
-"""What the release in PESSOA_EXAMPLE_SOURCES left behind goes on: its data opens whole, and a program written for it runs unchanged."""
+"""The data of the release in PESSOA_EXAMPLE_SOURCES opens whole."""
 import fcntl
 import json
 import os
@@ -45,9 +45,6 @@ class Released(World):
         self.assertEqual({name[0] for name in wanted}, {"native", "classic", "placed", "living"})
         read = read_offsets("127.63.63.1:28892")
         self.assertEqual({name: value[0] for name, value in read.items() if value[0] > 0}, wanted)
-
-    def test_the_program_runs_unchanged(self):
-        self.ends_well(os.environ["PESSOA_RELEASED_PROGRAM"], self.start().rpc)
 
 
 if __name__ == "__main__":

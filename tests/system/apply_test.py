@@ -1,5 +1,6 @@
 """`pessoa apply`: plans, mistakes, destructive changes and pruning, on open and on secured nodes."""
 import json
+import os
 import signal
 import subprocess
 import unittest
@@ -9,7 +10,7 @@ from secured_world import SecuredWorld
 from tier import long_test
 from world import BINARY, PATIENCE, reserve_port
 
-EXAMPLE = str(Path(__file__).resolve().parents[2] / "examples" / "apply" / "shop.toml")
+EXAMPLE = str(Path(os.environ.get("PESSOA_EXAMPLE_SOURCES", Path(__file__).resolve().parents[2] / "examples"), "apply", "shop.toml"))
 PRUNE = ("--prune", "--allow-destructive")
 
 
