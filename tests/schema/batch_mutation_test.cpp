@@ -62,7 +62,7 @@ void mutate(raw& batch, random_source& random) {
 bool frame_and_crc_hold(const raw& batch) {
   return batch.size() >= batch_header_size && load_be<int8_t>(batch.data() + 16) == 2
          && load_be<int32_t>(batch.data() + 8) == static_cast<int32_t>(batch.size()) - 12
-         && load_be<uint32_t>(batch.data() + 17) == crc32c_portable(byte_view{batch}.subspan(21));
+         && load_be<uint32_t>(batch.data() + 17) == crc32c(byte_view{batch}.subspan(21));
 }
 
 } // namespace
