@@ -6,7 +6,8 @@ find_package(PkgConfig REQUIRED)
 # All that is missing for the client is said at once, in the names of packages.
 set(missing "")
 foreach(needed "zlib;zlib;zlib1g-dev" "snappy;snappy;libsnappy-dev" "zstd;libzstd;libzstd-dev" "lz4;liblz4;liblz4-dev"
-        "isal;libisal;libisal-dev" "openssl;openssl>=3;libssl-dev" "capnp_rpc;capnp-rpc;libcapnp-dev")
+        "isal;libisal;libisal-dev" "openssl;openssl>=3;libssl-dev" "capnp_rpc;capnp-rpc;libcapnp-dev"
+        "simdjson;simdjson;libsimdjson-dev")
   list(GET needed 0 name)
   list(GET needed 1 module)
   pkg_check_modules(${name} QUIET IMPORTED_TARGET ${module})

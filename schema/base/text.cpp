@@ -1,8 +1,9 @@
 #include "schema/base/text.hpp"
 
+#include <simdjson.h>
+
 #include <algorithm>
 #include <charconv>
-#include <cstring>
 
 namespace pessoa {
 
@@ -11,22 +12,6 @@ namespace {
 bool is_unreserved(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.'
          || c == '_' || c == '~';
-}
-
-// The length of the multibyte character at the front; 0 if it is not valid.
-size_t utf8_sequence_size(std::string_view text) {
-  const auto byte = [text](size_t index) { return static_cast<uint8_t>(text[index]); };
-  const uint8_t lead = byte(0);
-  if (lead < 0xc2 || lead > 0xf4) return 0;
-  size_t size = 2;
-  if (lead >= 0xe0) size = lead >= 0xf0 ? 4 : 3;
-  if (text.size() < size) return 0;
-  for (size_t i = 1; i < size; ++i)
-    if ((byte(i) & 0xc0U) != 0x80) return 0;
-  const bool is_overlong = (lead == 0xe0 && byte(1) < 0xa0) || (lead == 0xf0 && byte(1) < 0x90);
-  const bool is_surrogate = lead == 0xed && byte(1) > 0x9f;
-  const bool is_too_high = lead == 0xf4 && byte(1) > 0x8f;
-  return is_overlong || is_surrogate || is_too_high ? 0 : size;
 }
 
 } // namespace
@@ -48,19 +33,7 @@ std::vector<std::string> split_at(std::string_view text, char separator) {
   return parts;
 }
 
-bool is_utf8(std::string_view text) {
-  while (true) {
-    // Eight ASCII characters at a time: most records are nothing else.
-    for (uint64_t word = 0; text.size() >= sizeof word; text.remove_prefix(sizeof word)) {
-      std::memcpy(&word, text.data(), sizeof word);
-      if ((word & 0x8080808080808080ULL) != 0) break;
-    }
-    if (text.empty()) return true;
-    const size_t size = static_cast<uint8_t>(text.front()) < 0x80 ? 1 : utf8_sequence_size(text);
-    if (size == 0) return false;
-    text.remove_prefix(size);
-  }
-}
+bool is_utf8(std::string_view text) { return simdjson::validate_utf8(text.data(), text.size()); }
 
 std::string percent_encode(std::string_view text, std::string_view kept) {
   constexpr std::string_view digits = "0123456789ABCDEF";

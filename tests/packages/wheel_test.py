@@ -79,7 +79,8 @@ class Wheel(SecuredWorld):
 
     def test_the_system_has_no_compiler_and_none_of_our_packages(self) -> None:
         installed = self.debian.ok("dpkg-query", "-W", "-f", "${Package}\n").split()
-        self.assertEqual([name for name in installed if re.search(r"^(gcc|g\+\+|clang)(-\d+)?$|pessoa|capnp|snappy|isal", name)], [])
+        unwanted = r"^(gcc|g\+\+|clang)(-\d+)?$|pessoa|capnp|snappy|isal|simdjson"
+        self.assertEqual([name for name in installed if re.search(unwanted, name)], [])
 
     def test_the_program_of_the_readme_runs(self) -> None:
         [program] = re.findall(r"```python\n(.*?)```", (TREE / "README.md").read_text(encoding="utf-8"), re.DOTALL)

@@ -16,6 +16,18 @@ TEST_CASE("text: a split keeps empty parts", "[schema][text]") {
   CHECK(split_at("", ',') == std::vector<std::string>{""});
 }
 
+TEST_CASE("text: UTF-8 has no overlong form, surrogate or half character, at any place", "[schema][text]") {
+  CHECK(is_utf8({}));
+  for (const size_t before : {0U, 62U, 63U, 200U}) {
+    CAPTURE(before);
+    for (const auto* good : {"\xc2\x80", "\xed\x9f\xbf", "\xee\x80\x80", "\xf4\x8f\xbf\xbf"})
+      CHECK(is_utf8(std::string(before, '\0') + good));
+    for (const auto* bad : {"\x80", "\xc3", "\xc3z", "\xe2\x82", "\xc1\xbf", "\xe0\x9f\xbf", "\xed\xa0\x80",
+                            "\xf4\x90\x80\x80"})
+      CHECK_FALSE(is_utf8(std::string(before, 'a') + bad));
+  }
+}
+
 TEST_CASE("text: a cut never splits a character", "[schema][text]") {
   const std::string text = "a\xf0\x9f\x98\x80";
   for (size_t bytes_max = 1; bytes_max < text.size(); ++bytes_max)
