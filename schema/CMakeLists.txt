@@ -54,7 +54,8 @@ pessoa_library(pessoa_schema
     reason_names.cpp
     remedies.cpp
   LINK Threads::Threads
-  PRIVATE_LINK PkgConfig::zlib PkgConfig::snappy PkgConfig::zstd PkgConfig::lz4 PkgConfig::isal PkgConfig::openssl PkgConfig::simdjson)
+  PRIVATE_LINK PkgConfig::zlib PkgConfig::snappy PkgConfig::zstd PkgConfig::lz4 PkgConfig::isal PkgConfig::openssl PkgConfig::simdjson
+    CapnProto::kj)
 set_source_files_properties(batch/compression_gzip.cpp PROPERTIES COMPILE_DEFINITIONS ZLIB_CONST)
 
 if(PROJECT_IS_TOP_LEVEL) # the client alone needs none of these

@@ -3,6 +3,7 @@
 #include "schema/base/assert.hpp"
 #include "schema/base/bytes.hpp"
 
+#include <kj/encoding.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -76,11 +77,13 @@ std::optional<std::string> parse_base64(std::string_view text) {
 }
 
 std::string to_hex(std::string_view data) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string out;
-  for (const auto byte : as_bytes(data))
-    out += {digits[byte >> 4U], digits[byte & 15U]};
-  return out;
+  return kj::encodeHex(kj::arrayPtr(as_bytes(data).data(), data.size())).cStr();
+}
+
+std::optional<std::string> parse_hex(std::string_view text) {
+  const auto bytes = kj::decodeHex(kj::arrayPtr(text.data(), text.size()));
+  if (bytes.hadErrors) return std::nullopt;
+  return std::string(bytes.begin(), bytes.end());
 }
 
 } // namespace pessoa

@@ -21,5 +21,7 @@ std::string to_base64(std::string_view data);
 // None unless the text is exactly what to_base64() writes.
 std::optional<std::string> parse_base64(std::string_view text);
 std::string to_hex(std::string_view data);
+// None unless the text has only pairs of digits, in either case.
+std::optional<std::string> parse_hex(std::string_view text);
 
 } // namespace pessoa

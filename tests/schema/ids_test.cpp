@@ -40,6 +40,13 @@ TEST_CASE("ids: the hyphenated form is read, other texts are refused", "[schema]
   // The last character carries two bits of the id; a text whose unused bits are set names no id.
   CHECK(parse_uuid("AAAAAAAAAAAAAAAAAAAAAA"));
   CHECK_FALSE(parse_uuid("AAAAAAAAAAAAAAAAAAAAAB"));
+  CHECK(uuid_text(parse_uuid("FBFFBFFB-ffbf-0000-0000-000000000000").value()) == "-_-_-_-_AAAAAAAAAAAAAA");
+  for (const auto* text : {"+AAAAAAAAAAAAAAAAAAAAA", "/AAAAAAAAAAAAAAAAAAAAA",
+                           "AAAAAAAAAAAAAAAAAAAA==", "    AAAAAAAAAAAAAAAAAA",
+                           "00112233-4455-4677-8899-aabbccddee--", "00112233-4455-4677-8899-aabbccddeefg"}) {
+    CAPTURE(text);
+    CHECK_FALSE(parse_uuid(text));
+  }
 }
 
 TEST_CASE("ids: partition directories are named by topic id and index", "[schema][ids]") {
