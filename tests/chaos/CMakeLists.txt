@@ -49,8 +49,7 @@ add_test(NAME "chaos: upgrade of a pipeline" COMMAND ${PESSOA_PYTHON} -B ${CMAKE
 set_tests_properties("chaos: upgrade of a pipeline" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 900 LABELS "chaos;long"
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${old_command};PYTHONPATH=${CMAKE_SOURCE_DIR}/examples/shop")
 add_test(NAME "chaos: forming" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/forming_test.py)
-add_test(NAME "chaos: kubernetes" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_test.py) # Debian's has yaml
-set_tests_properties("chaos: forming" "chaos: kubernetes" PROPERTIES
+set_tests_properties("chaos: forming" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)
 # They run alone: beside other tests a node's network thread can wait a second for a core, and its links are rightly renewed.
 foreach(name "chaos: sites" "chaos: sites for ten minutes")

@@ -6,6 +6,8 @@ from helm_release import BROKEN_IMAGE, IMAGE, NAME, NEXT_IMAGE, PESSOA, ReleaseT
 from ledger import Load
 from testbed.layout import HELM_3, ROOT
 
+PLAIN_MANIFESTS = ROOT / "tests/kubernetes/plain_manifests"
+
 
 class Lifecycle(ReleaseTest):
     def test_rollback_of_a_failed_upgrade_and_of_a_larger_count(self):
@@ -70,7 +72,7 @@ class Lifecycle(ReleaseTest):
 
     def test_adoption_of_a_cluster_of_the_plain_manifests(self):
         self.secure()
-        self.start_plain_manifests(ROOT / "deploy/kubernetes")
+        self.start_plain_manifests(PLAIN_MANIFESTS)
         self.bootstrap_from(f"{NAME}.{self.namespace}.svc", NAME)
         ids = {name: node["id"] for name, node in self.nodes().items()}
         load = Load(self)
@@ -82,7 +84,7 @@ class Lifecycle(ReleaseTest):
         self.assertEqual({name: node["id"] for name, node in self.nodes().items()}, ids)
 
     def test_refused_adoptions_name_what_would_be_lost(self):
-        (self.folder / "base").symlink_to(ROOT / "deploy/kubernetes")
+        (self.folder / "base").symlink_to(PLAIN_MANIFESTS)
         changes = [{"op": "add", "path": "/spec/volumeClaimTemplates/0/spec/storageClassName", "value": "standard"},
                    {"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--auto-create=on"}]
         (self.folder / "kustomization.yaml").write_text(json.dumps({

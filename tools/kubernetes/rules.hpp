@@ -18,7 +18,7 @@ std::optional<double> parse_quantity(const std::string& text);
 // Compares major and minor numbers only, because data formats do not change within those.
 bool is_earlier_release(const std::string& version, const std::string& than);
 
-// The settings that a pod of deploy/kubernetes has from its user, and that `wanted` lacks. It does not see the bucket.
+// The settings that a pod of the plain manifests has from its user, and that `wanted` lacks. It does not see the bucket.
 std::set<std::string> find_dropped_settings(const std::map<std::string, std::string>& variables,
                                             const std::vector<std::string>& arguments,
                                             const std::set<std::string>& wanted);

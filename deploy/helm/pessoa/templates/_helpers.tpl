@@ -1,4 +1,4 @@
-{{/* The nodes have the release's name and the selector of deploy/kubernetes, so that the chart can adopt those. */}}
+{{/* The nodes have the release's name and the selector of the plain manifests, so that the chart can adopt those. */}}
 
 {{/* Takes the root and the name of the part. */}}
 {{- define "pessoa.labels" -}}

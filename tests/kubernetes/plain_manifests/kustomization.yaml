@@ -1,4 +1,4 @@
-# Three nodes: kubectl apply -k deploy/kubernetes. docs/kubernetes.md says how to name your image, and how to scale.
+# The three nodes of release 0.6's plain manifests, which the chart must adopt.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -9,7 +9,7 @@ spec:
   # No node is ready before the first three run.
   podManagementPolicy: Parallel
   # A RollingUpdate ignores the disruption budget, and with Parallel it deletes a pod while one with a lower number is down.
-  # A preStop hook could only delay that until the grace period ends. To update the pods, evict them: docs/kubernetes.md.
+  # A preStop hook could only delay that until the grace period ends. To update the pods, evict them.
   updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app.kubernetes.io/name: pessoa}
@@ -54,7 +54,7 @@ spec:
             - {name: PESSOA_TLS_NAMES, value: "pessoa,pessoa.$(POD_NAMESPACE),$(DOMAIN),$(DOMAIN).cluster.local"}
             # To secure a new cluster: kubectl create secret generic pessoa --from-file=secret=<(pessoa security secret)
             - {name: PESSOA_SECRET, valueFrom: {secretKeyRef: {name: pessoa, key: secret, optional: true}}}
-            # The Secret pessoa-bucket gives the cluster a bucket: docs/reference/bucket.md.
+            # The Secret pessoa-bucket gives the cluster a bucket.
             - {name: PESSOA_BUCKET, valueFrom: {secretKeyRef: {name: pessoa-bucket, key: bucket, optional: true}}}
             - {name: AWS_ACCESS_KEY_ID, valueFrom: {secretKeyRef: {name: pessoa-bucket, key: access-key-id, optional: true}}}
             - {name: AWS_SECRET_ACCESS_KEY, valueFrom: {secretKeyRef: {name: pessoa-bucket, key: secret-access-key, optional: true}}}
