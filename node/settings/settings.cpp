@@ -418,12 +418,12 @@ const std::vector<row>& rows() {
         "alike on all nodes."},
        set_bucket},
       {{"bucket-credentials", "path", "", "",
-        "A file in the form of AWS's credentials, read again when it changes; without one, the variables "
-        "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN count."},
+        "A file in the form of AWS's credentials, read again when it changes; it counts before AWS's "
+        "variables and files."},
        set_text<&s::bucket_credentials>},
       {{"bucket-credentials-from", "word", "variables, profile, web-identity, container or aws", "",
-        "Where the bucket's credentials come from; by default the first of these whose AWS_* variables are "
-        "set."},
+        "Where the bucket's credentials come from; by default aws, the source that AWS's tools would "
+        "take."},
        set_bucket_provider},
       {{"bucket-profile", "name", "", "",
         "The profile with the bucket's credentials: in the file of bucket-credentials, or else in AWS's own "

@@ -128,6 +128,9 @@ public:
     return profile.value("role_arn").empty() ? plan_without_role(profile) : plan_role(profile);
   }
 
+private:
+  static constexpr int roles_max = 8;
+
   static result<credential_plan> plan_without_role(const aws_profile& profile) {
     credential_plan plan;
     if (!profile.has_keys() && !profile.value("credential_process").empty()) {
@@ -144,9 +147,6 @@ public:
     }
     return plan;
   }
-
-private:
-  static constexpr int roles_max = 8;
 
   result<credential_plan> plan_role(const aws_profile& profile) {
     if (++roles_ > roles_max) return bad_login("its source_profile leads in a circle");
@@ -194,9 +194,9 @@ private:
   int roles_ = 0;
 };
 
-result<credential_plan> plan_profile(const aws_login& login, const std::string& name, aws_file_rules rules) {
+result<credential_plan> plan_profile(const aws_login& login, const std::string& name) {
   const auto origin = "the profile " + pessoa::quoted(name);
-  PESSOA_TRY(const auto all, read_named_aws_profiles(login.file, rules));
+  PESSOA_TRY(const auto all, read_named_aws_profiles(login.file));
   const auto found = all.find(name);
   if (found == all.end())
     return bad_login(joined(origin, " is not in ",
@@ -213,107 +213,52 @@ result<credential_plan> plan_profile(const aws_login& login, const std::string& 
   return plan;
 }
 
-// Earlier releases skipped a file whose name begins with "~/". A node that signs without it goes on so.
-result<credential_plan> plan_named_profile(const aws_login& login) {
-  const auto name = first_given(login.profile, first_given(aws_variable("AWS_PROFILE"), "default"));
-  auto plan = plan_profile(login, name, {});
-  return plan ? plan : plan_profile(login, name, {.expands_home = true});
-}
-
-// The order of botocore, without an instance's metadata. A profile that the settings name puts the variables' credentials aside.
+// The order of botocore, without an instance's metadata.
 result<credential_plan> plan_as_aws_does(const aws_login& login) {
-  constexpr aws_file_rules rules{.expands_home = true, .is_strict = true};
-  const bool uses_variables = login.profile.empty();
-  if (uses_variables && is_set("AWS_ACCESS_KEY_ID")) return plan_variables();
-  const auto named = first_given(
-      login.profile, first_given(aws_variable("AWS_DEFAULT_PROFILE"), aws_variable("AWS_PROFILE")));
-  if (uses_variables && is_set("AWS_PROFILE") && aws_variable("AWS_PROFILE") != named)
+  if (is_set("AWS_ACCESS_KEY_ID")) return plan_variables();
+  const auto named = first_given(aws_variable("AWS_DEFAULT_PROFILE"), aws_variable("AWS_PROFILE"));
+  if (is_set("AWS_PROFILE") && aws_variable("AWS_PROFILE") != named)
     return bad_login(
         "AWS_PROFILE and AWS_DEFAULT_PROFILE differ, and AWS's tools disagree on which counts: unset one");
   const auto name = first_given(named, "default");
-  PESSOA_TRY(const auto all, read_named_aws_profiles(login.file, rules));
-  if (!named.empty() && !all.contains(name)) return plan_profile(login, name, rules);
+  PESSOA_TRY(const auto all, read_named_aws_profiles(login.file));
+  if (!named.empty() && !all.contains(name)) return plan_profile(login, name);
   const auto profile = all.contains(name) ? all.at(name) : aws_profile{};
   const bool has_role = !profile.value("role_arn").empty();
-  if (has_role && profile.value("web_identity_token_file").empty()) return plan_profile(login, name, rules);
-  if (uses_variables && is_set(token_file_variable)) return plan_web_identity(login);
+  if (has_role && profile.value("web_identity_token_file").empty()) return plan_profile(login, name);
+  if (is_set(token_file_variable)) return plan_web_identity(login);
   const auto others =
       profile.value("credential_process") + profile.value("sso_session") + profile.value("sso_start_url");
-  if (has_role || profile.has_keys() || !others.empty()) return plan_profile(login, name, rules);
+  if (has_role || profile.has_keys() || !others.empty()) return plan_profile(login, name);
   if (is_set(relative_uri_variable) || is_set(full_uri_variable)) return plan_container();
-  return bad_login(joined("the bucket needs credentials, and neither the AWS_* variables nor the profile ",
-                          pessoa::quoted(name), " have any; an instance's metadata is never asked"));
+  return bad_login(joined("the bucket needs credentials, and the profile ", pessoa::quoted(name),
+                          " has none: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, choose another "
+                          "profile, or give the container a role; an instance's metadata is never asked"));
 }
 
-// The file's keys count before any role beside them, as they did in releases without roles.
 result<credential_plan> plan_file(const aws_login& login) {
   const std::string origin = "the file of bucket-credentials";
-  auto plan = [&]() -> result<credential_plan> {
-    PESSOA_TRY(const auto text, read_aws_file(login.file));
-    PESSOA_TRY(const auto sections, parse_aws_profiles(text));
-    PESSOA_TRY(const auto profile, default_aws_profile(sections));
-    if (profile.has_keys()) return profile_planner::plan_without_role(profile);
-    PESSOA_TRY(const auto all, read_named_aws_profiles(login.file));
-    return profile_planner{login, all}.plan(profile);
-  }();
+  PESSOA_TRY(const auto all, read_named_aws_profiles(login.file));
+  const auto profile = default_aws_profile(all);
+  auto plan = profile ? profile_planner{login, all}.plan(*profile) : profile.error();
   if (!plan) return bad_login(joined(origin, ": ", plan.error().message));
   plan->origin = origin;
   return plan;
 }
 
-result<credential_plan> plan_first_that_is_set_up(const aws_login& login) {
-  if (is_set("AWS_ACCESS_KEY_ID") && is_set("AWS_SECRET_ACCESS_KEY")) return plan_variables();
-  const bool has_container = is_set(relative_uri_variable) || is_set(full_uri_variable);
-  if (is_set("AWS_PROFILE")) {
-    auto plan = plan_named_profile(login);
-    if (plan || (!is_set(token_file_variable) && !has_container)) return plan;
-    return bad_login(joined(plan.error().message,
-                            "; to use the role instead, set bucket-credentials-from to ",
-                            is_set(token_file_variable) ? "web-identity" : "container"));
-  }
-  if (is_set(token_file_variable)) return plan_web_identity(login);
-  if (has_container) return plan_container();
-  if (is_set("AWS_CONFIG_FILE") || is_set("AWS_SHARED_CREDENTIALS_FILE")) return plan_named_profile(login);
-  return bad_login(
-      "the bucket needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, name a file "
-      "with --bucket-credentials or a profile with --bucket-profile, or give the container a role; "
-      "an instance's metadata is never asked");
-}
-
-std::string describe_identity(const credential_plan& plan) {
-  if (plan.keys) return "the keys of " + plan.origin;
-  return plan.profile.values.empty() ? plan.issuer : joined(plan.issuer, " of ", plan.origin);
-}
-
-std::optional<std::string> warn_of_other_identity(const aws_login& login, const credential_plan& plan,
-                                                  std::string_view provider_setting) {
-  if (!login.file.empty() || (!login.provider.empty() && login.provider != "profile")) return std::nullopt;
-  if (!plan.keys && !plan.issue) return std::nullopt; // the caller has credentials of its own, or none
-  auto same_profile = login;
-  if (!login.provider.empty())
-    same_profile.profile = first_given(login.profile, first_given(aws_variable("AWS_PROFILE"), "default"));
-  const auto theirs = plan_as_aws_does(same_profile);
-  if (!theirs)
-    return joined("requests are signed with ", describe_identity(plan),
-                  ", which AWS's tools would not use: ", theirs.error().message);
-  const auto identity = [](const credential_plan& of) {
-    if (of.keys) return of.keys->access_key;
-    return of.issuer == "credential_process" ? of.profile.value(of.issuer) : of.issuer;
-  };
-  if (identity(*theirs) == identity(plan)) return std::nullopt;
-  return joined("requests are signed with ", describe_identity(plan), ", but AWS's tools would use ",
-                describe_identity(*theirs), "; to follow them, set ", provider_setting, " to aws");
-}
-
 } // namespace
 
 result<credential_plan> plan_credentials(const aws_login& login) {
-  if (login.provider == "aws") return plan_as_aws_does(login);
   if (login.provider == "variables") return plan_variables();
   if (login.provider == "web-identity") return plan_web_identity(login);
   if (login.provider == "container") return plan_container();
-  if (login.provider == "profile" || !login.profile.empty()) return plan_named_profile(login);
-  return login.file.empty() ? plan_first_that_is_set_up(login) : plan_file(login);
+  if (!login.profile.empty()) return plan_profile(login, login.profile);
+  if (login.provider == "profile")
+    return plan_profile(login, first_given(aws_variable("AWS_PROFILE"), "default"));
+  if (!login.file.empty()) return plan_file(login);
+  auto plan = plan_as_aws_does(login);
+  if (plan) plan->is_choice_of_aws = true;
+  return plan;
 }
 
 std::vector<std::string> ignored_aws_settings(const aws_login& login, const credential_plan& plan,
@@ -331,12 +276,11 @@ std::vector<std::string> ignored_aws_settings(const aws_login& login, const cred
       {relative_uri_variable, choose("container")},
       {full_uri_variable, choose("container")}};
   for (const auto& [variable, setting] : choosers)
-    if (is_set(variable) && !plan.variables.contains(variable) && login.provider != "aws")
+    if (is_set(variable) && !plan.variables.contains(variable) && !plan.is_choice_of_aws)
       out.push_back(joined("the variable ", variable, " is ignored, since the credentials are those of ",
                            plan.origin, "; to use it, set ", setting));
-  if (auto warning = warn_of_other_identity(login, plan, names.provider)) out.push_back(std::move(*warning));
   for (const char* variable : {"AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"})
-    if ((plan.variables.contains(variable) || login.provider == "aws") && names_missing_aws_file(variable))
+    if ((plan.variables.contains(variable) || plan.is_choice_of_aws) && names_missing_aws_file(variable))
       out.push_back(joined("the file of ", variable, " does not exist"));
   for (const char* variable : {"AWS_USE_FIPS_ENDPOINT", "AWS_USE_DUALSTACK_ENDPOINT"})
     if (lower_case(aws_variable(variable)) == "true")

@@ -11,8 +11,8 @@
 namespace pessoa {
 
 struct aws_login {
-  // "variables", "profile", "web-identity" or "container". Empty: `profile` or `file` if one is given, else the first of those
-  // four whose variables are set. "aws": the source that AWS's tools would take.
+  // "variables", "profile", "web-identity", "container", or "aws": the source that AWS's tools would take. Empty: `profile` or
+  // `file` if one is given, else as "aws".
   std::string provider = {};
   std::string profile = {};
   std::string file = {}; // with profiles, in place of AWS's usual two
@@ -29,6 +29,7 @@ struct credential_plan {
   std::optional<s3_credentials> keys = {};
   std::function<result<issued_credentials>(const std::atomic<bool>& cancelled)> issue = {};
   std::string issuer = {}; // of `issue`, for messages: "the role arn:aws:iam::1:role/a", "credential_process"
+  bool is_choice_of_aws = false; // no setting chose the source
 };
 
 // Reads the files again. Error: invalid_argument, without any secret.

@@ -24,22 +24,16 @@ struct aws_profile {
 };
 using aws_profiles = std::map<std::string, aws_profile>;
 
-// Where AWS's tools and earlier releases read the same files differently.
-struct aws_file_rules {
-  bool expands_home = false; // "~/" in the variables that name them
-  // An indented line continues a value even if it has an equals sign, and a section of `config` needs the word "profile". In
-  // `config`, a process counts before keys.
-  bool is_strict = false;
-};
-
 // Lines before any profile are those of `default`. Names may be in capitals and follow `export`, so a file of variables fits too.
-result<aws_profiles> parse_aws_profiles(std::string_view text, aws_file_rules rules = {});
+// A line that is indented further than the one before continues its value.
+result<aws_profiles> parse_aws_profiles(std::string_view text);
 // The profile `default`, or the only one.
 result<aws_profile> default_aws_profile(const aws_profiles& profiles);
 
 // By their names, without the word "profile". They are those of `file`. If that is empty, they are those of AWS_CONFIG_FILE and
-// AWS_SHARED_CREDENTIALS_FILE, or of their defaults in ~/.aws, which need not exist.
-result<aws_profiles> read_named_aws_profiles(const std::string& file, aws_file_rules rules = {});
+// AWS_SHARED_CREDENTIALS_FILE, or of their defaults in ~/.aws, which need not exist. As in AWS's tools, a section of `config` needs
+// that word, and its process counts before its keys.
+result<aws_profiles> read_named_aws_profiles(const std::string& file);
 // True if the variable is set, and its file does not exist, also with "~/" expanded.
 bool names_missing_aws_file(const char* variable);
 

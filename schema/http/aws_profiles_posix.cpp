@@ -45,15 +45,15 @@ void drop_outranked_sources(const aws_profile& added, std::map<std::string, std:
 
 // `what` names the file in errors.
 result<void> add_named_profiles(const std::string& path, const std::string& what, aws_file kind,
-                                aws_file_rules rules, aws_profiles& into) {
+                                aws_profiles& into) {
   constexpr std::string_view word = "profile ";
   const auto text = read_aws_file(path);
   if (!text && text.error().code == ec::not_found && kind != aws_file::own) return {};
-  auto parsed = text ? parse_aws_profiles(*text, rules) : text.error();
+  auto parsed = text ? parse_aws_profiles(*text) : text.error();
   if (!parsed) return bad_credentials(joined(what, ": ", parsed.error().message));
   for (auto& [section, profile] : *parsed) {
-    const bool has_word = section.starts_with(word) && !(rules.is_strict && kind == aws_file::credentials);
-    if (rules.is_strict && kind == aws_file::config) {
+    const bool has_word = section.starts_with(word) && kind != aws_file::credentials;
+    if (kind == aws_file::config) {
       if (!has_word && section != "default") continue;
       if (profile.values.contains("credential_process")) profile.values.erase("aws_access_key_id");
     }
@@ -63,7 +63,7 @@ result<void> add_named_profiles(const std::string& path, const std::string& what
     if (profile.has_keys()) values.erase("aws_session_token");
     for (const auto& [name, value] : profile.values)
       values[name] = value;
-    if (rules.is_strict) drop_outranked_sources(profile, values);
+    drop_outranked_sources(profile, values);
   }
   return {};
 }
@@ -117,7 +117,7 @@ result<s3_credentials> aws_profile::keys() const {
                               value(start + "aws_session_token")});
 }
 
-result<aws_profiles> parse_aws_profiles(std::string_view text, aws_file_rules rules) {
+result<aws_profiles> parse_aws_profiles(std::string_view text) {
   aws_profiles profiles;
   std::string profile = "default";
   size_t number = 0, last_indent = 0;
@@ -129,8 +129,7 @@ result<aws_profiles> parse_aws_profiles(std::string_view text, aws_file_rules ru
     if (line.empty() || line.starts_with('#') || line.starts_with(';')) continue;
     const auto indent = raw.find_first_not_of(" \t");
     const auto end = line.starts_with('[') ? line.rfind(']') : line.npos;
-    const bool may_continue = rules.is_strict || (end == line.npos && line.find('=') == line.npos);
-    if (last_value != nullptr && indent > last_indent && may_continue) {
+    if (last_value != nullptr && indent > last_indent) {
       *last_value += (last_value->empty() ? "" : " ") + line;
     } else if (end != line.npos) {
       last_value = nullptr;
@@ -156,10 +155,10 @@ result<aws_profile> default_aws_profile(const aws_profiles& profiles) {
   return found->second;
 }
 
-result<aws_profiles> read_named_aws_profiles(const std::string& file, aws_file_rules rules) {
+result<aws_profiles> read_named_aws_profiles(const std::string& file) {
   aws_profiles out;
   if (!file.empty()) {
-    PESSOA_CHECK(add_named_profiles(file, "the file of bucket-credentials", aws_file::own, rules, out));
+    PESSOA_CHECK(add_named_profiles(file, "the file of bucket-credentials", aws_file::own, out));
     return out;
   }
   const auto home = aws_variable("HOME");
@@ -167,11 +166,9 @@ result<aws_profiles> read_named_aws_profiles(const std::string& file, aws_file_r
        {std::tuple{"AWS_CONFIG_FILE", "config", aws_file::config},
         std::tuple{"AWS_SHARED_CREDENTIALS_FILE", "credentials", aws_file::credentials}}) {
     if (const auto path = aws_variable(variable); !path.empty())
-      PESSOA_CHECK(add_named_profiles(rules.expands_home ? with_home(path) : path,
-                                      joined("the file of ", variable), kind, rules, out));
+      PESSOA_CHECK(add_named_profiles(with_home(path), joined("the file of ", variable), kind, out));
     else if (!home.empty())
-      PESSOA_CHECK(
-          add_named_profiles(joined(home, "/.aws/", usual), joined("~/.aws/", usual), kind, rules, out));
+      PESSOA_CHECK(add_named_profiles(joined(home, "/.aws/", usual), joined("~/.aws/", usual), kind, out));
   }
   return out;
 }

@@ -196,6 +196,7 @@ TEST_CASE("credentials file: the profile default or the only one, or a file of v
   CHECK(read("AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=\"s\"\n") == "id s ");
   CHECK(read("export AWS_ACCESS_KEY_ID=id\nexport AWS_SECRET_ACCESS_KEY='s'\n") == "id s ");
   CHECK(read("aws_access_key_id=id\naws_secret_access_key=s\nexport AWS_SESSION_TOKEN=t") == "id s ");
+  CHECK(read("aws_access_key_id=id\naws_secret_access_key=s\ns3 =\n  aws_access_key_id=nested") == "id s ");
   CHECK_THAT(read("[a]\n[b]\n"), Contains("it has several profiles; name one of them [default]"));
   CHECK(read("") == "it lacks a line aws_access_key_id = KEY");
   CHECK(read("aws_access_key_id=id") == "it lacks a line aws_secret_access_key = KEY");

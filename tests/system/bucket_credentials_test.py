@@ -96,7 +96,7 @@ class Providers(Credentials):
     def test_a_quoted_profile_with_services_and_one_without_keys(self):
         profiles = self.issuer.profiles(f'[profile "my dev"]\naws_access_key_id={self.store.USER}\nservices=local\n'
                                         f"aws_secret_access_key={self.store.PASSWORD}\n[profile bare]\nregion=us-east-1\n")
-        self.stops_the_start("bucket-credentials-from to web-identity", {**profiles, **self.issuer.web_identity(), "AWS_PROFILE": "bare"})
+        self.stops_the_start("the profile 'bare' has none", {**profiles, "AWS_PROFILE": "bare"})
         node = self.start_with(profiles, "--bucket-profile", "my dev")
         self.await_catalog()
         self.assertRegex(node.errors(), "services in the profile .* is ignored.*endpoint=")
@@ -112,15 +112,16 @@ class Providers(Credentials):
         self.assertEqual((len(self.issuer.requests), node.metric("pessoa_bucket_errors_total")), (2, 0))
 
 
-class FormerSetups(Credentials):
+class ChosenSources(Credentials):
     def test_keys_region_and_server_stay_and_each_ignored_variable_is_named(self):
         other = LocalServer(self.addCleanup, lambda _: refusal(403, "AccessDenied"))
         ignored = {**self.issuer.profiles(), **self.issuer.web_identity(), **self.issuer.container(), "AWS_PROFILE": "process",
                    "AWS_DEFAULT_REGION": "eu-west-1", "AWS_ENDPOINT_URL": other.url, "AWS_ENDPOINT_URL_S3": other.url}
         keys = {"AWS_ACCESS_KEY_ID": self.store.USER, "AWS_SECRET_ACCESS_KEY": self.store.PASSWORD}
         Path(self.path("file")).write_text(f"[default]\naws_access_key_id={self.store.USER}\naws_secret_access_key={self.store.PASSWORD}\n"
-                                           f"role_arn={ROLE}\nregion=eu-west-1\n[process]\naws_access_key_id=a\naws_secret_access_key=b\n")
-        for variables, flags in ((keys, ()), ({}, ("--bucket-credentials", self.path("file")))):
+                                           "region=eu-west-1\n[process]\naws_access_key_id=a\naws_secret_access_key=b\n")
+        for variables, flags in ((keys, ("--bucket-credentials-from", "variables")),
+                                 ({}, ("--bucket-credentials", self.path("file")))):
             node = self.start_with({**ignored, **variables}, *flags)
             self.await_catalog()
             self.assertEqual(self.store.signers(), {(self.store.USER, "us-east-1")})
@@ -150,13 +151,10 @@ class OrderOfAws(Credentials):
         last = self.store.requests[-1]
         return "keys" if signer_of(last)[0] == self.store.USER else self.issuer.way_of(last), node.errors()
 
-    def assert_differs(self, variables, ours, theirs):
-        way, errors = self.way(variables)
-        self.assertEqual(way, ours)
-        self.assertRegex(errors, "but AWS's tools would use .*set bucket-credentials-from to aws")
-        way, errors = self.way(variables, "--bucket-credentials-from", "aws")
-        self.assertEqual(way, theirs)
-        self.assertNotIn("AWS's tools", errors)
+    def assert_way(self, expected, variables, *flags):
+        way, errors = self.way(variables, *flags)
+        self.assertEqual(way, expected)
+        self.assertNotIn("is ignored", errors)
 
     def keys(self):
         return f"aws_access_key_id = {self.store.USER}\naws_secret_access_key = {self.store.PASSWORD}\n"
@@ -169,36 +167,43 @@ class OrderOfAws(Credentials):
 
     def test_the_default_profile_counts_before_the_containers_role(self):
         self.save("credentials", "[default]\n" + self.keys())
-        self.assert_differs(self.issuer.container(), "container", "keys")
+        self.assert_way("keys", self.issuer.container())
+        self.assert_way("keys", self.issuer.container(), "--bucket-credentials-from", "aws")
+
+    @long_test
+    def test_the_role_of_the_nodes_file_counts_before_the_keys_beside_it(self):
+        self.save("own", "[p]\n" + self.keys() + self.role())
+        self.assert_way("role", {}, "--bucket-credentials", self.path("home", ".aws", "own"))
 
     @long_test
     def test_a_role_with_the_container_as_its_source(self):
         self.save("config", f"[default]\nrole_arn = {ROLE}\ncredential_source = EcsContainer\nexternal_id = a b\n")
-        self.assert_differs(self.issuer.container(), "container", "role")
+        self.assert_way("role", self.issuer.container())
 
     @long_test
     def test_a_tilde_is_expanded(self):
         self.save("credentials", "[p]\n" + self.keys())
         self.save("config", "[profile p]\n" + self.role())
-        self.assert_differs({"AWS_PROFILE": "p", "AWS_CONFIG_FILE": "~/.aws/config"}, "keys", "role")
+        self.assert_way("role", {"AWS_PROFILE": "p", "AWS_CONFIG_FILE": "~/.aws/config"})
         self.assertIn("AWS_CONFIG_FILE does not exist", self.way({"AWS_PROFILE": "p", "AWS_CONFIG_FILE": "~/none"})[1])
 
     @long_test
     def test_a_process_counts_before_the_keys_of_the_config_file(self):
         self.save("config", "[profile p]\n" + self.keys() + self.process())
-        self.assert_differs({"AWS_PROFILE": "p"}, "keys", "process")
+        self.assert_way("process", {"AWS_PROFILE": "p"})
 
     @long_test
     def test_a_section_of_the_config_file_needs_the_word_profile(self):
         self.save("credentials", "[p]\n" + self.keys())
         self.save("config", "[p]\n" + self.role())
-        self.assert_differs({"AWS_PROFILE": "p"}, "role", "keys")
+        self.assert_way("keys", {"AWS_PROFILE": "p"})
+        self.assert_way("keys", {}, "--bucket-profile", "p")
 
     @long_test
     def test_a_process_of_the_credentials_file_counts_before_the_keys_of_the_config_file(self):
         self.save("config", "[profile p]\n" + self.keys())
         self.save("credentials", "[p]\n" + self.process())
-        self.assert_differs({"AWS_PROFILE": "p"}, "keys", "process")
+        self.assert_way("process", {"AWS_PROFILE": "p"})
 
     @long_test
     def test_an_identity_that_a_node_cannot_follow_is_not_replaced_by_keys(self):
@@ -206,14 +211,12 @@ class OrderOfAws(Credentials):
         self.save("credentials", "[sso]\n" + self.keys() + "[a]\n" + self.keys() + "[b]\n" + self.keys())
         for variables, problem in ({"AWS_PROFILE": "sso"}, "needs SSO"), ({"AWS_PROFILE": "a", "AWS_DEFAULT_PROFILE": "b"}, "unset one"):
             with self.subTest(problem):
-                self.assertRegex(self.way(variables)[1], "AWS's tools would not use: .*" + problem)
-                self.stops_the_start(problem, variables, "--bucket-credentials-from", "aws")
+                self.stops_the_start(problem, variables)
 
     def test_files_that_botocore_reads_work_without_a_setting(self):
         self.save("credentials", "[unused]\nnote = one\n  two\n[p]\n" + self.keys().replace(" =", ":"))
         way, errors = self.way({"AWS_PROFILE": "p", "AWS_SHARED_CREDENTIALS_FILE": "~/.aws/credentials", "AWS_USE_FIPS_ENDPOINT": "true"})
         self.assertEqual(way, "keys")
-        self.assertNotIn("AWS's tools", errors)
         self.assertIn("AWS_USE_FIPS_ENDPOINT is ignored", errors)
 
 
@@ -226,7 +229,7 @@ class Failures(Credentials):
         identity, container = self.issuer.web_identity(), self.issuer.container()
         named_host = self.issuer.url.replace("127.0.0.1", "issuer.localhost")
         for problem, variables, *flags in [
-                ("needs credentials.*--bucket-profile", {}),
+                ("needs credentials.*choose another profile", {}),
                 ("'none' is not in", profiles, "--bucket-profile", "none"),
                 ("in a circle", profiles, "--bucket-profile", "circle"),
                 ("source_profile does not exist", profiles, "--bucket-profile", "lost"),

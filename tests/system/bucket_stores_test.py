@@ -66,8 +66,6 @@ class BadInput(Stores):
         self.addCleanup(closed.close)
         place = f"127.0.0.1:{closed.getsockname()[1]}"
         address = f"s3://bucket/prod?endpoint=http://{place}"
-        os.makedirs(self.path("home", ".aws"))
-        Path(self.path("home", ".aws", "credentials")).write_text(f"[default]\naws_access_key_id={ID}\naws_secret_access_key={SECRET}\n")
         Path(self.path("wrong")).write_text(f"{ID} {SECRET}\n")
         Path(self.path("pair")).write_text(f"{ID}:{SECRET}\n")
         os.symlink(self.root, self.path("link"))
