@@ -28,8 +28,8 @@ endif()
 
 include(cmake/public_words.cmake)
 
-# Programs that are linked to a release's libraries look for these file names, so they do not follow the release's number.
-set(library_version VERSION 0.1.0 SOVERSION 0.1)
+# Public types change their layout between minor releases, so a program must not load the libraries of another one.
+set(library_version VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 
 file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/generated/client_shared.cpp CONTENT "// All of a shared library comes from static ones.\n")
 add_library(pessoa_client_shared SHARED ${CMAKE_BINARY_DIR}/generated/client_shared.cpp)
@@ -86,9 +86,7 @@ install(DIRECTORY testkit/include/pessoa DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
 install(FILES testkit/catch2_listener.cpp DESTINATION ${listener_dir} COMPONENT testkit)
 install(EXPORT pessoa-testkit-targets NAMESPACE pessoa:: DESTINATION ${package_dir} COMPONENT testkit)
 
-write_basic_package_version_file(${CMAKE_BINARY_DIR}/generated/pessoa-basic-version.cmake COMPATIBILITY AnyNewerVersion)
-file(READ ${CMAKE_BINARY_DIR}/generated/pessoa-basic-version.cmake basic_version_check)
-configure_file(cmake/pessoa-config-version.cmake.in ${CMAKE_BINARY_DIR}/generated/pessoa-config-version.cmake @ONLY)
+write_basic_package_version_file(${CMAKE_BINARY_DIR}/generated/pessoa-config-version.cmake COMPATIBILITY AnyNewerVersion)
 configure_package_config_file(cmake/pessoa-config.cmake.in ${CMAKE_BINARY_DIR}/generated/pessoa-config.cmake
   INSTALL_DESTINATION ${package_dir})
 install(FILES ${CMAKE_BINARY_DIR}/generated/pessoa-config.cmake ${CMAKE_BINARY_DIR}/generated/pessoa-config-version.cmake

@@ -54,7 +54,8 @@ class Selection(unittest.TestCase):
         self.check("schema/wire/peer.capnp", ["chaos: kill"], builds=["tests/schema/test_wire"])
 
     def test_a_fixture_passes_its_inputs_on(self):
-        self.check("examples/word_count.cpp", ["examples: stream applications"], ["system.topic"], builds=["libpessoa_streams.so.0.1.0"],
+        library = Path(BUILD, "libpessoa_streams.so").resolve().name
+        self.check("examples/word_count.cpp", ["examples: stream applications"], ["system.topic"], builds=[library],
                    leaves=["tests/actors/test_actors"])
 
     def test_python_files_affect_their_importers(self):
