@@ -32,8 +32,6 @@ const char* bucket_state_name(bucket_state state) {
     return "starting";
   case bucket_state::ready:
     return "ready";
-  case bucket_state::upgrading:
-    return "upgrading";
   case bucket_state::waiting:
     return "waiting";
   case bucket_state::failing:

@@ -10,7 +10,6 @@
 #include "protocol/archive/sign_of_life.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 
 #include <algorithm>
 
@@ -402,7 +401,6 @@ kj::Promise<result<controller_outcome>> elect_from_bucket(front& node, elect_lea
   const auto routes = node.routes();
   const auto reading = archive_reading::begin(node, routes->archive);
   if (!reading) return outcome{reading.error()};
-  if (const auto level = check_upgraded(*routes, feature_level_4); !level) return outcome{level.error()};
   const auto topic = routes->topic_named(request.topic);
   if (!topic) return outcome{topic.error()};
   const auto name = joined(request.topic, "[", request.partition, "]");

@@ -5,7 +5,6 @@
 #include "api/user_listing.hpp"
 #include "schema/access/match_checks.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/kafka_topic_config.hpp"
 
@@ -39,15 +38,12 @@ bool succeeded(const result<protocol::group_answer>& done) {
 
 // Kafka's tools send settings that mean nothing here. All other callers are told so, and the controller reports the
 // remaining mistakes.
-result<void> refuse_kafka_only_settings(const caller& who, const actors::routing_snapshot& routes,
-                                        const std::map<std::string, std::string>& config) {
+result<void> refuse_kafka_only_settings(const caller& who, const std::map<std::string, std::string>& config) {
   if (who.protocol == client_protocol::kafka) return {};
   for (const auto& [name, value] : config) {
     const auto kind = classify_setting(name, value);
     if (value.empty() || !kind) continue;
     PESSOA_CHECK(topic_config{}.set(name, value));
-    // A codec in compression.type: nodes of earlier releases stop at a topic that has one.
-    if (*kind == setting_kind::no_effect) PESSOA_CHECK(check_upgraded(routes));
   }
   return {};
 }
@@ -153,7 +149,6 @@ kj::Promise<result<T>> front::logged(const std::string& action, kj::Promise<resu
 
 kj::Promise<result<controller_outcome>> front::change_access(access_changed change) {
   auto allowed = permit_access_change(change);
-  if (allowed) allowed = check_upgraded(*routes());
   if (allowed && change.entries() > protocol::access_change_entries_max)
     allowed = routes()->access->check(change);
   if (!allowed) return result<controller_outcome>{allowed.error()};
@@ -185,11 +180,6 @@ admission front::produce(produce_request request, actors::responder_ptr<protocol
       refuse_as_leader(**topic, partition, command.error(), reply);
     else
       reply->answer(command.error());
-    return out;
-  }
-  if (auto level = (*command)->facts.header.transactional() ? check_upgraded(*snapshot) : result<void>{};
-      !level) {
-    reply->answer(level.error());
     return out;
   }
   if ((*command)->facts.header.transactional()) (*command)->origin = origin(std::move(relayed_for));
@@ -233,8 +223,6 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
                   send_to_group(group, std::move(request)));
   auto* share = std::get_if<protocol::share_request>(&request);
   if (share != nullptr) {
-    if (auto level = check_upgraded(*routes(), feature_level_3); !level)
-      return result<protocol::group_answer>{level.error()};
     if (const auto* seek = std::get_if<protocol::seek_queue>(&share->what);
         seek != nullptr && !(seek->positions.empty() && seek->restored_topics.empty()))
       return logged("reset the offsets of queue " + pessoa::quoted(group),
@@ -281,8 +269,6 @@ kj::Promise<result<protocol::groups_listed>> front::list_groups() {
 }
 
 kj::Promise<result<void>> front::ensure_internal_topic(std::string_view name) {
-  if (auto level = name == transactions_topic ? check_upgraded(*routes()) : result<void>{}; !level)
-    return level;
   if (routes()->find(name) != nullptr) return result<void>{};
   create_topic_request request;
   request.name = name;
@@ -305,8 +291,7 @@ front::ask_transaction(protocol::transaction_request request) {
     return outcome{allowed.error()};
   const auto snapshot = routes();
   const auto* topic = snapshot->find(transactions_topic);
-  if (topic == nullptr || snapshot->feature_level < feature_level_2)
-    return outcome{ec::not_leader, "there is no transaction coordinator yet"};
+  if (topic == nullptr) return outcome{ec::not_leader, "there is no transaction coordinator yet"};
   const bool aborts = std::holds_alternative<protocol::force_abort>(request);
   auto sent = send_to_transactions(partition_of_group(id, topic->partitions.size()), std::move(request));
   return aborts ? logged("aborted the transaction of " + pessoa::quoted(id), kj::mv(sent)) : kj::mv(sent);
@@ -324,20 +309,14 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
   if (auto allowed = permit_change(*this, request); !allowed)
     return result<controller_outcome>{allowed.error()};
   if (request.restore_source != 0) { // with all the settings that the topic had, Kafka's too
-    const bool is_plain = request.origins.empty() && !request.mirror && request.archived.archive.is_nil();
-    const auto needed = is_plain ? feature_level_2 : feature_level_3;
-    if (auto level = check_upgraded(*routes(), needed); !level)
-      return result<controller_outcome>{level.error()};
     auto action =
         joined("began to ", request.mirror ? "mirror" : "restore", " topic ", pessoa::quoted(request.name));
     return logged(action, send_to_controller(std::move(request)));
   }
-  if (auto checked = refuse_kafka_only_settings(who_, *routes(), request.config); !checked)
+  if (auto checked = refuse_kafka_only_settings(who_, request.config); !checked)
     return result<controller_outcome>{checked.error()};
   if (auto checked = refuse_uploads_without_bucket(*this, request.name, request.config); !checked)
     return result<controller_outcome>{checked.error()};
-  if (auto level = check_upgraded(*routes()); !level && !request.assignment.empty())
-    return result<controller_outcome>{level.error()};
   if (is_internal_topic(request.name)) request = as_internal_topic(std::move(request), offsets_partitions());
   if (request.partitions == -1) request.partitions = request.name == schemas_topic ? 1 : default_partitions();
   if (request.validate_only) return send_to_controller(std::move(request));
@@ -351,14 +330,11 @@ kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request
 kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request request) {
   if (auto allowed = permit_change(*this, request); !allowed)
     return result<controller_outcome>{allowed.error()};
-  if (auto checked = refuse_kafka_only_settings(who_, *routes(), request.config); !checked)
+  if (auto checked = refuse_kafka_only_settings(who_, request.config); !checked)
     return result<controller_outcome>{checked.error()};
   if (auto checked = refuse_uploads_without_bucket(*this, request.name, request.config);
       !checked && request.restore_source == 0)
     return result<controller_outcome>{checked.error()};
-  if (auto level = check_upgraded(*routes());
-      !level && (!request.assignment.empty() || request.replicas != -1 || request.restore_source != 0))
-    return result<controller_outcome>{level.error()};
   if (request.validate_only) return send_to_controller(std::move(request));
   if (const auto present = partitions_of(*routes(), request.name); present > 0)
     if (auto charged = charge_mutations(request.partitions - present); !charged)
@@ -419,10 +395,6 @@ front::accept_loss(const partition_key& key, const partition_origin& in_bucket, 
 kj::Promise<result<controller_outcome>> front::operate(operator_request request) {
   if (auto allowed = permit_change(*this, request); !allowed)
     return result<controller_outcome>{allowed.error()};
-  const auto needed =
-      std::holds_alternative<describe_load_request>(request) ? feature_level_5 : feature_level_2;
-  if (auto level = check_upgraded(*routes(), needed); !level)
-    return result<controller_outcome>{level.error()};
   auto action = describe_change(request);
   auto sent =
       send_to_controller(std::visit([](auto& one) { return controller_request{std::move(one)}; }, request));

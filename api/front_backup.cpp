@@ -4,9 +4,8 @@
 namespace pessoa::api {
 
 kj::Promise<result<controller_outcome>> front::change_hold(change_hold_request request) {
-  auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster);
-  if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
-  if (!allowed) return result<controller_outcome>{allowed.error()};
+  if (auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster); !allowed)
+    return result<controller_outcome>{allowed.error()};
   if (request.what != change_hold_request::action::begin) return send_to_controller(std::move(request));
   return send_to_controller(std::move(request)).then([this](result<controller_outcome> done) {
     if (!done) return done;

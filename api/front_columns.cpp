@@ -2,7 +2,6 @@
 #include "api/front.hpp"
 
 #include "api/rights.hpp"
-#include "schema/feature_level.hpp"
 
 namespace pessoa::api {
 
@@ -23,7 +22,6 @@ kj::Promise<result<controller_outcome>> front::publish_columns(publish_columns_r
   const auto snapshot = routes();
   const auto* topic = snapshot->find(request.topic);
   if (auto allowed = permit_publication(*this, request, topic); !allowed) return outcome{allowed.error()};
-  if (auto level = check_upgraded(*snapshot, feature_level_5); !level) return outcome{level.error()};
   if (topic == nullptr) return outcome{no_topic_with_id(request.topic)};
   if (!request.replaces) {
     if (topic->restore.running) return outcome{still_restoring(*topic)};

@@ -1,7 +1,6 @@
 // The front's rules for lookups in a topic's index. docs/internals/protocols/index.md
 #include "api/front.hpp"
 #include "api/rights.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/index_errors.hpp"
 
 namespace pessoa::api {
@@ -87,9 +86,8 @@ kj::Promise<result<index_answer>> front::look_up(const partition_key& key, index
 kj::Promise<result<job_counts_by_time>> front::count_waiting_jobs(const partition_key& key,
                                                                   const count_jobs& what) {
   using outcome = result<job_counts_by_time>;
-  auto allowed = api::permit(*this, rights::see_topic, key.topic);
-  if (allowed) allowed = check_upgraded(*routes(), feature_level_5);
-  if (!allowed) return outcome{allowed.error()};
+  if (auto allowed = api::permit(*this, rights::see_topic, key.topic); !allowed)
+    return outcome{allowed.error()};
   return send_queue_call({{}, peer::count_partition_jobs{key, what}})
       .then([](const result<peer::queue_answer>& done) -> outcome {
         PESSOA_CHECK(done);
@@ -100,9 +98,7 @@ kj::Promise<result<job_counts_by_time>> front::count_waiting_jobs(const partitio
 kj::Promise<result<void>> front::check_can_be_indexed(const alter_topic_request& request) {
   const auto snapshot = routes();
   const auto* topic = snapshot->find(request.name);
-  if (topic == nullptr || snapshot->feature_level < feature_level_5
-      || !turns_index_on(request, topic->config))
-    return result<void>{};
+  if (topic == nullptr || !turns_index_on(request, topic->config)) return result<void>{};
   auto asked = kj::heapArrayBuilder<kj::Promise<result<peer::queue_answer>>>(topic->partitions.size());
   for (int32_t i = 0; i < std::ssize(topic->partitions); ++i)
     asked.add(send_queue_call({{}, peer::find_bounds{{topic->id, partition_id{i}}}}));

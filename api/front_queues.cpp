@@ -1,7 +1,6 @@
 // The front's rules for queues.
 #include "api/rights.hpp"
 #include "protocol/queue/queue_config.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 
 #include <algorithm>
@@ -59,9 +58,8 @@ result<void> permit_dead_letters(const front& node, const peer::configure_queue&
 kj::Promise<result<protocol::worker_answer>> front::ask_dispatcher(const std::string& queue,
                                                                    protocol::worker_request request) {
   using outcome = result<protocol::worker_answer>;
-  auto allowed = api::permit(*this, rights::work_in_queue, resource_kind::group, queue);
-  if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
-  if (!allowed) return outcome{allowed.error()};
+  if (auto allowed = api::permit(*this, rights::work_in_queue, resource_kind::group, queue); !allowed)
+    return outcome{allowed.error()};
   request.may_read = readable_topics(*this);
   return send_to_dispatcher(queue, std::move(request)).then([this, queue](outcome done) -> outcome {
     PESSOA_CHECK(api::permit(*this, rights::work_in_queue, resource_kind::group, queue));
@@ -89,9 +87,8 @@ kj::Promise<result<peer::queue_configured>> front::call_queue_coordinator(const 
 
 kj::Promise<result<peer::queue_configured>> front::queue_settings(const std::string& queue) {
   using outcome = result<peer::queue_configured>;
-  auto allowed = api::permit(*this, rights::see_settings, resource_kind::group, queue);
-  if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
-  if (!allowed) return outcome{allowed.error()};
+  if (auto allowed = api::permit(*this, rights::see_settings, resource_kind::group, queue); !allowed)
+    return outcome{allowed.error()};
   if (routes()->find(offsets_topic) == nullptr || queue.size() > protocol::group_id_bytes_max)
     return outcome{peer::queue_configured{}};
   return call_queue_coordinator({queue, peer::configure_queue{}}, time().now() + queue_settings_timeout);
@@ -99,9 +96,8 @@ kj::Promise<result<peer::queue_configured>> front::queue_settings(const std::str
 
 kj::Promise<result<void>> front::configure_queue(const std::string& queue, peer::configure_queue change) {
   using outcome = result<void>;
-  auto allowed = api::permit(*this, rights::change_settings, resource_kind::group, queue);
-  if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
-  if (!allowed) return allowed;
+  if (auto allowed = api::permit(*this, rights::change_settings, resource_kind::group, queue); !allowed)
+    return allowed;
   if (queue.empty() || queue.size() > protocol::group_id_bytes_max)
     return outcome{error{ec::invalid_argument,
                          "a group id has 1 to " + std::to_string(protocol::group_id_bytes_max) + " bytes"}};
@@ -137,9 +133,8 @@ kj::Promise<result<void>> front::configure_queue(const std::string& queue, peer:
 
 kj::Promise<result<peer::partition_bounds>> front::partition_bounds(const partition_key& key) {
   using outcome = result<peer::partition_bounds>;
-  auto allowed = api::permit(*this, rights::see_topic, key.topic);
-  if (allowed) allowed = check_upgraded(*routes(), feature_level_3);
-  if (!allowed) return outcome{allowed.error()};
+  if (auto allowed = api::permit(*this, rights::see_topic, key.topic); !allowed)
+    return outcome{allowed.error()};
   return send_queue_call({{}, peer::find_bounds{key}}).then([](result<peer::queue_answer> done) -> outcome {
     PESSOA_CHECK(done);
     return std::get<peer::partition_bounds>(*done);

@@ -61,9 +61,8 @@ kj::Promise<result<offset>> front::restore_batches(const partition_key& to, byte
 }
 
 kj::Promise<result<controller_outcome>> front::adopt_archive(const adopt_archive_request& request) {
-  auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster);
-  if (allowed) allowed = check_upgraded(*routes(), request.rehearsal ? feature_level_4 : feature_level_3);
-  if (!allowed) return result<controller_outcome>{allowed.error()};
+  if (auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster); !allowed)
+    return result<controller_outcome>{allowed.error()};
   return send_to_controller(request).then(
       [note =
            change_logger(joined(request.rehearsal ? "rehearsed a restore of archive " : "restored archive ",

@@ -14,8 +14,8 @@ using operator_request = std::variant<move_partition_request, configure_moves_re
 // For the node's log: "drained node 2". Empty for a request that changes nothing.
 [[nodiscard]] std::string describe_change(const operator_request& request);
 
-// A controller of an earlier release would close its link at such a request, or ignore a new field.
+// For a request above oldest_feature_level: an older controller would close its link at it, or ignore a new field.
 // Error: unsupported_version, with the nodes to upgrade.
-result<void> check_upgraded(const actors::routing_snapshot& routes, int32_t level = feature_level_2);
+result<void> check_upgraded(const actors::routing_snapshot& routes, int32_t level);
 
 } // namespace pessoa::api

@@ -1,6 +1,5 @@
 #include "api/read_locality.hpp"
 
-#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 
 namespace pessoa::api {
@@ -8,7 +7,7 @@ namespace pessoa::api {
 actors::read_locality locate_read(const actors::routing_snapshot& routes, node_id self,
                                   const partition_key& key, std::string_view rack,
                                   const std::function<bool(const node_registered&)>& has_listener) {
-  if (rack.empty() || routes.feature_level < feature_level_3) return {};
+  if (rack.empty()) return {};
   const auto* topic = routes.find(key.topic);
   const auto* partition = topic != nullptr ? topic->find(key.index) : nullptr;
   if (partition == nullptr || is_internal_topic(topic->name)) return {};

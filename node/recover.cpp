@@ -11,12 +11,6 @@ namespace pessoa::node {
 
 namespace {
 
-result<void> apply_all(const protocol::metadata_records& records, protocol::metadata_image& image) {
-  for (auto& record : records)
-    PESSOA_CHECK(image.apply(record, image.last() + 1));
-  return {};
-}
-
 result<std::set<node_id>> find_lost_nodes(const recover_options& options,
                                           const protocol::metadata_image& image) {
   std::vector<protocol::node_addresses> known;
@@ -33,22 +27,20 @@ result<std::set<node_id>> find_lost_nodes(const recover_options& options,
 
 result<recover_report> recover_log(actors::metadata_log& opened, node_id self, const recover_options& options,
                                    timestamp now) {
-  auto& image = opened.state.image;
+  PESSOA_TRY(auto image, actors::image_at_end(opened));
   auto& log = *opened.log;
-  // The records may begin below the snapshot.
-  auto unapplied = log.log_end().value() - image.last().value() - 1;
-  PESSOA_CHECK(apply_all({opened.records.end() - unapplied, opened.records.end()}, image));
   recover_report out{self, std::max(log.last_epoch(), opened.state.snapshot.last_term), image.last(), {}};
   PESSOA_TRY(const auto lost, find_lost_nodes(options, image));
   PESSOA_TRY(out.plan, protocol::plan_recovery(image, actors::voters_of(image), self, lost));
   // A record that the image rejects would stop the node at every start.
-  PESSOA_CHECK(apply_all(out.plan.records, image));
+  for (const auto& record : out.plan.records)
+    PESSOA_CHECK(image.apply(record, image.last() + 1));
   if (!options.apply) return out;
   leader_epoch term{std::max(out.term, opened.votes->last().term).value() + protocol::recovery_epoch_gap};
   PESSOA_CHECK(opened.votes->write({term, std::nullopt}));
   const auto entry = actors::encode_proposal(out.plan.records, log.log_end(), term, now);
   // Such an entry could not be sent to other nodes. A snapshot is as atomic, and is sent in parts.
-  if (entry.size() > proposal_bytes_max && image.feature_level() >= actors::level_with_snapshots) {
+  if (entry.size() > proposal_bytes_max) {
     PESSOA_TRY(const auto state, actors::decode_state(actors::encode_state(image, term)));
     PESSOA_CHECK(actors::install(state.snapshot, *opened.snapshots, log));
     return out;

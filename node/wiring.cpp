@@ -460,6 +460,7 @@ result<void> running_node::start_actors() {
     if (may_rejoin()) PESSOA_CHECK(directory_->mark_removed());
     return removed_error();
   }
+  PESSOA_TRY(auto refuse_older, older_peer_judge(opened, env_));
   // A node that was killed just after it got its id knows no address, and no other node knows its own.
   link_peers(!names_a_node(opened) && (env_.self != node_id{1} || opened.recovering));
   const auto founders = settings_.begin_new ? static_cast<int32_t>(settings_.join.size()) : 0;
@@ -510,6 +511,7 @@ result<void> running_node::start_actors() {
         {ec::leader_not_available, "the node is stopping"});
     env_.ask_controller(std::move(command));
   };
+  hooks.refuse_older = std::move(refuse_older);
   if (may_rejoin()) hooks.removed = env_.removed;
   hooks.located = [relays = services_.elsewhere](node_id node, const auto& advertised, const auto& dialled) {
     relays->note_location(node, advertised, dialled);
@@ -530,9 +532,7 @@ void running_node::link_peers(bool lacks_addresses) {
     setup.data_loops.push_back(loop.get());
   auto& identity = directory_->identity();
   setup.self = {identity.cluster, identity.node, identity.directory, process_, peer_advertised_};
-  if (seams_.feature_level < feature_level_3) setup.self.version_max = 3;
-  if (seams_.feature_level < feature_level_2) setup.self.version_max = 2;
-  if (seams_.feature_level < feature_level_1) setup.self.version_max = 1;
+  setup.self.version_max = seams_.release.link_version;
   setup.time = seams_.time;
   setup.random = seams_.random;
   setup.log = seams_.log;
@@ -559,7 +559,7 @@ void running_node::register_as(bool is_stale, std::function<void(result<void>)> 
   registration.bucket = env_.bucket ? env_.bucket->store().name() : "";
   registration.round_trip_ms = static_cast<uint32_t>(settings_.round_trip / std::chrono::milliseconds{1});
   registration.version = PESSOA_VERSION;
-  registration.feature_level = seams_.feature_level;
+  registration.feature_level = seams_.release.feature_level;
   registration.starts = is_stale ? 1 : starts_;
   if (seams_.security)
     registration.security =
@@ -630,6 +630,7 @@ void running_node::serve(std::function<void(result<void>)> on_ready) {
     life.unlock();
     return on_ready(std::move(why));
   }
+  PESSOA_ASSERT(routes_.load()->feature_level >= oldest_feature_level);
   for (auto& endpoint : rpc_)
     serve_rpc(endpoint);
   serve_kafka();

@@ -50,6 +50,11 @@ struct http_handlers;
 struct kafka_listener_budgets;
 class stream_listener;
 
+struct node_release {
+  int32_t feature_level = newest_feature_level;
+  uint16_t link_version = peer::version_max;
+};
+
 struct node_seams {
   clock* time = nullptr;
   random_source* random = nullptr;
@@ -77,9 +82,9 @@ struct node_seams {
   std::function<void(const std::string&)> fatal;
   // The node must end, and a restart does not help. Must not return in production. May be empty: `fatal` is used.
   std::function<void(const error&)> halt;
-  int32_t feature_level = newest_feature_level; // the simulator has nodes of earlier releases
-  std::shared_ptr<node_security> security;      // null: the cluster is open
-  bool warns_if_open = false;                   // beyond loopback
+  node_release release;                    // the simulator has nodes of two
+  std::shared_ptr<node_security> security; // null: the cluster is open
+  bool warns_if_open = false;              // beyond loopback
 };
 
 class running_node {

@@ -9,26 +9,23 @@
 #include "schema/ids.hpp"
 
 #include <cstdint>
+#include <string>
+#include <string_view>
 #include <vector>
 
 namespace pessoa {
 
-// Groups whose coordinator assigns (Kafka's newer protocol), snapshots in place of the metadata log's beginning, and the settings
-// flush.messages, flush.ms and segment.jitter.ms.
-inline constexpr int32_t feature_level_1 = 1;
-// Stale replicas, recorded losses, marks of nodes, the history of terms, the repair of damaged replicas, the metadata of
-// group members in their records, the settings of schema/kafka_topic_config.hpp, moves, the removal of nodes, named
-// Kafka listeners, restores, transactions, users and access rules.
-inline constexpr int32_t feature_level_2 = 2;
-// The holds and commit pauses of backups, the origins of restored topics, queues, mirrors, reads from followers, and
-// leader.rack.
-inline constexpr int32_t feature_level_3 = 3;
-// Rehearsed restores, retries of selected dead letters, and partitions that continue from their objects in the bucket.
+// That of release 0.6. A controller raises stored metadata to it before any other decision, and no node serves clients below it.
+inline constexpr int32_t oldest_feature_level = 5;
+inline constexpr int32_t newest_feature_level = 5;
+// Replay: a log must give the image that it gave when it was written.
+inline constexpr int32_t level_with_history = 2, level_with_distinct_losses = 3;
 inline constexpr int32_t feature_level_4 = 4;
-// Descriptions of topics' columns, one record for all partitions of a node that is fenced or returns, more replicas on a node, and
-// balancing by load.
-inline constexpr int32_t feature_level_5 = 5;
-inline constexpr int32_t newest_feature_level = feature_level_5;
+
+inline constexpr std::string_view upgrade_remedy =
+    "stop all older nodes and start them with release 0.7 or later, or finish the upgrade to 0.6 first";
+// Refuses a node, such as "node 2", that runs a release before 0.6.
+[[nodiscard]] error release_too_old(const std::string& who, const std::string& evidence = "");
 
 // Why the cluster lacks a level, given the nodes that lack it. Without such nodes it is about to be raised, and the error is retriable.
 [[nodiscard]] error feature_level_missing(const std::vector<node_id>& older_nodes);

@@ -1,7 +1,5 @@
 // The topic settings that Kafka accepts beyond those of topic_config::set(): wider ranges, other spellings, and
 // settings that have no effect here. Kafka's clients may store them, and get them back as they gave them.
-//
-// Releases before feature level 2 cannot open a topic that has one.
 #pragma once
 
 #include "schema/topic_config.hpp"
@@ -20,9 +18,9 @@ struct ignored_config_key {
 [[nodiscard]] bool is_setting_name(std::string_view name);
 
 inline constexpr std::string_view remote_storage_setting = "remote.storage.enable";
-// Whether the setting has an effect only with a bucket. Releases of feature level 2 store these too, as ignored ones ...
+// Whether the setting has an effect only with a bucket.
 [[nodiscard]] bool is_bucket_setting(std::string_view name);
-// ... except for this value.
+// Whether this value cannot be accepted without one.
 [[nodiscard]] bool asks_for_bucket(std::string_view name, std::string_view value);
 
 enum class setting_kind : uint8_t {

@@ -8,9 +8,8 @@ namespace pessoa {
 
 inline constexpr size_t topic_name_bytes_max = 249; // Kafka's
 inline constexpr int32_t partitions_per_topic_max = 10'000;
-// Replicas on one node; each is a log, two actors and a route. The controller asks protocol::replica_limit().
+// Replicas on one node; each is a log, two actors and a route.
 inline constexpr size_t partitions_per_node_max = 120'000;
-inline constexpr size_t partitions_per_node_before_level_5_max = 20'000;
 // Of a request, except those with which a consumer reads all partitions of a node. Calls about queues are passed between nodes, and
 // earlier releases refuse more.
 inline constexpr size_t partitions_per_request_max = 20'000;
@@ -50,8 +49,7 @@ inline constexpr size_t connection_bytes_budget = 32u << 20;
 inline constexpr size_t overdraft_bytes_max = 16u << 20;
 
 // One topic fits on one node, and a consumer may wait for all of it on one connection.
-static_assert(partitions_per_node_max >= partitions_per_node_before_level_5_max
-              && partitions_per_node_before_level_5_max >= size_t{partitions_per_topic_max});
+static_assert(partitions_per_node_max >= size_t{partitions_per_topic_max});
 static_assert(partitions_per_request_max >= size_t{partitions_per_topic_max});
 static_assert(parked_calls_max > size_t{partitions_per_topic_max});
 // A fetch reply holds what one fetch returns, or a part of a larger batch.

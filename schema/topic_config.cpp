@@ -2,7 +2,6 @@
 
 #include "schema/base/text.hpp"
 #include "schema/error_reasons.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
 
@@ -133,11 +132,7 @@ row schema_ids(std::string_view setting, std::string_view about) {
     PESSOA_TRY(config.*Member, schema_guard::parse(name, text));
     return {};
   };
-  return {{.name = setting,
-           .type = "REVISION:ID,ID,...",
-           .about = about,
-           .kafka_type = config_type::string,
-           .feature_level = feature_level_3},
+  return {{.name = setting, .type = "REVISION:ID,ID,...", .about = about, .kafka_type = config_type::string},
           set,
           [](const topic_config& config) { return config.*Member ? (config.*Member)->text() : ""; }};
 }
@@ -173,8 +168,7 @@ row index_switch(std::string_view setting, std::string_view about) {
            .type = "one of true, false",
            .about = about,
            .kafka_type = config_type::boolean,
-           .broker_name = {},
-           .feature_level = feature_level_5},
+           .broker_name = {}},
           set,
           [](const topic_config& config) { return std::string{config.*Member ? "true" : "false"}; }};
 }
@@ -235,8 +229,7 @@ const std::vector<row>& rows() {
            .about = "how many records are acknowledged from memory before they are synced (1: none; a "
                     "compacted topic always syncs first)",
            .kafka_type = k::int64,
-           .broker_name = "log.flush.interval.messages",
-           .feature_level = feature_level_1}), // earlier releases know the value 1 alone
+           .broker_name = "log.flush.interval.messages"}),
       number<&t::flush_ms, 0, no_maximum>(
           {.name = "flush.ms",
            .type = "ms",
@@ -244,8 +237,7 @@ const std::vector<row>& rows() {
            .kafka_type = k::int64,
            .broker_name = "log.flush.interval.ms",
            .tiny = "10",
-           .huge = "60000",
-           .feature_level = feature_level_1}),
+           .huge = "60000"}),
       index_switch<&t::index_due>(
           index_due_setting,
           "queues deliver a record no earlier than its header pessoa-due says; it cannot be turned off"),
@@ -254,8 +246,7 @@ const std::vector<row>& rows() {
            .type = "ms",
            .about = "with index.due: how far in the future a record may be due",
            .kafka_type = k::int64,
-           .broker_name = {},
-           .feature_level = feature_level_5}),
+           .broker_name = {}}),
       index_switch<&t::index_keys>(
           index_keys_setting,
           "keys can be looked up, and appended to under a condition; it needs compaction or a retention"),
@@ -265,16 +256,14 @@ const std::vector<row>& rows() {
            .about = "-1 once older records are known to be in the partitions of their keys; the cluster "
                     "maintains it",
            .kafka_type = k::int64,
-           .broker_name = {},
-           .feature_level = feature_level_5}),
+           .broker_name = {}}),
       schema_ids<&t::key_guard>(key_guard_setting, "the schema ids that keys may have (empty: any key); "
                                                    "`pessoa schema require --keys` maintains it"),
       {{.name = "leader.rack",
         .type = "text",
         .about = "the rack whose replicas lead while they can (empty: the nodes' leader-rack)",
         .kafka_type = k::string,
-        .broker_name = {},
-        .feature_level = feature_level_3},
+        .broker_name = {}},
        set_leader_rack,
        [](const topic_config& config) { return config.leader_rack; }},
       number<&t::local_retention_bytes, -2, no_maximum>(
@@ -285,8 +274,7 @@ const std::vector<row>& rows() {
            .kafka_type = k::int64,
            .broker_name = "log.local.retention.bytes",
            .tiny = "10000",
-           .huge = "1099511627776",
-           .feature_level = feature_level_3}),
+           .huge = "1099511627776"}),
       number<&t::local_retention_ms, -2, no_maximum>(
           {.name = "local.retention.ms",
            .type = "ms",
@@ -295,8 +283,7 @@ const std::vector<row>& rows() {
            .kafka_type = k::int64,
            .broker_name = "log.local.retention.ms",
            .tiny = "500",
-           .huge = "315360000000",
-           .feature_level = feature_level_3}),
+           .huge = "315360000000"}),
       number<&t::max_compaction_lag_ms, 1, no_maximum>(
           {.name = "max.compaction.lag.ms",
            .type = "ms",
@@ -369,8 +356,7 @@ const std::vector<row>& rows() {
         .kafka_type = k::boolean,
         .broker_name = {},
         .tiny = "false",
-        .huge = "true",
-        .feature_level = feature_level_3},
+        .huge = "true"},
        set_remote_storage,
        [](const topic_config& config) { return std::string{config.remote_storage ? "true" : "false"}; }},
       number<&t::retention_bytes, -1, no_maximum>(
@@ -405,8 +391,7 @@ const std::vector<row>& rows() {
            .kafka_type = k::int64,
            .broker_name = "log.roll.jitter.ms",
            .tiny = "1",
-           .huge = "315360000000",
-           .feature_level = feature_level_1}),
+           .huge = "315360000000"}),
       number<&t::segment_ms, 1, no_maximum>(
           {.name = "segment.ms",
            .type = "ms",

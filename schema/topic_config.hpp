@@ -116,8 +116,6 @@ struct topic_config_key {
   std::string_view tiny{}, huge{};
   // Kafka's values that have no effect here and lose nothing: accepted from Kafka's clients.
   std::vector<std::string_view> ignored{};
-  // Older releases stop at a topic that has the setting: it can be set once the cluster has this level (feature_level.hpp).
-  int32_t feature_level = 0;
 };
 // In order of name.
 const std::vector<topic_config_key>& topic_config_keys();

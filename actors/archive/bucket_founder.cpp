@@ -1,7 +1,6 @@
 #include "actors/archive/bucket_founder.hpp"
 
 #include "protocol/archive/bucket_listing.hpp"
-#include "schema/feature_level.hpp"
 
 namespace pessoa::actors {
 
@@ -9,8 +8,8 @@ void archive_founder::advance() {
   const auto& routes = *context_->routes;
   if (!running_ && !drawn_.is_nil() && routes.archive != replaces_) remove_unchosen();
   if (!routes.archive.is_nil() || routes.index < committed_ || !attempts_.may_begin(context_->now())) return;
-  const bool may_begin = context_->registered() != nullptr && context_->is_controller()
-                         && routes.feature_level >= feature_level_3 && context_->other_buckets().empty();
+  const bool may_begin =
+      context_->registered() != nullptr && context_->is_controller() && context_->other_buckets().empty();
   if (may_begin && !probe_->has_passed()) {
     draw();
     probe_->advance(drawn_);

@@ -3,7 +3,6 @@
 #include "actors/route_handles.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 
 namespace pessoa::actors {
@@ -119,7 +118,7 @@ void group_saver::decide(protocol::saved_groups content) {
   if (only_compares_) return compare(checksum);
   const bool is_stored = !is_rewound_ && (checksum == saved_checksum_ || checksum == stored_checksum_);
   const bool is_new = !is_stored && !content.offsets.empty();
-  if (is_new && context_->routes->feature_level >= feature_level_4) {
+  if (is_new) {
     if (!has_moved_groups_) return await_uploads(std::move(content), checksum);
     // Their objects are being overwritten or deleted, so not even a survey is waited for.
     gate_.limit(content.offsets);

@@ -2,7 +2,6 @@
 #include "actors/archive/bucket_parts.hpp"
 
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 
 namespace pessoa::actors {
 
@@ -38,18 +37,8 @@ bucket_verdict verdict_of_waiting(const bucket_context& context, instant since, 
 
 bucket_verdict verdict_without_archive(const bucket_parts& parts, const bucket_status& status,
                                        instant since) {
-  const auto& routes = *parts.context.routes;
   if (status.failure) return verdict_of_failure(*status.failure);
-  const auto own = routes.nodes.find(parts.context.env->self);
-  if (own == routes.nodes.end() || own->second.registration.process != parts.context.env->process) return {};
-  if (routes.feature_level >= feature_level_3) return verdict_of_waiting(parts.context, since, true);
-  std::string older;
-  for (const auto& [id, node] : routes.nodes)
-    if (node.registration.feature_level < feature_level_3)
-      older += joined(older.empty() ? "node " : " and node ", id);
-  if (older.empty()) return {}; // the controller is about to raise the level
-  return {bucket_state_kind::upgrading,
-          joined("is used when all nodes run a release that knows buckets: upgrade ", older)};
+  return verdict_of_waiting(parts.context, since, true);
 }
 
 bucket_verdict verdict_with_archive(const bucket_parts& parts, const bucket_status& status, instant since) {

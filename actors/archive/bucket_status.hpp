@@ -21,7 +21,6 @@ struct bucket_status {
   enum class state : uint8_t {
     starting,   // for a moment: no archive or no catalog yet, and nothing is wrong
     ready,      // uploads may run
-    upgrading,  // the cluster's feature level is too low
     waiting,    // for a --bucket on other nodes, or for the controller's catalog
     failing,    // requests fail, or the store does not pass its probe
     no_catalog, // the bucket is another one than the cluster's, or was emptied

@@ -11,7 +11,6 @@
 #include "actors/type_ids.hpp"
 #include "persistence/log/log_extents.hpp"
 #include "protocol/metadata/loss_remedies.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
 #include "schema/records/group_records.hpp"
 
@@ -288,8 +287,7 @@ void broker_state::report_failure(const partition_key& key, const error& why) {
   if (is_sole_replica(partition, env_->self)) return; // no other replica could lead
   const bool electable =
       protocol::contains(partition->isr, env_->self) || protocol::contains(partition->eligible, env_->self);
-  const bool to_replace = hosted->damaged && !hosted->reported && !postponed_.contains(key)
-                          && image_.feature_level() >= feature_level_2;
+  const bool to_replace = hosted->damaged && !hosted->reported && !postponed_.contains(key);
   if (!electable && !to_replace) return;
   auto command = std::make_shared<controller_command>();
   command->what = replica_failed_request{key, {env_->self, node->life}, to_string(why)};

@@ -6,7 +6,6 @@
 #include "persistence/index/index_store.hpp"
 #include "persistence/log/set_aside.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 
 #include <caf/send.hpp>
 
@@ -51,7 +50,7 @@ void broker_state::check_disk() {
   if (free_bytes > env_->disk_reserve_bytes + 2 * persistence::data_directory::ballast_bytes)
     env_->keep_ballast(true);
   if (image_.nodes().size() < 2) return; // it has nobody to hand its partitions to
-  if (image_.feature_level() < feature_level_2 || !env_->ask_controller) return;
+  if (!env_->ask_controller) return;
 
   auto marks =
       disk_->check(free_bytes, env_->commits->refusing().has_value(), node->marks, env_->time->now());

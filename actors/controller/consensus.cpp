@@ -67,9 +67,7 @@ consensus::news consensus::hear(node_id from, const peer::raft_message& what) {
   return carry_out(raft_->step(from, what, now()));
 }
 consensus::news consensus::hear(const peer_changed& changed) {
-  return carry_out(raft_->peer_changed(changed.peer.node, changed.directory, changed.up, now(),
-                                       changed.version >= peer::version_with_snapshots,
-                                       changed.version >= peer::version_with_history));
+  return carry_out(raft_->peer_changed(changed.peer.node, changed.directory, changed.up, now()));
 }
 consensus::news consensus::tick() { return carry_out(raft_->tick(now())); }
 consensus::news consensus::hand_over(const std::set<node_id>& excluded) {
@@ -77,8 +75,8 @@ consensus::news consensus::hand_over(const std::set<node_id>& excluded) {
 }
 consensus::news consensus::recovered() { return carry_out(raft_->recovered(now())); }
 
-consensus::news consensus::snapshot_taken(protocol::raft_snapshot taken, bool cut) {
-  return carry_out(raft_->snapshot_taken(std::move(taken), cut));
+consensus::news consensus::snapshot_taken(protocol::raft_snapshot taken) {
+  return carry_out(raft_->snapshot_taken(std::move(taken)));
 }
 
 consensus::news consensus::propose(const std::vector<metadata_record>& records) {

@@ -41,8 +41,8 @@ public:
   news hand_over(const std::set<node_id>& excluded = {});
   news recovered();
   std::pair<uint64_t, news> ask_confirmation();
-  // It is on disk. `cut`: the log below the one before it is not needed any more, by any node.
-  news snapshot_taken(protocol::raft_snapshot taken, bool cut);
+  // It is on disk.
+  news snapshot_taken(protocol::raft_snapshot taken);
   // Calls `fatal` for a failure that is not a full disk.
   news finished(const persistence::commit_outcome& outcome);
 

@@ -3,6 +3,7 @@
 
 #include "actors/type_ids.hpp"
 #include "protocol/partition/in_sync_set.hpp"
+#include "schema/feature_level.hpp"
 
 namespace pessoa::actors {
 
@@ -85,7 +86,8 @@ void controller_state::hand_on() {
 
   auto leader = raft().leader();
   if (!leader || env_->peers == nullptr || now() < hand_on_from_) return;
-  if (!leases_->is_linked(*leader)) return;
+  // A controller before release 0.6 would register this node, and give it replicas and a vote.
+  if (!leases_->is_linked(*leader) || image_.feature_level() < oldest_feature_level) return;
   for (auto& one : std::exchange(waiting_, {})) {
     env_->peers->send(*leader, peer::message{peer::ask_controller{++last_id_, one.what}});
     sent_.emplace(last_id_, sent_request{*leader, std::move(one)});

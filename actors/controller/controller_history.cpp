@@ -2,6 +2,7 @@
 #include "actors/controller/controller_state.hpp"
 
 #include "actors/type_ids.hpp"
+#include "protocol/metadata/feature_rules.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
@@ -70,7 +71,7 @@ protocol::term_history controller_state::history_of_log() const {
     metadata_index index{entry.base.value()};
     for (auto& record : *proposed) {
       if (auto* raised = std::get_if<feature_level_raised>(&record)) level = raised->level;
-      if (auto* began = std::get_if<term_began>(&record); began != nullptr && level >= feature_level_2)
+      if (auto* began = std::get_if<term_began>(&record); began != nullptr && level >= level_with_history)
         history.add({index, began->nonce});
       ++index;
     }
@@ -79,8 +80,7 @@ protocol::term_history controller_state::history_of_log() const {
 }
 
 void controller_state::send_history(node_id to) {
-  auto& known = links_.at(to);
-  if (!raft().leads() || !leases_->is_linked(to) || known.version < peer::version_with_history) return;
+  if (!raft().leads() || !leases_->is_linked(to)) return;
   auto committed = std::max(metadata_index{raft().committed_end().value() - 1}, saved_.index);
   env_->peers->send(to, peer::leader_history{raft().term(), history_of_log().terms(),
                                              metadata_index{raft().log_end().value() - 1}, committed});
@@ -90,6 +90,7 @@ void controller_state::check_history(node_id from, const peer::leader_history& m
   auto& known = links_[from];
   if (!protocol::has_diverged({raft().term(), acted_on(), history_of_log()}, m)) {
     known.checked_term = m.term;
+    known.log_last = m.last;
     return;
   }
   known.checked_term.reset();
@@ -105,7 +106,7 @@ void controller_state::check_history(node_id from, const peer::leader_history& m
 
 bool controller_state::may_hear(node_id from, const peer::raft_message& m) const {
   auto known = links_.find(from);
-  if (known == links_.end() || known->second.version < peer::version_with_history) return true;
+  if (known == links_.end()) return true;
   if (auto* append = std::get_if<peer::append_request>(&m)) return known->second.checked_term == append->term;
   if (auto* part = std::get_if<peer::snapshot_part>(&m)) return known->second.checked_term == part->term;
   return true;
@@ -122,12 +123,21 @@ void controller_state::check_foreign_leader() {
 
 // -- the end ---
 
+// Only a node without metadata of its own links to such a leader. Its log shows the level that the cluster has now.
+void controller_state::end_if_cluster_is_older() {
+  if (image_.feature_level() >= oldest_feature_level || !raft().leader() || raft().leads()) return;
+  const auto& leader = links_[*raft().leader()];
+  if (leader.version >= peer::version_with_gate || !leader.log_last || image_.last() < *leader.log_last)
+    return;
+  ending_ = {protocol::refuse_older_cluster(image_), now()};
+  halt();
+}
+
 void controller_state::end_diverged(node_id leader, const std::string& why) {
   PESSOA_PROBE("history_diverged");
   const auto voters = voters_of(image_).voters;
   const bool is_voter = std::ranges::find(voters, env_->self, &voter::node) != voters.end();
   ending_ = {{ec::directory_foreign, protocol::explain_divergence(why, is_voter)}, now() + report_wait};
-  if (links_[leader].version < peer::version_with_history) return halt();
   env_->peers->send(leader, peer::ask_controller{++last_id_, mark_diverged_request{env_->self}});
   self->delayed_send(self, report_wait, tick_atom::value);
 }

@@ -5,6 +5,7 @@
 #include "protocol/metadata/balance.hpp"
 #include "protocol/metadata/controller_rules.hpp"
 #include "protocol/metadata/maintenance_rules.hpp"
+#include "schema/feature_level.hpp"
 
 namespace pessoa::actors {
 
@@ -68,12 +69,12 @@ std::optional<error> controller_state::refused_for_room(const controller_request
                || std::holds_alternative<allocate_producer_ids_request>(what);
   if (auto* alter = std::get_if<alter_topic_request>(&what)) grows = alter->partitions != -1;
   for (auto& [id, node] : image_.nodes())
-    if (image_.feature_level() >= feature_level_2 && id != env_->self && !node.fenced && !node.marks.full)
-      return std::nullopt;
+    if (id != env_->self && !node.fenced && !node.marks.full) return std::nullopt;
   return grows ? env_->commits->refusing() : std::nullopt;
 }
 
 void controller_state::decide(request next) {
+  PESSOA_ASSERT(image_.feature_level() >= oldest_feature_level, image_.feature_level());
   if (auto why = refused_for_room(next.what)) return next.answer(*why, {});
   auto linked = leases_->alive(image_);
   auto made = protocol::decide(next.what, image_, *env_->random, env_->peers != nullptr ? &linked : nullptr,
@@ -86,6 +87,9 @@ void controller_state::decide(request next) {
   if (std::holds_alternative<describe_load_request>(next.what))
     made.outcome.load = loads_.describe(image_, now());
   if (made.refused.code == ec::none) take_word(next.what);
+  if (made.refused.code == ec::unsupported_version
+      && std::holds_alternative<register_node_request>(next.what))
+    env_->log->warn("controller", "refused a registration: " + made.refused.message);
   if (!made.records.empty() && !only_validates(next.what)) {
     std::vector<decided> answers;
     answers.push_back({std::move(next), std::move(made.outcome), std::move(made.refused)});
@@ -191,9 +195,11 @@ void controller_state::answer_confirmed() {
 // -- without being asked ---
 
 controller_state::records controller_state::own_work() {
+  // Whatever the absent nodes run: this node's majority speaks peer::version_with_gate, or the cluster is new.
+  if (image_.feature_level() < oldest_feature_level) return {feature_level_raised{oldest_feature_level}};
   if (!raft().voters().leaving.empty()) return {voters_changed{raft().voters().voters, {}}};
   // The level was raised within this term, whose first record is not in the history.
-  if (env_->peers != nullptr && image_.feature_level() >= feature_level_2 && image_.history().terms().empty())
+  if (env_->peers != nullptr && image_.history().terms().empty())
     return {term_began{env_->self, env_->random->next()}};
   if (env_->peers != nullptr)
     if (auto out = fence_and_unfence(); !out.empty()) return out;

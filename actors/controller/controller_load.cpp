@@ -18,7 +18,7 @@ void controller_state::sample_load_if_due() {
 // A report that is lost is not repeated, since the next one is better.
 void controller_state::send_load_report() {
   const auto leader = raft().leader();
-  if (reported_to_ == leader || !leader || stopping_ || image_.feature_level() < feature_level_5) return;
+  if (reported_to_ == leader || !leader || stopping_ || image_.feature_level() < oldest_feature_level) return;
   const auto report = env_->meters.newest_report();
   if (report == nullptr || (!raft().leads() && !leases_->is_linked(*leader))) return;
   reported_to_ = leader;

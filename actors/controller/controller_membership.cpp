@@ -4,7 +4,6 @@
 #include "actors/type_ids.hpp"
 #include "protocol/metadata/balance.hpp"
 #include "protocol/raft/voter_choice.hpp"
-#include "schema/feature_level.hpp"
 
 namespace pessoa::actors {
 
@@ -60,8 +59,7 @@ controller_state::records controller_state::change_voters() {
 }
 
 bool controller_state::may_balance() const {
-  return env_->balance && image_.feature_level() >= feature_level_2 && !image_.move_settings().paused
-         && timers_.may_balance(now());
+  return env_->balance && !image_.move_settings().paused && timers_.may_balance(now());
 }
 
 controller_state::records controller_state::balance_load() {

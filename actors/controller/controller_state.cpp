@@ -93,7 +93,7 @@ void controller_state::link_changed(const peer_changed& changed) {
     ended.up = false;
     react(consensus_->hear(ended));
   }
-  known = {changed.peer, changed.version, std::nullopt};
+  known = {changed.peer, changed.version, std::nullopt, std::nullopt};
   if (changed.up)
     leases_->link_up(changed.peer.node, changed.peer.process, now());
   else
@@ -131,6 +131,7 @@ void controller_state::react(consensus::news news) {
   env_->metadata_received = metadata_index{raft().log_end().value() - 1};
   if (news.installed) take_installed(*news.installed);
   take_committed(news.committed);
+  end_if_cluster_is_older();
   if (news.cut) recovered_end_ = std::min(recovered_end_, *news.cut);
   // Its own registration was made after its start, and committed without it.
   if (auto* own = image_.find_node(env_->self);
@@ -291,7 +292,7 @@ void controller_state::take_snapshot_if_due() {
   auto interval = std::max<uint64_t>(env_->metadata_snapshot_bytes, raft().snapshot().data.size());
   if (snapshot_ || closed_ || files == nullptr || log_bytes_ < interval) return;
   log_bytes_ = 0;
-  snapshot_ = writing_snapshot{voters_of(image_), image_.feature_level() >= level_with_snapshots};
+  snapshot_ = voters_of(image_);
   offset end{image_.last().value() + 1};
   env_->reads->post([me = controller_actor{self}, files, end, term = raft().log().term_before(end),
                      image = std::make_shared<const protocol::metadata_image>(image_)] {
@@ -304,10 +305,9 @@ void controller_state::take_snapshot_if_due() {
 
 // Without it the log stays as long as it is, and the next one is tried after the usual interval.
 void controller_state::snapshot_written(const metadata_snapshot_written& done) {
-  auto [voters, cut] = *std::exchange(snapshot_, std::nullopt);
+  auto voters = *std::exchange(snapshot_, std::nullopt);
   if (done.content)
-    return react(
-        consensus_->snapshot_taken({done.end, done.last_term, std::move(voters), *done.content}, cut));
+    return react(consensus_->snapshot_taken({done.end, done.last_term, std::move(voters), *done.content}));
   env_->log->warn("controller",
                   "no snapshot of the metadata could be written: " + to_string(done.content.error()));
   go_on();

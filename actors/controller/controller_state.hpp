@@ -89,6 +89,7 @@ private:
     uint16_t version = 0;
     std::optional<leader_epoch>
         checked_term; // its history has this node's position, so it may be followed in this term
+    std::optional<metadata_index> log_last; // of that history
   };
 
   // -- on every node (controller_state.cpp) ---
@@ -122,6 +123,7 @@ private:
   void check_history(node_id from, const peer::leader_history& m);
   [[nodiscard]] bool may_hear(node_id from, const peer::raft_message& m) const;
   void check_foreign_leader();
+  void end_if_cluster_is_older();
   // Tells that leader, and then ends the process.
   void end_diverged(node_id leader, const std::string& why);
   void halt();
@@ -172,13 +174,9 @@ private:
   protocol::metadata_image image_;
   records recovered_; // of the log as it was opened, until they are committed
   offset recovered_begin_{0}, recovered_end_{0};
-  struct writing_snapshot {
-    voters_changed voters;
-    bool cut = false; // every node takes it in place of the log
-  };
-  std::optional<writing_snapshot> snapshot_; // a job writes it
-  uint64_t log_bytes_ = 0;                   // committed since the last one
-  cluster_created first_;                    // the record that begins the log
+  std::optional<voters_changed> snapshot_; // its voters, while a job writes it
+  uint64_t log_bytes_ = 0;                 // committed since the last one
+  cluster_created first_;                  // the record that begins the log
   std::vector<broker_actor> brokers_;
   peer_monitor peers_;
   std::map<node_id, link> links_; // to other nodes, as last heard

@@ -96,6 +96,13 @@ voters_changed voters_of(const protocol::metadata_image& image) {
   return {{{founder, directory_id{}}}, {}};
 }
 
+result<protocol::metadata_image> image_at_end(const metadata_log& opened) {
+  auto image = opened.state.image;
+  for (const auto& record : opened.records)
+    PESSOA_CHECK(image.apply(record, image.last() + 1));
+  return image;
+}
+
 bytes encode_state(const protocol::metadata_image& image, leader_epoch last_term) {
   return bytes::take(wire::encode_snapshot({offset{image.last().value() + 1}, last_term, image.summary()}));
 }
@@ -139,21 +146,13 @@ result<metadata_log> open_metadata_log(persistence::storage_env& disk, const std
   opened.snapshots = std::make_shared<persistence::snapshot_files>(disk, directory);
   PESSOA_CHECK(find_state(opened));
   PESSOA_CHECK(put_behind(opened.state.snapshot, *opened.log));
-  // A node of an earlier release may need any record, and can take no snapshot.
-  bool all_needed =
-      opened.log->log_start() == offset{0} && opened.state.image.feature_level() < level_with_snapshots;
-  for (auto at = all_needed ? offset{0} : opened.state.snapshot.end; at < opened.log->log_end();) {
+  for (auto at = opened.state.snapshot.end; at < opened.log->log_end();) {
     PESSOA_TRY(auto part, opened.log->read(at, opened.log->log_end(), read_bytes));
     PESSOA_CHECK(append_batches(part.data, opened));
     if (part.first != at || part.next <= at)
       return error{ec::corrupt_data, "metadata log: no batch begins at " + std::to_string(at.value())};
     at = part.next;
   }
-  auto spans_snapshot = [end = opened.state.snapshot.end](auto& entry) {
-    return entry.base < end && end < entry.end;
-  };
-  if (std::any_of(opened.entries.begin(), opened.entries.end(), spans_snapshot))
-    return error{ec::corrupt_data, "metadata log: the newest snapshot ends inside a batch"};
   PESSOA_TRY(opened.votes, persistence::vote_file::open(disk, directory + "/vote"));
   return opened;
 }

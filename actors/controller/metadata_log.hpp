@@ -9,7 +9,6 @@
 #include "persistence/vote_file.hpp"
 #include "protocol/metadata/metadata_image.hpp"
 #include "protocol/raft/raft_log.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/records/metadata_records.hpp"
 
 #include <memory>
@@ -19,9 +18,6 @@ namespace pessoa::actors {
 
 // The key under which frames of the metadata log are written. No topic ever has this id (draw_uuid sets version bits).
 partition_key metadata_key();
-
-// From this feature level of the cluster on, every node takes a snapshot in place of the log below it.
-inline constexpr int32_t level_with_snapshots = feature_level_1;
 
 struct metadata_state {
   protocol::raft_snapshot snapshot; // end 0: there is none
@@ -40,7 +36,7 @@ struct metadata_log {
   std::unique_ptr<persistence::vote_file> votes;
   std::shared_ptr<persistence::snapshot_files> snapshots;
   metadata_state state; // of the newest snapshot that can be read
-  // The log behind that, committed or not; or from index 0, as long as some node may need it.
+  // The log behind that, committed or not.
   std::vector<protocol::raft_entry> entries;
   std::vector<metadata_record> records;
   std::vector<std::string> damage; // snapshots that cannot be read
@@ -55,6 +51,9 @@ result<metadata_log> open_metadata_log(persistence::storage_env& disk, const std
                                        persistence::commit_service& commits, bool clean_stop,
                                        persistence::recovery_report& report,
                                        const metadata_log_settings& wanted);
+
+// The image after the whole log, committed or not. Error: internal, for a record that contradicts it.
+result<protocol::metadata_image> image_at_end(const metadata_log& opened);
 
 // The image after all records below `end`, as it is kept and sent.
 bytes encode_state(const protocol::metadata_image& image, leader_epoch last_term);

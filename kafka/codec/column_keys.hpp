@@ -7,7 +7,7 @@
 
 namespace pessoa::kafka {
 
-// shared_columns::digest() as a decimal number. Missing below feature level 5.
+// shared_columns::digest() as a decimal number.
 inline constexpr std::string_view columns_digest_key = "pessoa.columns.digest";
 // Answered only in a request for one topic, with the publisher, the owner, and then the JSON in parts. Each is an entry of this name.
 inline constexpr std::string_view columns_key = "pessoa.columns";

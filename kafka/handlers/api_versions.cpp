@@ -1,6 +1,5 @@
 // ApiVersions: which APIs there are, and in which versions. The features are transaction.version and share.version.
 #include "kafka/handlers/handlers.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::kafka {
@@ -31,13 +30,11 @@ void add_features(const exchange& x, api_versions_response& out) {
   const bool capped = served.size() != api_promises.size() || std::ranges::any_of(served, [](auto& api) {
                         return api.versions != promised(api.api->key);
                       });
-  const auto level = x.to().routes()->feature_level;
-  if (capped || level < feature_level_2) return;
+  if (capped) return;
   if (x.version >= first_with_minimum_0)
     out.supported_features.push_back({"transaction.version", 0, transaction_version});
-  out.finalized_features_epoch = level;
+  out.finalized_features_epoch = x.to().routes()->feature_level;
   out.finalized_features.push_back({"transaction.version", transaction_version, transaction_version});
-  if (level < feature_level_3) return;
   if (x.version >= first_with_minimum_0)
     out.supported_features.push_back({"share.version", 0, share_version});
   out.finalized_features.push_back({"share.version", share_version, share_version});

@@ -2,7 +2,6 @@
 
 #include "api/queue_settings.hpp"
 #include "kafka/handlers/topic_settings.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/kafka_topic_config.hpp"
 
 #include <set>
@@ -56,19 +55,14 @@ result<std::string> value_of(const config_change& in, const actors::topic_route&
   return with_parts("", *in.value, in.operation); // it has no effect and was never set, or is unknown
 }
 
-result<void> add(const config_change& in, const actors::topic_route& topic, int32_t feature_level,
-                 alteration& out) {
+result<void> add(const config_change& in, const actors::topic_route& topic, alteration& out) {
   if (in.operation < config_operation::set || in.operation > config_operation::subtract)
     return {ec::invalid_argument, "operation " + std::to_string(static_cast<int>(in.operation)) + " on "
                                       + pessoa::quoted(in.name)
                                       + " is not one of set (0), delete (1), append (2), subtract (3)"};
   if (in.operation == config_operation::remove) {
     // Any name may be deleted: MirrorMaker deletes all that are at their default in a newer Kafka.
-    const bool may_be_stored =
-        is_setting_name(in.name)
-        && (feature_level >= feature_level_2
-            || (find_ignored_config_key(in.name) == nullptr && !is_bucket_setting(in.name)));
-    if (may_be_stored) out.config[in.name] = ""; // back to the default
+    if (is_setting_name(in.name)) out.config[in.name] = ""; // back to the default
     return {};
   }
   PESSOA_TRY(auto value, value_of(in, topic));
@@ -76,8 +70,7 @@ result<void> add(const config_change& in, const actors::topic_route& topic, int3
     return {ec::invalid_config,
             pessoa::quoted(in.name) + " needs a value; delete the setting to restore its default"};
   // The controller trims values, and takes an empty one for a deletion.
-  if (should_store(in.name, value, feature_level))
-    out.config[in.name] = value.empty() ? " " : std::move(value);
+  out.config[in.name] = value.empty() ? " " : std::move(value);
   return {};
 }
 
@@ -141,7 +134,7 @@ result<alteration> read(const open_changes& r, const resource_change& in) {
   out.replaces_config = r.asked->replace;
   out.validate_only = r.asked->validate_only;
   for (const auto& change : in.configs)
-    PESSOA_CHECK(add(change, *topic, routes->feature_level, out));
+    PESSOA_CHECK(add(change, *topic, out));
   return out;
 }
 

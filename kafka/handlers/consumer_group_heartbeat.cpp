@@ -1,7 +1,6 @@
 // ConsumerGroupHeartbeat: a member to which the coordinator assigns lives, and hears what it may read.
 #include "kafka/handlers/group_call.hpp"
 #include "kafka/handlers/handlers.hpp"
-#include "schema/feature_level.hpp"
 
 namespace pessoa::kafka {
 
@@ -29,16 +28,6 @@ answer finish(const exchange& x, const group_reply<heard>& done) {
   return reply(x, out);
 }
 
-// The group's coordinator may be a node of an older release next, which could not read the group.
-answer refuse_until_upgraded(const exchange& x) {
-  consumer_group_heartbeat_response out;
-  out.error_code = x.number_of(ec::unsupported_version);
-  out.error_message =
-      "some nodes run a release that does not know group.protocol=consumer: upgrade them, or use "
-      "group.protocol=classic until then";
-  return reply(x, out);
-}
-
 // The coordinator matches a pattern against all topics, without knowing who asks.
 result<void> permit_subscription(const api::front& to, const consumer_group_heartbeat_request& asked) {
   PESSOA_CHECK(api::permit(to, api::rights::join_group, resource_kind::group, asked.group_id));
@@ -55,7 +44,6 @@ result<void> permit_subscription(const api::front& to, const consumer_group_hear
 template <>
 kj::Promise<answer> consumer_group_heartbeat_handler::handle(exchange x,
                                                              consumer_group_heartbeat_request asked) {
-  if (x.to().routes()->feature_level < feature_level_1) return refuse_until_upgraded(x);
   if (const auto allowed = permit_subscription(x.to(), asked); !allowed) {
     consumer_group_heartbeat_response out;
     out.error_code = x.number_of(allowed.error().code);

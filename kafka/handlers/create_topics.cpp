@@ -58,8 +58,7 @@ std::variant<create_topic_request, refusal> read(const open_request& r, const to
   } // Defaults came with version 4 (KIP-464), but Kafka takes them in every version, and kafkajs sends them in 3.
   for (auto& setting : in.configs) {
     if (!setting.value) return refuse(ec::invalid_config, pessoa::quoted(setting.name) + " has no value");
-    if (should_store(setting.name, *setting.value, r.x.to().routes()->feature_level))
-      out.config[setting.name] = *setting.value;
+    out.config[setting.name] = *setting.value;
   }
   return out;
 }

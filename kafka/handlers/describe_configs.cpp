@@ -5,7 +5,6 @@
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/sliced_reply.hpp"
 #include "kafka/handlers/topic_settings.hpp"
-#include "schema/feature_level.hpp"
 
 #include <charconv>
 
@@ -181,8 +180,7 @@ result<void> describe_resource(const exchange& x, const describe_configs_request
     PESSOA_CHECK(check_topic_name(in.resource_name));
     PESSOA_TRY(auto* topic, routes.topic_named(in.resource_name));
     describe(asked, in, *topic, x.to().has_bucket(), out);
-    return routes.feature_level >= feature_level_5 ? describe_columns(x, asked, in, *topic, out)
-                                                   : result<void>{};
+    return describe_columns(x, asked, in, *topic, out);
   }
   case broker_resource:
     return describe_node(x, asked, in, routes, out);
@@ -216,7 +214,7 @@ kj::Promise<answer> describe_configs_handler::handle(exchange x, describe_config
     entry.resource_name = in.resource_name;
     if (auto done = describe_resource(x, *asked, in, *routes, entry); !done)
       return refused(x, done.error(), std::move(entry));
-    if (in.resource_type != group_resource || routes->feature_level < feature_level_3) return entry;
+    if (in.resource_type != group_resource) return entry;
     return x.to()
         .queue_settings(in.resource_name)
         .then([x, asked, &in, entry](const result<peer::queue_configured>& found) mutable {

@@ -1,6 +1,5 @@
 #include "kafka/handlers/topic_settings.hpp"
 
-#include "schema/feature_level.hpp"
 #include "schema/kafka_topic_config.hpp"
 
 #include <algorithm>
@@ -61,12 +60,6 @@ result<void> permit_settings(const api::front& to, const api::needs& operation, 
     return api::permit(to, operation, resource_kind::cluster);
   return api::permit(to, operation, type == topic_resource ? resource_kind::topic : resource_kind::group,
                      name);
-}
-
-bool should_store(std::string_view name, std::string_view value, int32_t feature_level) {
-  if (feature_level >= feature_level_2) return true;
-  if (is_bucket_setting(name)) return asks_for_bucket(name, value) || !classify_setting(name, value);
-  return !has_no_effect(name, value);
 }
 
 } // namespace pessoa::kafka

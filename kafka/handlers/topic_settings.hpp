@@ -33,8 +33,4 @@ std::vector<shown_setting> show_settings(const topic_config& config,
                                          const std::map<std::string, std::string>& chosen, size_t replicas,
                                          bool has_bucket);
 
-// Whether the controller is to be given this setting. During an upgrade, one without effect is accepted and dropped,
-// because older nodes could not open its topic. The controller reports invalid ones.
-bool should_store(std::string_view name, std::string_view value, int32_t feature_level);
-
 } // namespace pessoa::kafka

@@ -145,8 +145,6 @@ kj::Promise<answer> txn_offset_commit_handler::handle(exchange x, txn_offset_com
     return finish(x, {std::nullopt, denied});
   if (producer.producer < producer_id{0} || producer.epoch < producer_epoch{0})
     return finish(x, {std::nullopt, x.number_of(ec::unknown_producer)});
-  if (auto level = api::check_upgraded(*x.to().routes()); !level)
-    return finish(x, {std::nullopt, x.number_of(level.error().code)});
   return ask_group<protocol::offsets_committed>(std::move(x), group, std::move(request), std::move(finish));
 }
 

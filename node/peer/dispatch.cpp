@@ -7,6 +7,7 @@
 #include "actors/route_handles.hpp"
 #include "actors/transaction/delivery.hpp"
 #include "actors/type_ids.hpp"
+#include "protocol/metadata/feature_rules.hpp"
 #include "schema/base/joined.hpp"
 
 #include <caf/send.hpp>
@@ -114,6 +115,24 @@ peer_links_hooks dispatch_to(actors::environment* env, actors::controller_actor 
     return {};
   };
   return hooks;
+}
+
+result<std::function<error(node_id)>> older_peer_judge(const actors::metadata_log& opened,
+                                                       const actors::environment& env) {
+  PESSOA_TRY(const auto stored, actors::image_at_end(opened));
+  return std::function<error(node_id)>{
+      [&env, last = stored.last(), stored_level = stored.feature_level(), stored_nodes = stored.nodes(),
+       is_unfinished = protocol::has_unfinished_upgrade(env.self, stored)](node_id other) {
+        const auto judge_by = [&](const auto& nodes, int32_t level) {
+          std::optional<int32_t> registered;
+          if (const auto found = nodes.find(other); found != nodes.end())
+            registered = found->second.registration.feature_level;
+          return protocol::refuse_older_peer(other, registered, level, is_unfinished);
+        };
+        const auto routes = env.routes->load();
+        return routes->index < last ? judge_by(stored_nodes, stored_level)
+                                    : judge_by(routes->nodes, routes->feature_level);
+      }};
 }
 
 } // namespace pessoa::node

@@ -6,6 +6,7 @@
 // to the replica that is hosted here.
 #pragma once
 
+#include "actors/controller/metadata_log.hpp"
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
 #include "node/peer/peer_links.hpp"
@@ -15,5 +16,9 @@ namespace pessoa::node {
 // Everything but reserve_node_id, which the caller adds. `env` outlives the links; so do its routes and peers.
 peer_links_hooks dispatch_to(actors::environment* env, actors::controller_actor controller,
                              actors::broker_actor broker);
+
+// For peer_links_hooks::refuse_older. It goes by the stored log until the routes have reached its end. Errors as image_at_end().
+result<std::function<error(node_id)>> older_peer_judge(const actors::metadata_log& opened,
+                                                       const actors::environment& env);
 
 } // namespace pessoa::node

@@ -1,5 +1,8 @@
 #include "node/peer/handshake.hpp"
 
+#include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
+
 #include <algorithm>
 
 namespace pessoa::node {
@@ -17,12 +20,22 @@ wire::link_hello hello_from(const peer_self& self) {
 }
 
 result<uint16_t> common_version(const wire::link_hello& hello, uint16_t own_max) {
+  if (hello.version_max < link_version_min)
+    return release_too_old(hello.node == node_id{-1} ? "the joining node" : joined("node ", hello.node));
   auto version = std::min(hello.version_max, own_max);
-  if (version >= hello.version_min && version >= link_version_min) return version;
+  if (version >= hello.version_min) return version;
   return {ec::unsupported_version,
           "this node speaks versions " + std::to_string(link_version_min) + " to " + std::to_string(own_max)
               + " of the protocol between nodes, the caller " + std::to_string(hello.version_min) + " to "
               + std::to_string(hello.version_max)};
+}
+
+error judge_release(node_id node, uint16_t version, const peer_links_hooks& hooks) {
+  return version < peer::version_with_gate && hooks.refuse_older ? hooks.refuse_older(node) : error{};
+}
+
+error explain_refusal(const std::string& who, const error& why) {
+  return why.code == ec::unsupported_version ? release_too_old(who, "it said: " + why.message) : why;
 }
 
 std::string reachable(const std::string& address, const std::string& seen_at) {

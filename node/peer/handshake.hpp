@@ -14,8 +14,13 @@ inline constexpr uint16_t link_version_min = peer::version_min, link_version_max
 wire::link_hello hello_from(const peer_self& self);
 
 // The version that both speak; this node at most `own_max`.
-// Error: unsupported_version, with both ranges.
+// Error: unsupported_version, with the remedy for a caller that is too old, else with both ranges.
 result<uint16_t> common_version(const wire::link_hello& hello, uint16_t own_max);
+
+// Why this node has no link of that version with the node; ec::none: it may have one.
+error judge_release(node_id node, uint16_t version, const peer_links_hooks& hooks);
+// The other side's refusal. Releases before 0.4 answer unsupported_version without a remedy; this adds it.
+error explain_refusal(const std::string& who, const error& why);
 
 // Why this node refuses the caller. ec::none: the caller is another node of this cluster, with its registered
 // directory, and expects this node. Errors: wrong_cluster, not_found (another node is meant),

@@ -15,7 +15,8 @@ join_answer read_join_answer(const peer_frame& frame, const host_port& address) 
   if (frame.head.what == frame_head::kind::signal) {
     auto signal = wire::decode_signal(frame.message);
     if (!signal) return signal.error();
-    if (auto* refused = std::get_if<wire::link_refused>(&*signal)) return refused->why;
+    if (auto* refused = std::get_if<wire::link_refused>(&*signal))
+      return explain_refusal("the node at " + to_string(address), refused->why);
     if (auto* empty = std::get_if<wire::link_empty>(&*signal)) return std::move(*empty);
     if (auto* admitted = std::get_if<wire::link_joined>(&*signal)) {
       cluster_entry entry{admitted->cluster, admitted->node, std::move(admitted->known)};

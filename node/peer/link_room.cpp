@@ -198,6 +198,7 @@ void link_room::greet(incoming_lane& who, const wire::link_hello& hello) {
                   {ec::denied, joined("node ", hello.node,
                                       " was removed from the cluster: it joins with an empty directory")});
   }
+  if (auto bad = judge_release(hello.node, *version, hooks_); bad.code != ec::none) return refuse(who, bad);
   auto& link = link_to(hello.node);
   if (auto bad = link.judge_life(hello); bad.code != ec::none) return refuse(who, bad);
   wire::link_welcome welcome;

@@ -115,6 +115,10 @@ void node_link::out_ready(const wire::link_welcome& welcome) {
   if (welcome.node != id_ || welcome.process == context_.self.process)
     return out_ended(outgoing_lane::ending::rejected,
                      {ec::not_found, "node " + std::to_string(welcome.node.value()) + " answers there"});
+  if (auto why = judge_release(id_, welcome.version, context_.hooks); why.code != ec::none) {
+    warn_once("no link is made to " + address_ + ": " + why.message);
+    return out_ended(outgoing_lane::ending::unreachable, why);
+  }
   complete();
 }
 
@@ -127,7 +131,8 @@ void node_link::out_ended(outgoing_lane::ending how, const error& why) {
     context_.hooks.removed();
   if (how == ending::refused) node_ended("connection refused");
   if (how == ending::rejected) {
-    warn_once(name() + " rejects this node: " + to_string(why));
+    warn_once(name() + " rejects this node: "
+              + to_string(explain_refusal("node " + std::to_string(id_.value()), why)));
     // Another node or program has the address, so the former process has ended.
     if (why.code == ec::not_found || why.code == ec::wrong_cluster || why.code == ec::wrong_protocol)
       node_ended("another node has its address now");
@@ -299,6 +304,11 @@ void node_link::beat(instant now) {
     tell(*change);
     if (whole_) return renew(change->why);
   }
+  // This node may have learned of the other's release since the handshake.
+  if (whole_)
+    if (auto why = judge_release(id_, out_[control]->welcome()->version, context_.hooks);
+        why.code != ec::none)
+      return renew(why.message);
   ++heartbeats_;
   const auto& limits = context_.limits;
   const auto probe_after = beats_before_probe * limits.liveness.heartbeat;

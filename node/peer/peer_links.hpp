@@ -32,7 +32,7 @@ struct peer_self {
   directory_id directory;
   uint64_t process = 0;                     // not 0; node_registered::process of this life
   std::string address;                      // HOST:PORT at which others reach the peer listener
-  uint16_t version_max = peer::version_max; // the simulator has nodes of earlier releases
+  uint16_t version_max = peer::version_max; // the simulator has nodes of the last release
 };
 
 struct peer_links_setup {
@@ -73,6 +73,8 @@ struct peer_links_hooks {
   std::function<error(node_id)> why_shut_out = {};
   // Another node says that this one was removed. Repeated.
   std::function<void()> removed = {};
+  // Why this node does not link to that one, which lacks peer::version_with_gate; ec::none: it does. May be empty.
+  std::function<error(node_id)> refuse_older = {};
   // A link stands: the node's peer address, and the one that was dialled.
   std::function<void(node_id, const std::string& advertised, const std::string& dialled)> located = {};
 };

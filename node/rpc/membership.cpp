@@ -377,9 +377,6 @@ private:
 kj::Promise<void> join_group(const std::shared_ptr<rpc_caller>& caller, join_group_context context) {
   auto asked = read_join_group_request(context.getParams().getRequest());
   if (!asked) return fail(context, asked.error());
-  if (auto level = asked->bundles.empty() ? result<void>{} : api::check_upgraded(*caller->to.routes());
-      !level)
-    return fail(context, level.error());
   allow_cancellation(context);
   auto routed = ensure_coordinator(*caller, asked->group);
   return routed.then([caller, context,

@@ -9,7 +9,6 @@
 #include "node/rpc/translate.hpp"
 #include "protocol/queue/queue_config.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 
 #include <kj/vector.h>
 
@@ -18,11 +17,6 @@ namespace pessoa::node {
 namespace {
 
 constexpr size_t queue_page_partitions_max = 2'000, queue_page_bytes = 4U << 20U;
-
-result<void> check_queue_call(rpc_caller& caller, const std::string& queue) {
-  PESSOA_CHECK(api::check_upgraded(*caller.to.routes(), feature_level_3));
-  return check_queue_name(queue);
-}
 
 result<void> check_is_here(const coordinator_route& route) {
   PESSOA_CHECK(route);
@@ -34,7 +28,7 @@ result<void> check_is_here(const coordinator_route& route) {
 template <class Context, class Serve>
 kj::Promise<void> at_coordinator(rpc_caller& caller, Context context, bool creates, Serve serve) {
   const auto queue = text_of(context.getParams().getQueue());
-  if (auto valid = check_queue_call(caller, queue); !valid) return fail(context, valid.error());
+  if (auto valid = check_queue_name(queue); !valid) return fail(context, valid.error());
   if (!creates && caller.to.routes()->find(offsets_topic) == nullptr)
     return fail(context, {ec::not_found, "there is no queue " + pessoa::quoted(queue)});
   auto parked = caller.park();
@@ -175,8 +169,7 @@ result<protocol::seek_queue> read_seek(wire::Admin::SeekQueueParams::Reader in, 
   return out;
 }
 
-result<protocol::seek_queue> read_restored(capnp::List<wire::QueuePartition>::Reader in,
-                                           const api::front& node) {
+result<protocol::seek_queue> read_restored(capnp::List<wire::QueuePartition>::Reader in) {
   const error too_large{ec::message_too_large,
                         joined("one call has at most ", queue_page_partitions_max, " partitions, and ",
                                queue_page_bytes, " bytes of progress")};
@@ -191,8 +184,6 @@ result<protocol::seek_queue> read_restored(capnp::List<wire::QueuePartition>::Re
     if (bytes > queue_page_bytes) return too_large;
     auto progress = decode_queue_progress(as_text({data.begin(), data.size()}));
     if (!progress) return error{ec::invalid_argument, progress.error().message};
-    if (progress->retries.has_ranges()) PESSOA_CHECK(api::check_upgraded(*node.routes(), feature_level_4));
-    if (progress->timing) PESSOA_CHECK(api::check_upgraded(*node.routes(), feature_level_5));
     out.restored_topics[key.topic] = std::max(partition.getFirstPartitions(), 0);
     if (progress->end != no_offset) out.restored[key] = std::move(*progress);
   }
@@ -273,7 +264,7 @@ kj::Promise<void> delete_queue(rpc_caller& caller, delete_queue_context context)
 
 kj::Promise<void> restore_queue(rpc_caller& caller, restore_queue_context context) {
   return at_coordinator(caller, context, false, [&caller, context](const std::string& queue) mutable {
-    auto change = read_restored(context.getParams().getPartitions(), caller.to);
+    auto change = read_restored(context.getParams().getPartitions());
     if (!change) return fail(context, change.error());
     return answer_with(context, api::seek_queue(caller.to, queue, std::move(*change)));
   });

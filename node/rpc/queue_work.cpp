@@ -7,7 +7,6 @@
 #include "node/rpc/translate.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/utf8.hpp"
-#include "schema/feature_level.hpp"
 
 namespace pessoa::node {
 
@@ -215,14 +214,10 @@ kj::Promise<void> retry_letters(
 
 // Clients of release 0.5 learn the feature level from which refusal comes first, so this order is a contract.
 kj::Promise<void> retry_selected_letters(rpc_caller& caller, retry_selected_context context) {
-  if (auto level = api::check_upgraded(*caller.to.routes(), feature_level_4); !level)
-    return fail(context, level.error());
   return submit_letters(caller, context, true);
 }
 
 kj::Promise<void> discard_letters(rpc_caller& caller, discard_letters_context context) {
-  if (auto level = api::check_upgraded(*caller.to.routes(), feature_level_5); !level)
-    return fail(context, level.error());
   return submit_letters(caller, context, true, true);
 }
 

@@ -221,7 +221,6 @@ kj::Promise<void> send_offsets(
   const auto producer = read_producer(in.getProducer());
   auto offsets = read_group_positions(in.getOffsets());
   if (!offsets) return fail(context, offsets.error());
-  if (auto level = api::check_upgraded(*caller.to.routes()); !level) return fail(context, level.error());
   if (producer.producer < producer_id{0} || producer.epoch < producer_epoch{0} || in.getGroup().size() == 0)
     return fail(context, {ec::invalid_argument,
                           "offsets need a group, and the producer that initTransactions has returned"});

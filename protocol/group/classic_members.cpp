@@ -164,7 +164,7 @@ void classic_members::replace(request_id id, members::iterator old, const join_g
   park(id, now, asked, at);
   as_before = as_before && keeps_protocol();
   // Otherwise the record keeps the former subscription, so that a new coordinator rebalances as well.
-  if (as_before) record_metadata(now, at);
+  if (as_before) record_metadata(now);
   if (now.logged) {
     records = {group_member_removed{header_.group, before}, now.known};
     now.changed = false;
@@ -304,7 +304,7 @@ void classic_members::complete_joining(const context& at) {
   gone.records.push_back(header_.record());
   for (auto& [name, who] : members_) {
     who.logged = true;
-    record_metadata(who, at);
+    record_metadata(who);
     if (std::exchange(who.changed, false)) gone.records.push_back(who.known);
   }
   carry_out(std::move(gone), at);

@@ -152,7 +152,7 @@ private:
   // For the group's protocol. A consumer whose record lacks it gets a subscription to the topics of its assignment.
   [[nodiscard]] std::string metadata_of(const member& who) const;
   // Copies it into the member's record, if all nodes can read that.
-  void record_metadata(member& who, const context& at) const;
+  void record_metadata(member& who) const;
   // Whether a restarted static member offers the group's protocol, with the topics of its former process.
   [[nodiscard]] bool has_same_subscription(const member& former, const join_group& asked) const;
   // Whether the former process may have ended before it asked for the second round of a cooperative rebalance.

@@ -2,7 +2,6 @@
 #include "protocol/group/classic_members.hpp"
 
 #include "protocol/group/partition_shares.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/records/consumer_assignment.hpp"
 
 #include <algorithm>
@@ -40,8 +39,7 @@ std::string classic_members::metadata_of(const member& who) const {
   return write_consumer_subscription({topics_in_assignment(who.known.assignment), {}});
 }
 
-void classic_members::record_metadata(member& who, const context& at) const {
-  if (at.topics.feature_level() < feature_level_2) return;
+void classic_members::record_metadata(member& who) const {
   auto metadata = metadata_of(who);
   who.changed = who.changed || metadata != who.known.metadata;
   who.known.metadata = std::move(metadata);

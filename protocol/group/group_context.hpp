@@ -44,8 +44,6 @@ public:
   epoch_of(const partition_key& partition) const = 0; // no_epoch: there is none
   // Whether the topic exists, and compaction removes its records.
   [[nodiscard]] virtual bool is_compacted(const std::string& name) const = 0;
-  // The cluster's (schema/feature_level.hpp).
-  [[nodiscard]] virtual int32_t feature_level() const = 0;
 };
 
 // As members of the classic protocol are told. Topics that are gone are left out.

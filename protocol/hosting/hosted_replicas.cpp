@@ -1,6 +1,5 @@
 #include "protocol/hosting/hosted_replicas.hpp"
 
-#include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -38,11 +37,6 @@ constexpr duration follower_delay_per_replica = std::chrono::milliseconds{2};
 
 bool is_member(const partition_state& partition, node_id node) {
   return contains(partition.replicas, node) || contains(partition.adding, node);
-}
-
-// Leaders of earlier releases do not answer a removed replica.
-bool needs_last_check(const partition_state* partition, const metadata_image& image) {
-  return partition != nullptr && image.feature_level() >= feature_level_2;
 }
 
 // Another replica leads, so this is not the last copy.
@@ -155,7 +149,7 @@ void hosted_replicas::reconcile(const metadata_image& image, const partition_key
   case replica_stage::broken:
     break;
   }
-  if (!wanted && !needs_last_check(state, image)) {
+  if (!wanted && state == nullptr) {
     PESSOA_PROBE("topic_deleted");
     return end(found, out.remove);
   }
@@ -231,7 +225,7 @@ void hosted_replicas::tell(const metadata_image& image, entry which, const parti
   if (auto* own = image.find_node(self_); own != nullptr && !is_member(state, self_))
     role.lives[self_] = own->life;
   // The other nodes are likely to have as many replicas, and work through them in portions too.
-  if (all_.size() > pacing_.portion && image.feature_level() >= feature_level_5)
+  if (all_.size() > pacing_.portion)
     role.follower_delay = follower_delay_per_replica * static_cast<int64_t>(all_.size());
   out.tell.push_back(std::move(role));
   if (std::exchange(replica.role_waits, false)) roles_.remove(key);
@@ -298,8 +292,7 @@ void hosted_replicas::failed(const partition_key& key, const error& why, bool da
 hosting_effects hosted_replicas::reported(const metadata_image& image, const partition_key& key) {
   hosting_effects out;
   auto found = all_.find(key);
-  if (stopping_ || found == all_.end() || !found->second.failure || image.feature_level() < feature_level_2)
-    return out;
+  if (stopping_ || found == all_.end() || !found->second.failure) return out;
   found->second.reported = true;
   reconcile(image, key, out);
   assign_roles(image, out);
@@ -349,7 +342,7 @@ hosting_effects hosted_replicas::found(const metadata_image& image, const partit
   if (state == nullptr && image.find(key.topic) != nullptr) return out;
   PESSOA_ASSERT(state == nullptr || !is_member(*state, self_), to_string(key));
   auto added = all_.try_emplace(key).first;
-  if (!needs_last_check(state, image)) {
+  if (state == nullptr) {
     end(added, out.remove);
     return out;
   }

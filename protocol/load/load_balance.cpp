@@ -1,10 +1,10 @@
 #include "protocol/load/load_balance.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/leader_rack.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/units.hpp"
+#include "schema/limits.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -206,7 +206,7 @@ private:
 
   [[nodiscard]] bool takes_part(node_id node) const {
     return !image_.find_node(node)->marks.low && !view_.unreliable.contains(node)
-           && image_.load(node).replicas < replica_limit(image_);
+           && image_.load(node).replicas < partitions_per_node_max;
   }
 
   [[nodiscard]] bool keeps_racks(const std::vector<node_id>& replicas, node_id from, node_id to) const {

@@ -22,7 +22,7 @@ struct load_view {
 };
 
 // One proposal, with a moved_for_load for each change. Empty unless it lowers the highest level among the nodes that it concerns
-// by a twentieth. Requires: feature level 5; `node` has a report.
+// by a twentieth. Requires: `node` has a report.
 [[nodiscard]] metadata_records relieve_node(const metadata_image& image, const load_view& view,
                                             load_kind kind, node_id node);
 

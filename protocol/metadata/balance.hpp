@@ -15,7 +15,7 @@
 namespace pessoa::protocol {
 
 // Both return the next portion of records, and none when nothing can be improved. `linked`: the nodes that the controller
-// hears. Require: feature level 2.
+// hears.
 
 // Sets targets (move_planner.hpp).
 metadata_records balance_replicas(const metadata_image& image, const std::set<node_id>& linked);

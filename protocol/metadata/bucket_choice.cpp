@@ -1,13 +1,10 @@
 #include "protocol/metadata/bucket_choice.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 
 namespace pessoa::protocol {
 
 result<metadata_records> choose_bucket(const choose_bucket_request& request, const metadata_image& image) {
-  PESSOA_CHECK(check_level(feature_level_3, "a bucket can be used", image));
   if (request.archive.is_nil()) return error{ec::invalid_argument, "the archive has no id"};
   auto next = image.bucket();
   if (next.rehearsal)

@@ -1,9 +1,7 @@
 #include "protocol/metadata/column_rules.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/error_reasons.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 
 namespace pessoa::protocol {
@@ -41,7 +39,6 @@ result<void> check_room_for_columns(const topic_state& topic, size_t wanted, con
 
 result<metadata_records> publish_columns(const publish_columns_request& request,
                                          const metadata_image& image) {
-  PESSOA_CHECK(check_level(feature_level_5, "a topic's columns can be described", image));
   PESSOA_CHECK(check_stored_columns(request.columns));
   const auto* topic = image.find(request.topic);
   if (topic == nullptr) return error{ec::unknown_topic_id, joined("there is no topic ", request.topic)};

@@ -10,11 +10,9 @@
 #include "protocol/metadata/move_planner.hpp"
 #include "protocol/metadata/move_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
-#include "protocol/metadata/placement.hpp"
 #include "protocol/metadata/recovery_rules.hpp"
 #include "protocol/metadata/restore_rules.hpp"
 #include "protocol/metadata/security_rules.hpp"
-#include "schema/feature_level.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -155,15 +153,9 @@ namespace {
 class caretaker {
 public:
   caretaker(const metadata_image& image, const std::set<node_id>& linked, const candidates& said,
-            const std::set<node_id>& lost, const std::set<node_id>& flapping,
-            const std::vector<node_id>& avoided)
-      : image_(image), linked_(linked), said_(said), lost_(lost), flapping_(flapping),
-        living_(living_nodes{image, &linked}.avoiding(avoided)) {
-    if (image_.feature_level() >= feature_level_2) return;
-    for (auto& [id, topic] : image_.topics())
-      for (auto& partition : topic.partitions)
-        plans_ += !partition.adding.empty();
-  }
+            const std::set<node_id>& flapping, const std::vector<node_id>& avoided)
+      : image_(image), linked_(linked), said_(said), flapping_(flapping),
+        living_(living_nodes{image, &linked}.avoiding(avoided)) {}
 
   due_partitions::verdict look_at(const topic_state& topic, size_t index) {
     using verdict = due_partitions::verdict;
@@ -193,8 +185,6 @@ private:
       records.push_back(draft.record());
     } else if (living_.is_drained(now.leader)) {
       relieve_drained(topic, index);
-    } else if (image_.feature_level() < feature_level_2) {
-      complete_replicas(topic, index);
     }
   }
 
@@ -247,7 +237,7 @@ private:
                            image_, linked_);
     if (!best || !draft.elect_best(best->leader, best->newest_epoch)) return;
     records.push_back(draft.record());
-    if (best->loss && image_.feature_level() >= feature_level_2) records.push_back(*best->loss);
+    if (best->loss) records.push_back(*best->loss);
   }
 
   // A node whose disk is full leaves each in-sync set that is large enough without it. Returns whether one left.
@@ -265,47 +255,17 @@ private:
     return true;
   }
 
-  // Below feature level 2, topics that were made when there were fewer nodes get the replicas that they want, and copies on lost nodes are made again, one
-  // at a time for each partition. The leader ends the plan when the new copy has caught up.
-  void complete_replicas(const topic_state& topic, size_t index) {
-    auto& now = topic.partitions[index];
-    std::vector<node_id> removing;
-    if (now.adding.empty()) {
-      if (plans_ >= plans_max) return;
-      if (now.replicas.size() >= static_cast<size_t>(topic.wanted_replicas)) {
-        auto lost = std::find_if(now.replicas.begin(), now.replicas.end(),
-                                 [&](node_id replica) { return lost_.count(replica) > 0; });
-        if (lost == now.replicas.end()) return;
-        removing = {*lost};
-      }
-    } else if (living_(now.adding.front())) {
-      return;
-    }
-    auto node = place_one_more(image_, now, living_);
-    if (!node) return; // the node may return and continue
-    partition_draft draft{topic, index, living_};
-    if (now.adding.empty()) {
-      draft.plan({*node}, std::move(removing));
-      ++plans_;
-    } else {
-      draft.drop_plan(); // the next look begins another one
-    }
-    records.push_back(draft.record());
-  }
-
   static constexpr size_t returns_max =
       50; // a partition does not answer for a moment while its leader changes
   static constexpr size_t records_max = 1000; // of one proposal, which has to fit a message
-  static constexpr size_t plans_max = 16;     // each copies a whole partition
 
   const metadata_image& image_;
   const std::set<node_id>& linked_;
   const candidates& said_;
-  const std::set<node_id>& lost_;
   const std::set<node_id>& flapping_;
   std::map<node_id, size_t> taken_over_; // from drained nodes, by these records
   living_nodes living_;
-  size_t returns_ = 0, plans_ = 0;
+  size_t returns_ = 0;
 };
 
 } // namespace
@@ -317,11 +277,11 @@ metadata_records look_after(const metadata_image& image, const std::set<node_id>
   due_partitions all;
   if (due == nullptr) due = &all;
   due->note_conditions({linked, lost, flapping, avoided});
-  caretaker care{image, linked, said, lost, flapping, avoided};
+  caretaker care{image, linked, said, flapping, avoided};
   // Nodes may have registered with a controller that was older than they, and older nodes may be lost.
   care.records = raise_feature_level(image, nullptr, lost);
   due->visit(image, [&care](const topic_state& topic, size_t index) { return care.look_at(topic, index); });
-  if (!care.records.empty() || image.feature_level() < feature_level_2) return std::move(care.records);
+  if (!care.records.empty()) return std::move(care.records);
   if (auto marks = mark_lost(image, lost); !marks.empty()) return marks;
   if (!due->are_moves_due()) return {};
   auto moves = plan_moves(image, linked);
@@ -332,7 +292,7 @@ metadata_records look_after(const metadata_image& image, const std::set<node_id>
 std::optional<std::string> find_overlooked_work(const metadata_image& image, const due_partitions& due) {
   const auto& nodes = due.conditions();
   const candidates none;
-  caretaker care{image, nodes.linked, none, nodes.lost, nodes.flapping, nodes.avoided};
+  caretaker care{image, nodes.linked, none, nodes.flapping, nodes.avoided};
   for (const auto& [id, topic] : image.topics())
     for (size_t i = 0; i < topic.partitions.size(); ++i)
       if (const partition_key key{id, partition_id{static_cast<int32_t>(i)}};

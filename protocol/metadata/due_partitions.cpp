@@ -1,7 +1,5 @@
 #include "protocol/metadata/due_partitions.hpp"
 
-#include "schema/feature_level.hpp"
-
 #include <limits>
 #include <optional>
 #include <utility>
@@ -104,12 +102,11 @@ void due_partitions::visit(const metadata_image& image, const visitor& look) {
 }
 
 void due_partitions::visit_all(const metadata_image& image, const visitor& look) {
-  // Below that level, the decision about a partition also depends on the others.
-  all_ = image.feature_level() < feature_level_2;
+  all_ = false;
   for (const auto& [id, topic] : image.topics())
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const auto found = look(topic, i);
-      if (found == verdict::settled || all_) continue;
+      if (found == verdict::settled) continue;
       auto& keys = found == verdict::postponed ? postponed_ : changed_;
       keys.insert(keys.end(), {id, partition_id{static_cast<int32_t>(i)}});
     }

@@ -1,9 +1,7 @@
 #include "protocol/metadata/election_rules.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/loss_remedies.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -92,7 +90,6 @@ result<operator_decision> resume_from_bucket(const elect_leader_request& request
   const auto& now = topic.partitions[index];
   const auto name = partition_name(topic, index);
   const auto& origin = *request.origin;
-  PESSOA_CHECK(check_level(feature_level_4, "a partition can continue from the bucket", image));
   if (image.bucket().rehearsal || topic.restore.awaits_archive())
     return error{ec::invalid_argument, joined("the objects of ", name, " belong to another cluster")};
   auto newest = origin.writer_epoch;
@@ -126,7 +123,6 @@ result<operator_decision> resume_from_bucket(const elect_leader_request& request
 
 result<operator_decision> elect_leader(const elect_leader_request& request, const metadata_image& image,
                                        const living_nodes& living, const candidates& said) {
-  PESSOA_CHECK(check_level(feature_level_2, "leaders can be elected on request", image));
   PESSOA_TRY(const auto* topic, topic_with(request.topic, request.partition, image));
   const auto index = static_cast<size_t>(request.partition.value());
   if (!request.unclean) return elect_preferred(*topic, index, living);

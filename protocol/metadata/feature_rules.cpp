@@ -2,8 +2,6 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
-#include "schema/kafka_topic_config.hpp"
-#include "schema/limits.hpp"
 
 #include <algorithm>
 
@@ -34,13 +32,9 @@ metadata_records raise_feature_level(const metadata_image& image, const node_reg
   return {feature_level_raised{lowest}};
 }
 
-size_t replica_limit(const metadata_image& image) {
-  return image.feature_level() >= feature_level_5 ? partitions_per_node_max
-                                                  : partitions_per_node_before_level_5_max;
-}
-
 result<void> check_feature_level(const node_registered& coming, const metadata_image& image) {
   if (coming.feature_level >= image.feature_level()) return {};
+  if (coming.feature_level < oldest_feature_level) return release_too_old(joined("node ", coming.node));
   return error{ec::unsupported_version,
                joined("node ", coming.node, " runs an older release than this cluster needs (feature level ",
                       coming.feature_level, ", and the cluster has ", image.feature_level(),
@@ -53,22 +47,33 @@ result<void> check_level(int32_t level, std::string_view what, const metadata_im
                                                nodes_below(level, image), " first")};
 }
 
-result<void> check_settings_readable(const std::map<std::string, std::string>& config,
-                                     const std::map<std::string, std::string>& before,
-                                     const metadata_image& image) {
-  for (const auto& [name, value] : config)
-    if (image.feature_level() < feature_level_2 && !topic_config{}.set(name, value))
-      return check_level(feature_level_2, joined(name, '=', pessoa::quoted(value), " can be set"), image);
-  for (auto& setting : topic_config_keys()) {
-    auto wanted = config.find(std::string{setting.name});
-    if (image.feature_level() >= setting.feature_level || wanted == config.end()) continue;
-    if (auto old = before.find(wanted->first); old != before.end() && old->second == wanted->second) continue;
-    if (image.feature_level() >= feature_level_2 && is_bucket_setting(setting.name)
-        && !asks_for_bucket(setting.name, wanted->second))
-      continue;
-    return check_level(setting.feature_level, joined(setting.name, " can be set"), image);
-  }
-  return {};
+bool has_unfinished_upgrade(node_id self, const metadata_image& stored) {
+  // Without its own registration, the node has only copied a part of the log.
+  if (stored.find_node(self) == nullptr) return false;
+  return stored.feature_level() < oldest_feature_level
+         || std::ranges::any_of(stored.nodes(), [](const auto& entry) {
+              return entry.second.registration.feature_level < oldest_feature_level
+                     && !entry.second.marks.lost;
+            });
+}
+
+error refuse_older_peer(node_id other, std::optional<int32_t> registered, int32_t level,
+                        bool is_upgrade_unfinished) {
+  // While a node copies the log, it passes through the lower levels of the past.
+  const bool is_current = is_upgrade_unfinished || level >= oldest_feature_level;
+  if (is_current && registered && *registered < oldest_feature_level)
+    return release_too_old(joined("node ", other), "or did when it last registered");
+  if (!is_upgrade_unfinished) return {};
+  return {ec::unsupported_version,
+          joined("node ", other,
+                 " runs release 0.6 or an earlier one, and the upgrade to 0.6 was not finished: ",
+                 upgrade_remedy)};
+}
+
+error refuse_older_cluster(const metadata_image& image) {
+  for (const auto& [id, node] : image.nodes())
+    if (node.registration.feature_level < oldest_feature_level) return release_too_old(joined("node ", id));
+  return release_too_old("the controller");
 }
 
 } // namespace pessoa::protocol

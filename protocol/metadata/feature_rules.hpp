@@ -16,14 +16,17 @@ metadata_records raise_feature_level(const metadata_image& image, const node_reg
 // A node that cannot read what the others write stays out. Error: unsupported_version, with the remedy.
 result<void> check_feature_level(const node_registered& coming, const metadata_image& image);
 
-// Every node has to read all settings of a topic, or it stops. `before` are those that the topic has already.
-// Error: unsupported_version, with the nodes that have to be upgraded.
-result<void> check_settings_readable(const std::map<std::string, std::string>& config,
-                                     const std::map<std::string, std::string>& before,
-                                     const metadata_image& image);
+// Whether node `self`, which starts with this metadata, has to finish the upgrade from a release before 0.6: the level is too
+// low, or was raised without a node that still counts. Nodes of release 0.6 cannot take part in that.
+[[nodiscard]] bool has_unfinished_upgrade(node_id self, const metadata_image& stored);
 
-// The most replicas that a node may get. Below feature level 5, the fence of a node with more would not fit a message.
-[[nodiscard]] size_t replica_limit(const metadata_image& image);
+// Why a node links to no `other` that lacks peer::version_with_gate; ec::none: it does link. `registered` is the level of the
+// other's last registration, and `level` the cluster's.
+[[nodiscard]] error refuse_older_peer(node_id other, std::optional<int32_t> registered, int32_t level,
+                                      bool is_upgrade_unfinished);
+
+// Why a node cannot enter a cluster that stays below oldest_feature_level.
+[[nodiscard]] error refuse_older_cluster(const metadata_image& image);
 
 // Error: unsupported_version, which says that `what` needs the level and names the nodes to upgrade.
 result<void> check_level(int32_t level, std::string_view what, const metadata_image& image);

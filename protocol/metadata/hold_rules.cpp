@@ -1,8 +1,6 @@
 #include "protocol/metadata/hold_rules.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/probes.hpp"
 
@@ -33,7 +31,6 @@ hold_changed end_of(metadata_index id, const backup_hold& hold) {
 
 result<metadata_records> change_hold(const change_hold_request& request, const metadata_image& image) {
   using action = change_hold_request::action;
-  PESSOA_CHECK(check_level(feature_level_3, "a backup can make a cut", image));
   if (request.what == action::begin) {
     if (image.holds().size() >= holds_max)
       return error{ec::overloaded, joined(holds_max, " backups are running, which is the limit")};

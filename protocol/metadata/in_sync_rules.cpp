@@ -1,9 +1,7 @@
 #include "protocol/metadata/in_sync_rules.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -110,11 +108,6 @@ partition_decision change_in_sync(const change_in_sync_request& request, const m
     auto replicas = now.replicas.size() + now.adding.size() - now.removing.size();
     draft.swap(std::move(isr), effective_min_in_sync(found->topic->settings, replicas));
     if (now.adding.empty()) PESSOA_PROBE("replica_only_removed");
-    // Without balancing, a node that joins gets its share of the partitions that were created on one node.
-    for (auto node : now.adding)
-      if (image.feature_level() < feature_level_2
-          && image.load(now.leader).leaders > image.load(node).leaders + 1)
-        draft.prefer(node);
   } else if (auto first = request.isr.front().node;
              first != now.leader && std::ranges::is_permutation(isr, now.isr)) {
     // The leader reaches too few replicas. Its successor becomes the preferred one, or the partition would return.
@@ -161,14 +154,12 @@ result<metadata_records> record_loss(const record_loss_request& request, const m
   const auto& loss = request.loss;
   PESSOA_CHECK(find(loss.key, image));
   if (request.epoch != no_epoch) {
-    PESSOA_CHECK(check_level(feature_level_3, "objects of a bucket can be abandoned", image));
     const auto& now = *image.find(loss.key);
     if (now.leader != request.leader || now.epoch != request.epoch)
       return error{ec::fenced_leader_epoch, joined("node ", request.leader, " does not lead ",
                                                    to_string(loss.key), " in epoch ", request.epoch)};
     return metadata_records{loss};
   }
-  PESSOA_CHECK(check_level(feature_level_2, "a loss can be recorded", image));
   auto& known = image.losses();
   if (std::find(known.begin(), known.end(), loss) != known.end()) return metadata_records{};
   return metadata_records{loss};

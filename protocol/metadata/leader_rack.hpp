@@ -3,7 +3,6 @@
 #pragma once
 
 #include "protocol/metadata/metadata_image.hpp"
-#include "schema/feature_level.hpp"
 
 #include <algorithm>
 
@@ -20,12 +19,11 @@ template <class Nodes>
   return most == named.end() ? std::string{} : std::string{most->first};
 }
 
-// The nodes in the leader rack of a topic, living or not. There are none below feature level 3.
+// The nodes in the leader rack of a topic, living or not.
 class leader_rack_nodes {
 public:
   leader_rack_nodes() = default;
   leader_rack_nodes(const metadata_image& image, const topic_config& settings) {
-    if (image.feature_level() < feature_level_3) return;
     const auto rack =
         settings.leader_rack.empty() ? default_leader_rack(image.nodes()) : settings.leader_rack;
     if (rack.empty()) return;

@@ -1,10 +1,8 @@
 #include "protocol/metadata/maintenance_rules.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/loss_remedies.hpp"
 #include "protocol/metadata/pending_copies.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -32,9 +30,7 @@ private:
   size_t count_ = 0;
 };
 
-result<void> check_nodes(const std::vector<node_id>& nodes, std::string_view action,
-                         const metadata_image& image) {
-  PESSOA_CHECK(check_level(feature_level_2, action, image));
+result<void> check_nodes(const std::vector<node_id>& nodes, const metadata_image& image) {
   if (nodes.empty()) return error{ec::invalid_argument, "no node is named"};
   for (auto id : nodes) {
     if (image.find_node(id) == nullptr)
@@ -101,7 +97,7 @@ bool is_targeted(node_id node, const metadata_image& image) {
 
 result<operator_decision> check_stop(const std::vector<node_id>& nodes, const metadata_image& image,
                                      const quorum_state& quorum) {
-  PESSOA_CHECK(check_nodes(nodes, "the controller tells whether a node can stop", image));
+  PESSOA_CHECK(check_nodes(nodes, image));
   std::vector<node_id> drained, stopped = nodes;
   for (const auto& [id, node] : image.nodes()) {
     if (node.marks.drained && !contains(nodes, id)) drained.push_back(id);
@@ -143,7 +139,7 @@ result<operator_decision> check_stop(const std::vector<node_id>& nodes, const me
 
 result<operator_decision> drain_node(const drain_node_request& request, const metadata_image& image,
                                      const quorum_state& quorum, timestamp now) {
-  PESSOA_CHECK(check_nodes({request.node}, "nodes can be drained", image));
+  PESSOA_CHECK(check_nodes({request.node}, image));
   if (request.keep_ms < 0 || request.keep_ms > keep_ms_max)
     return error{ec::invalid_argument, "a drained node is kept for 0 to 365 days"};
   const auto& before = image.find_node(request.node)->marks;
@@ -170,7 +166,7 @@ result<operator_decision> remove_nodes(remove_nodes_request request, const metad
     if (!request.cancel && std::erase(request.nodes, id) > 0)
       out.notes.push_back(joined("node ", id, " has been removed already"));
   if (request.nodes.empty() && !out.notes.empty()) return out;
-  PESSOA_CHECK(check_nodes(request.nodes, "nodes can be removed", image));
+  PESSOA_CHECK(check_nodes(request.nodes, image));
   if (!request.cancel) PESSOA_CHECK(check_enough_nodes(request, image));
   for (auto id : request.nodes) {
     const auto& before = image.find_node(id)->marks;

@@ -183,9 +183,9 @@ result<void> metadata_image::take(const node_registered& r, metadata_index index
   return {};
 }
 
-// Nodes of earlier releases would leave the history out of their snapshots.
+// Below that level, nodes left the history out of their snapshots.
 result<void> metadata_image::take(const term_began& r, metadata_index index) {
-  if (feature_level_ >= feature_level_2) history_.add({index, r.nonce});
+  if (feature_level_ >= level_with_history) history_.add({index, r.nonce});
   return {};
 }
 
@@ -253,7 +253,8 @@ result<void> metadata_image::take(const topic_replicas_changed& r, metadata_inde
 result<void> metadata_image::take(const records_lost& r, metadata_index) {
   if (find(r.key) == nullptr) return wrong(to_string(r.key), " has lost records, and does not exist");
   // A leader's report is committed even if it is known.
-  const bool known = feature_level_ >= feature_level_3 && std::ranges::find(losses_, r) != losses_.end();
+  const bool known =
+      feature_level_ >= level_with_distinct_losses && std::ranges::find(losses_, r) != losses_.end();
   if (!known && losses_.size() < losses_max) losses_.push_back(r);
   return {};
 }
@@ -598,14 +599,13 @@ uint64_t metadata_image::digest() const {
       out.add(name);
       out.add(address);
     }
-    if (feature_level_ >= feature_level_2) {
-      out.add(static_cast<int64_t>(r.starts));
-      auto& marks = node.marks;
-      for (bool mark : {marks.low, marks.full, marks.diverged, marks.lost, marks.drained, marks.leaving,
-                        marks.lower_replicas})
-        out.add(mark ? 1 : 0);
-      out.add(marks.kept_until.value());
-    }
+    if (feature_level_ < level_with_history) continue; // its snapshots lack the rest
+    out.add(static_cast<int64_t>(r.starts));
+    auto& marks = node.marks;
+    for (bool mark : {marks.low, marks.full, marks.diverged, marks.lost, marks.drained, marks.leaving,
+                      marks.lower_replicas})
+      out.add(mark ? 1 : 0);
+    out.add(marks.kept_until.value());
   }
   out.add(static_cast<int64_t>(topics_.size()));
   for (auto& [id, topic] : topics_) {

@@ -1,9 +1,9 @@
 #include "protocol/metadata/move_planner.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/leader_rack.hpp"
 #include "protocol/metadata/maintenance_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
+#include "schema/limits.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -177,7 +177,7 @@ private:
     };
     std::optional<node_id> best;
     for (const auto& [id, node] : image_.nodes()) {
-      if (contains(list, id) || !can_receive(id) || total_[id] >= replica_limit(image_)) continue;
+      if (contains(list, id) || !can_receive(id) || total_[id] >= partitions_per_node_max) continue;
       if (!best || rank(id) < rank(*best)) best = id;
     }
     return best;

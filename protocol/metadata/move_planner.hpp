@@ -13,7 +13,6 @@ namespace pessoa::protocol {
 inline constexpr size_t running_steps_max = 16, balance_steps_max = 12;
 
 // The next portion of records; none when nothing can be done now. `linked`: the nodes that the controller hears.
-// Requires: feature level 2.
 metadata_records plan_moves(const metadata_image& image, const std::set<node_id>& linked);
 
 } // namespace pessoa::protocol

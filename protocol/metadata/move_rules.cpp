@@ -1,9 +1,7 @@
 #include "protocol/metadata/move_rules.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/limits.hpp"
 
 namespace pessoa::protocol {
@@ -17,8 +15,8 @@ result<void> check_destination(node_id id, const metadata_image& image) {
   const auto& marks = image.find_node(id)->marks;
   if (marks.full) return refuse(" has a full disk: free space there, or choose another node");
   if (marks.lost) return refuse(" is lost: start it, or choose another node");
-  if (image.load(id).replicas >= replica_limit(image))
-    return refuse(" has ", replica_limit(image), " replicas, which is the limit: choose another node");
+  if (image.load(id).replicas >= partitions_per_node_max)
+    return refuse(" has ", partitions_per_node_max, " replicas, which is the limit: choose another node");
   return {};
 }
 
@@ -38,7 +36,6 @@ result<void> check_target(const move_partition_request& request, const partition
 
 result<operator_decision> move_partition(const move_partition_request& request, const metadata_image& image,
                                          const living_nodes& living) {
-  PESSOA_CHECK(check_level(feature_level_2, "partitions can be moved", image));
   PESSOA_TRY(const auto* topic, topic_with(request.topic, request.partition, image));
   const auto index = static_cast<size_t>(request.partition.value());
   const auto& now = topic->partitions[index];
@@ -75,7 +72,6 @@ result<operator_decision> move_partition(const move_partition_request& request, 
 
 result<operator_decision> configure_moves(const configure_moves_request& request,
                                           const metadata_image& image) {
-  PESSOA_CHECK(check_level(feature_level_2, "moves can be configured", image));
   auto next = image.move_settings();
   if (request.paused) next.paused = *request.paused;
   if (request.bytes_per_second != 0) next.bytes_per_second = request.bytes_per_second;

@@ -5,7 +5,6 @@
 #include "protocol/metadata/partition_draft.hpp"
 #include "protocol/metadata/security_rules.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/limits.hpp"
 #include "schema/probes.hpp"
 
@@ -29,7 +28,6 @@ error refusal(ec code, const Ts&... parts) {
 template <class Decide>
 void each_replica(node_id node, const metadata_image& image, const living_nodes& living,
                   metadata_records& out, Decide decide) {
-  const bool compact = image.feature_level() >= feature_level_5;
   partitions_changed all;
   for (auto& [id, topic] : image.topics()) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -37,11 +35,8 @@ void each_replica(node_id node, const metadata_image& image, const living_nodes&
       partition_draft draft{topic, i, living};
       decide(draft);
       if (!draft.changed()) continue;
-      if (compact)
-        all.entries.push_back(
-            {{id, partition_id{static_cast<int32_t>(i)}}, delta_between(topic.partitions[i], draft.state())});
-      else
-        out.push_back(draft.record());
+      all.entries.push_back(
+          {{id, partition_id{static_cast<int32_t>(i)}}, delta_between(topic.partitions[i], draft.state())});
     }
   }
   if (!all.entries.empty()) out.emplace_back(std::move(all));
@@ -97,8 +92,8 @@ metadata_records take_out(node_id node, const metadata_image& image, bool left,
 // A repeated registration of one process has the same count, and is no second start.
 bool went_back(const node_registered& now, const metadata_image& image) {
   auto* known = image.find_node(now.node);
-  return image.feature_level() >= feature_level_2 && known != nullptr && now.starts != 0
-         && now.starts <= known->registration.starts && now.process != known->registration.process;
+  return known != nullptr && now.starts != 0 && now.starts <= known->registration.starts
+         && now.process != known->registration.process;
 }
 
 bool awaits_comparison(node_id node, const metadata_image& image) {
@@ -118,9 +113,7 @@ node_registered completed(node_registered registration, const metadata_image& im
   return registration;
 }
 
-result<metadata_records> set_marks(const node_state& node, const node_marks& marks,
-                                   const metadata_image& image) {
-  PESSOA_CHECK(check_level(feature_level_2, "a node can be marked", image));
+result<metadata_records> set_marks(const node_state& node, const node_marks& marks) {
   if (marks == node.marks) return metadata_records{};
   return metadata_records{node_marked{node.registration.node, marks}};
 }
@@ -129,10 +122,8 @@ result<metadata_records> set_marks(const node_state& node, const node_marks& mar
 
 size_t count_changed_partitions(const metadata_records& records) {
   size_t count = 0;
-  for (const auto& record : records) {
+  for (const auto& record : records)
     if (const auto* many = std::get_if<partitions_changed>(&record)) count += many->entries.size();
-    if (std::holds_alternative<partition_changed>(record)) ++count;
-  }
   return count;
 }
 
@@ -184,16 +175,8 @@ result<metadata_records> register_node(const node_registered& registration, cons
   if (stale && image.voters().voters.size() < 2) out.emplace_back(skip_producer_ids(node, image));
   auto raised = raise_feature_level(image, &registration);
   out.insert(out.end(), raised.begin(), raised.end());
-  const auto level =
-      raised.empty() ? image.feature_level() : std::get<feature_level_raised>(raised.back()).level;
-  if (const auto mode = first_security_mode(registration, image);
-      mode != security_mode::none && level >= feature_level_2)
+  if (const auto mode = first_security_mode(registration, image); mode != security_mode::none)
     out.emplace_back(access_changed{.users = {}, .mode = mode});
-  // Nodes of earlier releases would leave them out of their snapshots.
-  if (auto& stored = std::get<node_registered>(out.front()); level < feature_level_2) {
-    stored.kafka_listeners.clear();
-    stored.security = security_mode::none;
-  }
   return out;
 }
 
@@ -229,7 +212,7 @@ result<metadata_records> mark_disk(const mark_disk_request& request, const metad
   auto marks = known->marks;
   marks.low = request.low || request.full;
   marks.full = request.full;
-  return set_marks(*known, marks, image);
+  return set_marks(*known, marks);
 }
 
 result<metadata_records> mark_diverged(node_id node, const metadata_image& image) {
@@ -237,7 +220,7 @@ result<metadata_records> mark_diverged(node_id node, const metadata_image& image
   if (known == nullptr) return refusal(ec::not_found, "node ", node, " is unknown to this cluster");
   auto marks = known->marks;
   marks.diverged = true;
-  return set_marks(*known, marks, image);
+  return set_marks(*known, marks);
 }
 
 producer_ids_allocated skip_producer_ids(node_id node, const metadata_image& image) {

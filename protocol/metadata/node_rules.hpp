@@ -50,7 +50,7 @@ metadata_records unfence(node_id node, const metadata_image& image);
 result<metadata_records> leave(const member_life& node, const metadata_image& image,
                                const std::vector<node_id>& avoided = {});
 
-// Errors: unsupported_version (below feature level 2), fenced_leader_epoch (that incarnation is over).
+// Error: fenced_leader_epoch (that incarnation is over).
 result<metadata_records> mark_disk(const mark_disk_request& request, const metadata_image& image);
 // The mark stays until the node registers again. Errors: unsupported_version, not_found.
 result<metadata_records> mark_diverged(node_id node, const metadata_image& image);

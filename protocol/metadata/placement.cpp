@@ -1,6 +1,5 @@
 #include "protocol/metadata/placement.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/leader_rack.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/limits.hpp"
@@ -156,12 +155,11 @@ result<void> check_room_on_nodes(const std::vector<partition_assignment>& placed
       ++more[node];
   for (auto& [node, count] : more) {
     auto there = image.load(node).replicas;
-    if (there + count > replica_limit(image))
+    if (there + count > partitions_per_node_max)
       return error{ec::invalid_partitions,
                    joined("node ", node, " holds ", there, " partitions, ", count,
-                          " more are asked for, and ", replica_limit(image),
-                          " are allowed: delete topics, or ask for fewer partitions",
-                          replica_limit(image) < partitions_per_node_max ? ", or upgrade all nodes" : "")};
+                          " more are asked for, and ", partitions_per_node_max,
+                          " are allowed: delete topics, or ask for fewer partitions")};
   }
   return {};
 }
@@ -212,24 +210,6 @@ result<std::vector<partition_assignment>> place(const metadata_image& image, con
     if (leading.has(partition.replicas.front())) leading.put_first(partition.replicas);
   PESSOA_CHECK(check_room_on_nodes(out, image));
   return out;
-}
-
-std::optional<node_id> place_one_more(const metadata_image& image, const partition_state& partition,
-                                      const living_nodes& living) {
-  std::set<std::string> racks;
-  for (auto replica : partition.replicas)
-    if (auto* node = image.find_node(replica)) racks.insert(node->registration.rack);
-  racks.erase("");
-  std::optional<node_id> best;
-  auto rank = [&](node_id node) {
-    return std::tuple{racks.count(image.find_node(node)->registration.rack), image.load(node).replicas};
-  };
-  for (auto& [id, node] : image.nodes()) {
-    if (contains(partition.replicas, id) || !living(id) || image.load(id).replicas >= replica_limit(image))
-      continue;
-    if (!best || rank(id) < rank(*best)) best = id;
-  }
-  return best;
 }
 
 } // namespace pessoa::protocol

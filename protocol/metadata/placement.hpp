@@ -21,8 +21,4 @@ result<std::vector<partition_assignment>> place(const metadata_image& image, con
                                                 size_t replicas, size_t count, size_t turn,
                                                 const std::vector<partition_state>& existing);
 
-// Below feature level 2: the node that takes one replica more of this partition, as place() would choose; nullopt: no living node is free.
-std::optional<node_id> place_one_more(const metadata_image& image, const partition_state& partition,
-                                      const living_nodes& living);
-
 } // namespace pessoa::protocol

@@ -1,5 +1,4 @@
 #include "protocol/metadata/balance.hpp"
-#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/leader_rack.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "schema/limits.hpp"
@@ -125,7 +124,7 @@ private:
           || (within == scope::fullest_of_all && !is_fullest(total_, from)))
         continue;
       for (size_t to = 0; to < nodes_.size(); ++to) {
-        if (!nodes_[to].takes || total_[to] >= static_cast<int64_t>(replica_limit(image_))
+        if (!nodes_[to].takes || total_[to] >= static_cast<int64_t>(partitions_per_node_max)
             || std::ranges::count(partition.replicas, to) > 0)
           continue;
         const auto candidate = gain_of(topic, partition, from, to);

@@ -1,10 +1,8 @@
 #include "protocol/metadata/restore_rules.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "schema/apply_topic.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
 
@@ -20,9 +18,8 @@ result<void> check_source(const topic_state& topic, uint64_t source) {
                joined("topic ", pessoa::quoted(topic.name), " exists, and is not from this backup")};
 }
 
-result<void> check_origins(const create_topic_request& request, const metadata_image& image) {
+result<void> check_origins(const create_topic_request& request) {
   if (request.origins.empty()) return {};
-  PESSOA_CHECK(check_level(feature_level_3, "a restored topic can keep its former id", image));
   for (const auto& [topic, cut, ends, stable_ends] : request.origins)
     if (topic.is_nil() || cut.is_nil() || std::ssize(ends) > request.partitions
         || !std::ranges::equal(stable_ends, ends, [](offset stable, offset end) {
@@ -73,7 +70,6 @@ bool is_valid_origin(const partition_origin& origin) {
 result<void> check_archived(const create_topic_request& request, const metadata_image& image) {
   if (request.id.is_nil() && request.archived == archive_origin{}) return {};
   const auto& [archive, partitions] = request.archived;
-  PESSOA_CHECK(check_level(feature_level_3, "a bucket can be restored", image));
   if (request.id.is_nil() || archive.is_nil() || request.mirror
       || std::ssize(partitions) != request.partitions || !std::ranges::all_of(partitions, is_valid_origin))
     return error{ec::invalid_argument,
@@ -97,11 +93,9 @@ result<void> check_archived(const create_topic_request& request, const metadata_
 
 result<metadata_records> begin_restore(const create_topic_request& request, const metadata_image& image,
                                        random_source& random) {
-  PESSOA_CHECK(check_level(feature_level_2, "a backup can be restored", image));
   if (is_internal_topic(request.name))
     return error{ec::denied,
                  joined("the internal topic ", pessoa::quoted(request.name), " cannot be restored")};
-  if (request.mirror) PESSOA_CHECK(check_level(feature_level_3, "a topic can be mirrored", image));
   PESSOA_CHECK(check_archived(request, image));
   if (const auto* topic = image.find(request.name)) {
     if (request.mirror && (!topic->restore.mirror || topic->restore.source != request.restore_source))
@@ -109,12 +103,12 @@ result<metadata_records> begin_restore(const create_topic_request& request, cons
                                             " exists, and is no mirror of this source")};
     PESSOA_CHECK(check_source(*topic, request.restore_source));
     if (!tells_mirror_ends(request) || !topic->restore.running) return metadata_records{};
-    PESSOA_CHECK(check_origins(request, image));
+    PESSOA_CHECK(check_origins(request));
     return metadata_records{origins_changed{topic->id, request.origins}};
   }
   if (tells_mirror_ends(request))
     return error{ec::unknown_topic, joined("topic ", pessoa::quoted(request.name), " does not exist")};
-  PESSOA_CHECK(check_origins(request, image));
+  PESSOA_CHECK(check_origins(request));
   const auto wanted = std::min(request.replicas, static_cast<int32_t>(replicas_per_partition_max));
   auto fitting = request;
   fitting.replicas = std::min(wanted, static_cast<int32_t>(staying_nodes(image)));
@@ -140,8 +134,6 @@ result<metadata_records> finish_restore(const alter_topic_request& request, cons
 
 result<metadata_records> adopt_archive(const adopt_archive_request& request, const metadata_image& image,
                                        timestamp now) {
-  PESSOA_CHECK(check_level(feature_level_3, "a bucket can be restored", image));
-  if (request.rehearsal) PESSOA_CHECK(check_level(feature_level_4, "a restore can be rehearsed", image));
   const auto& own = image.bucket();
   if (request.archive == own.archive && request.rehearsal == own.rehearsal) return metadata_records{};
   PESSOA_CHECK(check_no_rehearsal(image));

@@ -1,15 +1,12 @@
 #include "protocol/metadata/security_rules.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 
 #include <algorithm>
 
 namespace pessoa::protocol {
 
 result<void> check_access_change(const access_changed& change, const metadata_image& image) {
-  PESSOA_CHECK(check_level(feature_level_2, "users, access rules and quotas can be stored", image));
   for (const auto& [id, node] : image.nodes())
     if (change.mode == security_mode::enforcing && node.registration.security == security_mode::none)
       return {ec::denied, joined("node ", id, " has no secret: restart it with --secret-file, or remove it")};

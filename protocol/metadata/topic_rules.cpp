@@ -1,10 +1,8 @@
 #include "protocol/metadata/topic_rules.hpp"
 
-#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/index_rules.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
@@ -147,7 +145,6 @@ result<std::vector<partition_assignment>> assign(const std::vector<partition_ass
                                                  size_t replicas, size_t count, size_t turn,
                                                  const std::vector<partition_state>& existing) {
   if (chosen.empty()) return place(image, settings, replicas, count, turn, existing);
-  PESSOA_CHECK(check_level(feature_level_2, "replicas can be assigned", image));
   if (chosen.size() != count)
     return refusal(ec::invalid_replica_assignment, chosen.size(), " partitions are assigned, and ", count,
                    " are new");
@@ -178,9 +175,6 @@ result<metadata_records> create_topic(const create_topic_request& request, const
       request.replicas == -1 ? std::min<int64_t>(replicas_wanted_default, most) : request.replicas;
   if (chosen.empty()) PESSOA_CHECK(check_replication_factor(replicas, image));
   PESSOA_TRY(auto config, canonical(request.config));
-  PESSOA_CHECK(check_settings_readable(config, {}, image));
-  if (request.name == schemas_topic)
-    PESSOA_CHECK(check_level(feature_level_3, "schemas can be stored", image));
   PESSOA_CHECK(check_schema_store(request.name, partitions, config));
   PESSOA_CHECK(prepare_index_settings(request.name, config, request.restore_source != 0, image));
 
@@ -221,7 +215,6 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
     }
   }
   PESSOA_TRY(config, canonical(std::move(config)));
-  PESSOA_CHECK(check_settings_readable(config, topic->config, image));
   PESSOA_TRY(auto settings, topic_config::from(config));
   PESSOA_CHECK(check_compaction_lags(settings, topic->settings));
   PESSOA_CHECK(check_always_synced(topic->name, config, topic->config));
@@ -230,10 +223,7 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
   keep_newer_guards(config, settings, topic->settings);
   if (config != topic->config) out.push_back(topic_config_changed{topic->id, std::move(config)});
   const bool resizes = request.replicas != -1;
-  if (resizes) {
-    PESSOA_CHECK(check_level(feature_level_2, "the replication factor can be changed", image));
-    PESSOA_CHECK(check_replication_factor(request.replicas, image));
-  }
+  if (resizes) PESSOA_CHECK(check_replication_factor(request.replicas, image));
   const auto wanted_replicas = resizes ? static_cast<int16_t>(request.replicas) : topic->wanted_replicas;
   if (wanted_replicas != topic->wanted_replicas)
     out.push_back(topic_replicas_changed{topic->id, wanted_replicas});

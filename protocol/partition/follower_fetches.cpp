@@ -71,9 +71,8 @@ std::vector<follower_fetches::due> follower_fetches::take_due(offset log_start, 
     bool data = f.parked->from < written_end;
     // A follower without an answer in this epoch waits to learn that its log matches.
     bool first = f.parked->told < offset{0};
-    // Somebody waits for the removal. A follower that does not say what it knows learns it with the next data.
-    const bool moved = (f.parked->told_start != no_offset && f.parked->told_start < log_start)
-                       || f.parked->told_local_start < local_start;
+    // Somebody waits for the removal.
+    const bool moved = f.parked->told_start < log_start || f.parked->told_local_start < local_start;
     // Without it, the follower of an idle partition would keep its tombstones.
     const bool cleaned = f.told_cleaned < cleaned_by_all;
     if (!data && !first && !moved && !cleaned) {

@@ -12,7 +12,7 @@ namespace pessoa::protocol {
 
 namespace {
 
-// A controller of an earlier release records the proposal of a successor, and elects nobody.
+// The controller may record the proposal of a successor, and elect nobody.
 constexpr int hand_overs_max = 3;
 // Without a controller, a member that is behind for so long may follow a newer leader.
 constexpr duration isolated_lag_max = std::chrono::seconds{1};
@@ -115,20 +115,18 @@ void in_sync_set::progressed(node_id node, offset durable_end, offset leader_end
 }
 
 void in_sync_set::begins_at(node_id node, offset log_start, offset local_start) {
-  constexpr offset unsaid{std::numeric_limits<int64_t>::max()};
   auto& follower = followers_.at(node);
-  follower.log_start = log_start == no_offset ? unsaid : std::max(follower.log_start, log_start);
+  follower.log_start = std::max(follower.log_start, log_start);
   follower.local_start = std::max(follower.local_start, local_start);
 }
 
 void in_sync_set::compacted(node_id node, offset end) {
   auto& follower = followers_.at(node);
-  follower.compacted_end = end == no_offset ? follower.durable_end : std::min(end, follower.durable_end);
+  follower.compacted_end = std::min(end, follower.durable_end);
 }
 
 void in_sync_set::confirms(node_id node, int64_t round) {
   auto& follower = followers_.at(node);
-  if (round == peer::no_round) round = std::numeric_limits<int64_t>::max();
   if (round <= follower.round) return;
   follower.round = round;
   follower.overdue = false;

@@ -45,7 +45,7 @@ public:
     int64_t round = 0;       // the newest that it has confirmed; the largest there is, if its release cannot
     bool overdue = false;    // it has let a round time out, and has confirmed none since
     bool fetched = false;    // its log was found to match in this epoch
-    offset compacted_end{0}; // reported likewise; its durable end, if its release does not say
+    offset compacted_end{0}; // reported likewise
     offset owed{0};          // reported by earlier incarnations in this epoch: less than that is a loss
     bool reported = false;   // this life has said what it has
     instant caught_up{};     // when it last had all that was durable at the leader

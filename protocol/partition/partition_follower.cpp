@@ -214,10 +214,7 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
     unsynced_.push_back({log_end_, data.batches.size()});
     unsynced_bytes_ += data.batches.size();
     start_.purged_end = std::max(start_.purged_end, data.purged_end);
-    purge_marks purged{start_.purged_end, data.tombstones_end, data.unclassified_end};
-    // A leader of an earlier release. Its removals below these batches were told with the earlier ones, if they lack anything.
-    if (data.tombstones_end == no_offset)
-      purged = {start_.purged_end, offset{0}, data.purged_end > data.from ? data.purged_end : offset{0}};
+    const purge_marks purged{start_.purged_end, data.tombstones_end, data.unclassified_end};
     out.push_back(write_batches{std::move(got->batches), data.append_time, purged, data.may_use_reserve});
   }
   leader_start_ = std::max(leader_start_, data.log_start);
@@ -226,8 +223,7 @@ follower_effects partition_follower::hear(const peer::replica_data& data, instan
     evicted_time_ = data.evicted_time;
   }
   cleaned_by_all_ = std::max(cleaned_by_all_, data.cleaned_by_all);
-  leader_stable_ =
-      std::max(leader_stable_, data.last_stable == no_offset ? data.high_watermark : data.last_stable);
+  leader_stable_ = std::max(leader_stable_, data.last_stable);
   consumer_stable_ = std::max(consumer_stable_, data.consumer_stable);
   follow_start(out);
   ask(out, now);

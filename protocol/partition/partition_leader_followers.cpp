@@ -153,7 +153,7 @@ effects partition_leader::proposal_answered(const std::optional<partition_change
   // This node may be unable to store the record about its successor, so the answer has to send the clients on.
   if (committed && committed->epoch > epoch_ && (hands_over_ || committed->leader != in_sync_.self()))
     return end();
-  // Each refusal is a record, and a controller of an earlier release always refuses.
+  // Each refusal is a record.
   if (hands_over_ && committed) disk_waits_since_ = now;
   const bool accepted =
       !proposal

@@ -7,9 +7,7 @@ namespace pessoa::protocol {
 namespace {
 
 raft_log log_of(const raft_snapshot& snapshot, std::vector<raft_entry> entries, voters_changed first) {
-  bool whole = !entries.empty() && entries.front().base == offset{0};
-  if (whole || snapshot.end == offset{0})
-    return {{offset{0}, no_epoch, std::move(first)}, std::move(entries)};
+  if (snapshot.end == offset{0}) return {{offset{0}, no_epoch, std::move(first)}, std::move(entries)};
   return {{snapshot.end, snapshot.last_term, snapshot.voters}, std::move(entries)};
 }
 
@@ -21,7 +19,7 @@ raft::raft(raft_start start, instant now)
       snapshot_(start.snapshot), log_(log_of(snapshot_, std::move(start.log), std::move(start.first_voters))),
       committed_(snapshot_.end), delivered_(snapshot_.end), leaderless_since_(now),
       recovering_(start.recovering), all_voters_until_(now + settings_.first_election_wait) {
-  PESSOA_ASSERT(log_.is_boundary(snapshot_.end), snapshot_.end, log_.begin(), log_.end());
+  PESSOA_ASSERT(log_.begin() == snapshot_.end, snapshot_.end, log_.begin(), log_.end());
   // A log that is newer than the vote, or has none beside it, has been in its last term.
   if (log_.last_term() > vote_.term) vote_ = {log_.last_term(), std::nullopt};
   durable_end_ = disk_end_ = log_.end();
@@ -163,11 +161,8 @@ raft_effects raft::finish() {
 // -- messages ---
 
 void raft::send(node_id to, peer::raft_message what) {
-  if (auto* answer = std::get_if<peer::append_answer>(&what); answer != nullptr && recovering_) {
+  if (auto* answer = std::get_if<peer::append_answer>(&what); answer != nullptr && recovering_)
     answer->recovering = true;
-    // A leader of an earlier release ignores the flag, and would count the entries.
-    if (answer->matched && !peers_[to].knows_recovery) answer->end = offset{0};
-  }
   out_.send.push_back({to, std::move(what)});
 }
 
@@ -232,13 +227,10 @@ std::string raft::since_leaderless(instant now) const {
   return std::to_string(passed) + " ms after " + why_leaderless_;
 }
 
-raft_effects raft::peer_changed(node_id node, const directory_id& directory, bool up, instant now,
-                                bool takes_snapshots, bool knows_recovery) {
+raft_effects raft::peer_changed(node_id node, const directory_id& directory, bool up, instant now) {
   auto& peer = peers_[node];
   peer.linked = up;
   peer.directory = directory;
-  peer.takes_snapshots = takes_snapshots;
-  peer.knows_recovery = knows_recovery;
   if (leads() && up) {
     begin_feeding(peer, now);
     feed(node, peer, now);

@@ -70,7 +70,7 @@ struct raft_start {
   voters_changed first_voters; // in force while the log names none
   raft_vote vote;              // as last synced
   raft_snapshot snapshot;      // the newest on disk, if there is one
-  // As on disk, synced: from offset 0 or from the end of the snapshot, and not shorter than that.
+  // As on disk, synced: from the end of the snapshot.
   std::vector<raft_entry> log;
   uint64_t seed = 0; // of the election timeouts
   raft_settings settings;
@@ -138,14 +138,12 @@ public:
   raft_effects refused(instant now);
 
   // The link to a node is there (again), or the node is down.
-  raft_effects peer_changed(node_id node, const directory_id& directory, bool up, instant now,
-                            bool takes_snapshots = true, bool knows_recovery = true);
+  raft_effects peer_changed(node_id node, const directory_id& directory, bool up, instant now);
   // This node holds an entry that a majority committed without it after its start.
   raft_effects recovered(instant now);
 
-  // A snapshot of state that was told as committed is on disk. `cut`: every node of the cluster takes snapshots, so the log below
-  // the one before this is not needed any more.
-  raft_effects snapshot_taken(raft_snapshot taken, bool cut);
+  // A snapshot of state that was told as committed is on disk. The log below the one before it goes.
+  raft_effects snapshot_taken(raft_snapshot taken);
 
   // Requires: may_propose(), `batch` stamped with log_end() and term(); for one that names voters, may_change_voters().
   raft_effects propose(const bytes& batch, instant now);
@@ -194,16 +192,13 @@ private:
     offset told{0};           // the committed end
     instant heard{};
     std::optional<instant> sent;
-    bool takes_snapshots = false;
-    bool knows_recovery = false; // its release understands append_answer::recovering
-    bool recovering = false;     // as its last answer said
-    struct transfer {            // of a snapshot; until it is over, no entries are sent
+    bool recovering = false; // as its last answer said
+    struct transfer {        // of a snapshot; until it is over, no entries are sent
       raft_snapshot what;
       uint64_t next = 0;  // byte
       uint64_t round = 0; // that sent the newest part
     };
     std::optional<transfer> snapshot;
-    bool left_behind = false; // it needs one and cannot take it
   };
   struct arrival { // a snapshot of which parts are here
     offset end;

@@ -47,7 +47,6 @@ void raft::begin_feeding(peer_state& peer, instant now) {
   peer.heard = now;
   peer.sent.reset();
   peer.snapshot.reset();
-  peer.left_behind = false;
 }
 
 void raft::feed(node_id to, peer_state& peer, instant now) {

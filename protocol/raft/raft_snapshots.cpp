@@ -3,12 +3,12 @@
 
 namespace pessoa::protocol {
 
-raft_effects raft::snapshot_taken(raft_snapshot taken, bool cut) {
+raft_effects raft::snapshot_taken(raft_snapshot taken) {
   if (taken.end <= snapshot_.end) return finish(); // a newer one has come from the leader meanwhile
   PESSOA_ASSERT(taken.end <= delivered_, taken.end, delivered_);
   auto before = std::exchange(snapshot_, std::move(taken)).end;
   // If the newest one should be damaged, the one before it and the log behind that are enough.
-  if (!cut || before <= log_.begin()) return finish();
+  if (before <= log_.begin()) return finish();
   log_.forget(before);
   forget_ = before;
   for (auto& [node, peer] : peers_) {
@@ -26,13 +26,9 @@ void raft::begin_transfer(node_id to, peer_state& peer, instant now) {
   peer.next = log_.begin();
   peer.probing = true;
   peer.heeded_from = round_ + 1;
-  auto needs = "node " + in_words(to) + " needs records of the metadata log that only snapshots have";
-  if (!peer.takes_snapshots) {
-    if (!std::exchange(peer.left_behind, true))
-      say(needs + ", and is of a release that cannot read them: update it");
-    return;
-  }
-  say(needs + ", and gets the one up to " + in_words(snapshot_.end));
+  say("node " + in_words(to)
+      + " needs records of the metadata log that only snapshots have, and gets the one up to "
+      + in_words(snapshot_.end));
   peer.snapshot = peer_state::transfer{snapshot_};
   send_part(to, peer, settings_.snapshot_part_bytes, now);
 }
@@ -82,9 +78,7 @@ void raft::answer_when_it_has(node_id to, const peer::snapshot_part& m) {
 }
 
 void raft::tell_stored(node_id to, offset end, uint64_t stored, uint64_t round) {
-  auto peer = peers_.find(to);
-  if (peer != peers_.end() && peer->second.takes_snapshots)
-    send_when_durable(to, peer::snapshot_answer{term(), end, stored, round});
+  send_when_durable(to, peer::snapshot_answer{term(), end, stored, round});
 }
 
 // Returns false if the snapshot is whole and cannot be used.

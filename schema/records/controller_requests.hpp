@@ -22,7 +22,7 @@ struct create_topic_request {
   bool validate_only = false;                        // decided, but not committed
   std::vector<partition_assignment> assignment = {}; // instead of the two numbers; it is pinned
   uint64_t restore_source = 0;            // not 0: begins a restore, or finds it begun (restore_mark)
-  std::vector<topic_origin> origins = {}; // of a restore; they need feature level 3
+  std::vector<topic_origin> origins = {}; // of a restore
   bool mirror = false;                    // likewise
   topic_id id = {};                       // of a restore from a bucket, as the next
   archive_origin archived = {};
@@ -92,7 +92,7 @@ struct change_in_sync_request {
   // Set by a replica of a partition that has no leader: it proposes itself, with what its log has. A controller of an earlier
   // release takes that for a stale proposal and refuses it, where a request of a new kind would end the link.
   std::optional<log_tip> candidate = {};
-  offset log_start = no_offset; // of the candidate; no_offset from earlier releases
+  offset log_start = no_offset; // of the candidate
   bool folder_lost = false;     // the candidate found no folder, so its log proves nothing
   offset high_watermark{0};     // the candidate knows that the records below it were committed
   friend bool operator==(const change_in_sync_request&, const change_in_sync_request&) = default;
@@ -141,7 +141,7 @@ struct record_loss_request {
   friend bool operator==(const record_loss_request&, const record_loss_request&) = default;
 };
 
-// -- requests of operators; all need feature level 2 ---
+// -- requests of operators ---
 
 struct move_partition_request {
   enum class action : uint8_t { move, cancel, unpin };
@@ -166,7 +166,7 @@ struct elect_leader_request {
   bool unclean = false;
   node_id node{-1};           // of an unclean election; -1: the one with the best log
   bool validate_only = false; // only the notes are wanted
-  // Of an unclean election: the partition continues behind this object. It needs feature level 4.
+  // Of an unclean election: the partition continues behind this object.
   std::optional<partition_origin> origin = {};
   friend bool operator==(const elect_leader_request&, const elect_leader_request&) = default;
 };
@@ -197,7 +197,7 @@ struct describe_controller_request {
   friend bool operator==(const describe_controller_request&, const describe_controller_request&) = default;
 };
 
-// Of a backup; it needs feature level 3. Every action but `end` renews the lease. The outcome's index names a new hold.
+// Of a backup. Every action but `end` renews the lease. The outcome's index names a new hold.
 struct change_hold_request {
   enum class action : uint8_t { begin, add_new_topics, renew, end };
   action what = action::begin;
@@ -206,7 +206,7 @@ struct change_hold_request {
   friend bool operator==(const change_hold_request&, const change_hold_request&) = default;
 };
 
-// Of a bucket actor; it needs feature level 3. It is accepted only by committing a record.
+// Of a bucket actor. It is accepted only by committing a record.
 struct choose_bucket_request {
   archive_id archive;
   std::string bucket;
@@ -215,7 +215,7 @@ struct choose_bucket_request {
   friend bool operator==(const choose_bucket_request&, const choose_bucket_request&) = default;
 };
 
-// Ends a restore from a bucket: the archive becomes the cluster's. It needs feature level 3.
+// Ends a restore from a bucket: the archive becomes the cluster's.
 struct adopt_archive_request {
   archive_id archive;
   uint32_t topics = 0;    // so many have been created from it
@@ -223,7 +223,6 @@ struct adopt_archive_request {
   friend bool operator==(const adopt_archive_request&, const adopt_archive_request&) = default;
 };
 
-// It needs feature level 5.
 struct publish_columns_request {
   topic_id topic;
   stored_columns columns; // without JSON, the description is removed
@@ -231,7 +230,6 @@ struct publish_columns_request {
   friend bool operator==(const publish_columns_request&, const publish_columns_request&) = default;
 };
 
-// Both need feature level 5.
 struct report_load_request {
   load_report report; // of one node
   friend bool operator==(const report_load_request&, const report_load_request&) = default;

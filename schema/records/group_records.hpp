@@ -51,7 +51,7 @@ struct group_member_changed {
   std::string client_id, client_host;
   int32_t session_ms = 0, rebalance_ms = 0;
   std::string assignment;    // as the leading member wrote it
-  std::string metadata = {}; // for the group's protocol; empty below feature level 2
+  std::string metadata = {}; // for the group's protocol; empty in records of releases before 0.3
   friend bool operator==(const group_member_changed&, const group_member_changed&) = default;
 };
 struct group_member_removed {

@@ -109,14 +109,14 @@ struct origins_changed {
   friend bool operator==(const origins_changed&, const origins_changed&) = default;
 };
 
-// A partition has lost its replicas, and empty ones begin behind its objects. It needs feature level 4.
+// A partition has lost its replicas, and empty ones begin behind its objects.
 struct partition_resumed {
   partition_key key;
   partition_origin origin; // takes its place in restore_mark::archived
   friend bool operator==(const partition_resumed&, const partition_resumed&) = default;
 };
 
-// Replaces the topic's description, or removes it. It needs feature level 5.
+// Replaces the topic's description, or removes it.
 struct columns_published {
   topic_id topic;
   stored_columns columns;
@@ -195,7 +195,7 @@ struct partition_delta {
   friend auto operator<=>(const partition_delta&, const partition_delta&) = default;
 };
 
-// The changes of all partitions of such a node, in place of a partition_changed for each. It needs feature level 5.
+// The changes of all partitions of such a node, in place of a partition_changed for each.
 struct partitions_changed {
   struct entry {
     partition_key key;
@@ -208,7 +208,7 @@ struct partitions_changed {
   friend bool operator==(const partitions_changed&, const partitions_changed&) = default;
 };
 
-// Explains the partition_changed before it, and changes nothing itself. It needs feature level 5.
+// Explains the partition_changed before it, and changes nothing itself.
 struct moved_for_load {
   partition_key key;
   node_id from, to;
@@ -339,8 +339,7 @@ struct bucket_chosen {
   std::string bucket;     // its name, for messages
   archive_id former = {}; // the cluster's archive before a restore took over this one
   bool restoring = false; // from then until the claim
-  bool rehearsal =
-      false; // the archive is another cluster's, and this one only reads it; needs feature level 4
+  bool rehearsal = false; // the archive is another cluster's, and this one only reads it
   friend bool operator==(const bucket_chosen&, const bucket_chosen&) = default;
 };
 

@@ -21,10 +21,9 @@
 
 namespace pessoa::peer {
 
-// Versions of this protocol. Two nodes speak the highest that both know: 2 has snapshots of the metadata,
-// 3 the history of terms, and transactions; 4 the holds of backups, and queues.
-inline constexpr uint16_t version_min = 1, version_max = 4, version_with_snapshots = 2,
-                          version_with_history = 3;
+// Versions of this protocol. Two nodes speak the highest that both know. Releases 0.4 to 0.6 speak 4. Version 5 has the same
+// messages, and shows that the node's controller raises the metadata to oldest_feature_level.
+inline constexpr uint16_t version_min = 4, version_max = 5, version_with_gate = 5;
 
 // A higher term or epoch in a message is refused: counting on from it could overflow.
 inline constexpr leader_epoch epoch_max{INT32_MAX / 2};
@@ -70,7 +69,7 @@ struct take_over {
   friend bool operator==(const take_over&, const take_over&) = default;
 };
 // A part of a snapshot, for a node that needs entries which the leader's log no longer has. Also the leader's sign of life to it,
-// with no data. Only for nodes that speak version 2.
+// with no data.
 struct snapshot_part {
   leader_epoch term;
   offset end{0};          // the snapshot replaces the log below this
@@ -97,7 +96,7 @@ struct term_start {
   uint64_t nonce = 0;
   friend bool operator==(const term_start&, const term_start&) = default;
 };
-// The leader's log in outline, sent before its first append_request over a link. Only for nodes that speak version 3.
+// The leader's log in outline, sent before its first append_request over a link.
 struct leader_history {
   leader_epoch term;
   std::vector<term_start> terms; // ascending; each ends where the next begins
@@ -132,9 +131,9 @@ struct replica_fetch {
   leader_epoch last_epoch; // of the record before `from`; no_epoch when there is none
   offset told{0};          // the high watermark that the follower knows
   uint32_t bytes_max = 1 << 20;
-  offset told_start{0}; // the log start that the follower knows; no_offset from earlier releases
+  offset told_start{0}; // the log start that the follower knows
   bool removed = false; // the sender is no replica any more, and only asks whether the leader has its records
-  int64_t number = 0;   // repeated by the answers; 0 from earlier releases
+  int64_t number = 0;   // repeated by the answers
   uint32_t window_bytes =
       0; // the leader may send so much beyond the reported durable end; 0: one answer only
   offset told_local_start{0}; // the leader's local start that the follower knows
@@ -150,19 +149,19 @@ struct replica_data {
   bytes batches;         // may be empty: the high watermark has moved
   timestamp append_time; // of the newest of them, by the leader's clock: retention goes by it
   offset high_watermark{0};
-  offset log_start{0};            // where every replica's log is to begin; the leader's own goes last
-  offset cleaned_by_all{0};       // every replica has compacted its log up to here
-  offset purged_end{0};           // tombstones below it may be missing from the leader's log
-  offset last_stable = no_offset; // no_offset from earlier releases, which have no transactions
+  offset log_start{0};      // where every replica's log is to begin; the leader's own goes last
+  offset cleaned_by_all{0}; // every replica has compacted its log up to here
+  offset purged_end{0};     // tombstones below it may be missing from the leader's log
+  offset last_stable{0};
   bool may_use_reserve = false; // the leader accepts no more records, and needs this follower to commit these
-  int64_t fetch_number = 0;     // 0 from earlier releases
-  bool stays_parked = false;    // more answers to that fetch follow, from the end of these batches on
-  // The limit of read_committed. Unlike `last_stable`, a backup does not hold it back. no_offset from earlier releases.
+  int64_t fetch_number = 0;
+  bool stays_parked = false; // more answers to that fetch follow, from the end of these batches on
+  // The limit of read_committed. Unlike `last_stable`, a backup does not hold it back.
   offset consumer_stable = no_offset;
   offset local_start{0};                 // the records below it are in the bucket; 0: none is evicted
   timestamp evicted_time = no_timestamp; // none of these has a later time
-  // With `purged_end`, the leader's purge_marks. no_offset from earlier releases, and where `purged_end` is not told.
-  offset tombstones_end = no_offset;
+  // With `purged_end`, the leader's purge_marks. Only with batches.
+  offset tombstones_end{0};
   offset unclassified_end{0};
   friend bool operator==(const replica_data&, const replica_data&) = default;
 };
@@ -203,14 +202,13 @@ struct replica_progress {
   leader_epoch epoch;
   incarnation life;
   offset durable_end{0};
-  offset log_start{0}; // on its disk; no_offset from earlier releases
-  int64_t round = 0;   // of the newest replica_confirm that it has heard; no_round from earlier releases
-  offset compacted_end = no_offset; // of its log; no_offset from earlier releases
-  bool has_consumers = false;       // it wants each new high watermark at once
-  offset local_start{0};            // on its disk; 0: it has no evicted records
+  offset log_start{0};        // on its disk
+  int64_t round = 0;          // of the newest replica_confirm that it has heard
+  offset compacted_end{0};    // of its log
+  bool has_consumers = false; // it wants each new high watermark at once
+  offset local_start{0};      // on its disk; 0: it has no evicted records
   friend bool operator==(const replica_progress&, const replica_progress&) = default;
 };
-inline constexpr int64_t no_round = -1;
 // The leader asks whether the follower still follows it. The answer is a replica_progress.
 struct replica_confirm {
   partition_key key;

@@ -78,11 +78,11 @@ struct find_bounds {
 // The answer to either. After an append it only has the end of that batch as the high watermark, if that is known.
 struct partition_bounds {
   offset log_start = no_offset, high_watermark = no_offset;
-  offset local_start = no_offset; // nodes below feature level 5 do not tell it
+  offset local_start = no_offset;
   friend bool operator==(const partition_bounds&, const partition_bounds&) = default;
 };
 
-// These two ask its index, at feature level 5. The second is no queue's.
+// These two ask its index. The second is no queue's.
 struct count_partition_jobs {
   partition_key partition;
   count_jobs what;

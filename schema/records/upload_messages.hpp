@@ -1,4 +1,4 @@
-// The messages by which a node learns how far the partitions are uploaded. Only at feature level 4.
+// The messages by which a node learns how far the partitions are uploaded.
 #pragma once
 
 #include "schema/ids.hpp"

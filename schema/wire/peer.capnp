@@ -203,7 +203,7 @@ struct ChangeInSync {
   swap @5 :Bool;
   lastEpoch @6 :Int32 = -1;        # of a candidate's log
   logEnd @7 :Int64 = -1;           # -1: no candidate speaks
-  logStart @8 :Int64 = -1;         # -1: of a release that does not say it
+  logStart @8 :Int64 = -1;
   folderLost @9 :Bool;
   highWatermark @10 :Int64;        # as far as the candidate knows it
 }
@@ -244,7 +244,7 @@ struct ReplicaFetch {
   lastEpoch @4 :Int32;
   told @5 :Int64;
   bytesMax @6 :UInt32;
-  toldStart @7 :Int64 = -1;        # -1: of a release that does not say it
+  toldStart @7 :Int64 = -1;
   removed @8 :Bool;
   number @9 :Int64;                # 0: of a release that does not number its fetches
   windowBytes @10 :UInt32;         # 0: one answer only
@@ -261,14 +261,14 @@ struct ReplicaData {               # the batches stand behind the message
   logStart @6 :Int64;
   cleanedByAll @7 :Int64;
   purgedEnd @8 :Int64;
-  lastStable @9 :Int64 = -1;       # -1: of a release that does not say it
+  lastStable @9 :Int64 = -1;
   mayUseReserve @10 :Bool;
   fetchNumber @11 :Int64;          # 0: of a release that does not say it
   staysParked @12 :Bool;
-  consumerStable @13 :Int64 = -1;  # -1: of a release whose followers serve no consumers
+  consumerStable @13 :Int64 = -1;
   localStart @14 :Int64;           # 0: no record is evicted
   evictedTime @15 :Int64 = -1;
-  tombstonesEnd @16 :Int64 = -1;   # -1: all of purgedEnd is unclassified
+  tombstonesEnd @16 :Int64 = -1;
   unclassifiedEnd @17 :Int64;
 }
 struct EpochStart { epoch @0 :Int32; start @1 :Int64; }
@@ -290,9 +290,9 @@ struct ReplicaProgress {
   epoch @1 :Int32;
   life @2 :Int64;
   durableEnd @3 :Int64;
-  logStart @4 :Int64 = -1;         # -1: of a release that does not say it
-  round @5 :Int64 = -1;            # -1: of a release that does not know ReplicaConfirm
-  compactedEnd @6 :Int64 = -1;     # -1: of a release that does not say it
+  logStart @4 :Int64 = -1;
+  round @5 :Int64 = -1;
+  compactedEnd @6 :Int64 = -1;
   hasConsumers @7 :Bool;
   localStart @8 :Int64;            # 0: no record is evicted
 }

@@ -6,7 +6,6 @@
 #include "actors/routing.hpp"
 #include "protocol/archive/catalog_format.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/feature_level.hpp"
 #include "simulations/workload/group_churn.hpp"
 
 #include <algorithm>
@@ -48,7 +47,6 @@ void bucket_checks::look_at_offsets(const bucket_change& change) {
 
 void bucket_checks::require_uploads(const actors::routing_snapshot& routes, uint64_t step,
                                     const bucket_change& change) {
-  if (routes.feature_level < feature_level_4) return;
   for (const auto& [key, known] : partitions_) {
     const auto* topic = routes.find(key.topic);
     if (topic == nullptr || !topic->config.uploads() || known.was_local || !has_topic_(key.topic)

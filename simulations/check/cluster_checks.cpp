@@ -288,7 +288,7 @@ std::optional<std::string> cluster_checks::trouble(const node_place& node) const
   auto routes = env.routes->load();
   const auto members = static_cast<size_t>(std::ranges::count(world_.nodes(), false, &node_place::retired));
   if (routes->nodes.size() != members) return "it knows " + std::to_string(routes->nodes.size()) + " nodes";
-  auto level = newest_feature_level;
+  auto level = node.feature_level();
   for (auto& each : world_.nodes())
     level = std::min(level, each.feature_level());
   if (routes->feature_level != level)

@@ -169,7 +169,7 @@ void run::set_up() {
   auto first = what_.nodes - what_.joining;
   auto older = what_.older;
   for (auto& node : world_.nodes())
-    if (older-- > 0) node.install(feature_level_1);
+    if (older-- > 0) node.install({oldest_feature_level, peer::version_min});
   for (auto& node : world_.nodes())
     if (first-- > 0) begin_life(node);
   if (what_.nodes > 1 && what_.joining == 0) become_whole("peace_is_served", "after the nodes were started");
@@ -200,7 +200,8 @@ void run::upgrade_later() {
     if (older-- <= 0) return;
     world_.time().at(when += apart, [this, &node] {
       world_.say(node.name() + " is stopped for its upgrade");
-      node.install(newest_feature_level);
+      // The level is to rise, even while this release has no new one.
+      node.install({std::max(newest_feature_level, oldest_feature_level + 1)});
       node.stop();
     });
   }

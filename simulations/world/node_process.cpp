@@ -76,7 +76,7 @@ void node_process::begin() {
   seams.direct_delivery = options_.direct_delivery;
   seams.roles_in_parallel = options_.roles_in_parallel;
   seams.ran_directly = [this](caf::abstract_actor& actor) { note_ran_directly(actor); };
-  seams.feature_level = options_.feature_level;
+  seams.release = options_.release;
   loop().enter([&] {
     auto started =
         node::running_node::start(options_.settings, std::move(seams), [this](result<void> outcome) {

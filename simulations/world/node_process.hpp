@@ -21,8 +21,8 @@ public:
   struct options {
     node::node_settings settings;
     io_speed speed;
-    int32_t feature_level = newest_feature_level; // of its release
-    sim_bucket* bucket = nullptr;                 // if the settings name one
+    node::node_release release;
+    sim_bucket* bucket = nullptr; // if the settings name one
     bool direct_delivery = false; // as in production; otherwise each message is a step of its own
     bool has_async_journal = false;
     size_t roles_in_parallel = 256;

@@ -33,7 +33,7 @@ node_process::options node_place::process_options() {
   // A quarter of the seeds pace their few roles as a node does with many.
   const auto draw = seeded_random{world_.seed() ^ 0x726f6c6573}.below(8);
   const size_t roles_in_parallel = draw < 2 ? draw + 1 : 256;
-  return {settings_,         speed_,           feature_level_, &world_.bucket(), direct_delivery,
+  return {settings_,         speed_,           release_, &world_.bucket(), direct_delivery,
           has_async_journal, roles_in_parallel};
 }
 

@@ -81,9 +81,9 @@ public:
   [[nodiscard]] const sim_disk& disk() const { return disk_; }
   [[nodiscard]] const node::node_settings& settings() const { return settings_; }
   [[nodiscard]] const io_speed& speed() const { return speed_; }
-  // Its lives from now on run a release with that feature level.
-  void install(int32_t feature_level) { feature_level_ = feature_level; }
-  [[nodiscard]] int32_t feature_level() const { return feature_level_; }
+  // Its lives from now on run that release.
+  void install(node::node_release release) { release_ = release; }
+  [[nodiscard]] int32_t feature_level() const { return release_.feature_level; }
   void set_speed(const io_speed& speed) {
     speed_ = speed;
     if (life_) life_->speed() = speed;
@@ -112,7 +112,7 @@ private:
   node::node_settings settings_;
   sim_disk disk_;
   io_speed speed_;
-  int32_t feature_level_ = newest_feature_level;
+  node::node_release release_;
   std::unique_ptr<node_process> life_;
   std::unique_ptr<sim_disk> strange_disk_;
   std::unique_ptr<node_process> stranger_;

@@ -6,6 +6,7 @@ pessoa_test(actors CAF
     consumer_read_test.cpp
     controller_cluster_test.cpp
     controller_test.cpp
+    controller_upgrade_test.cpp
     direct_delivery_test.cpp
     events_test.cpp
     follower_read_budget_test.cpp

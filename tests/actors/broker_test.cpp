@@ -4,7 +4,6 @@
 #include "actors/route_handles.hpp"
 #include "actors/type_ids.hpp"
 #include "persistence/data_directory.hpp"
-#include "schema/feature_level.hpp"
 #include "simulations/disk/sim_disk.hpp"
 #include "tests/support/answers.hpp"
 #include "tests/support/deterministic_system.hpp"
@@ -333,7 +332,6 @@ TEST_CASE_METHOD(broker_fixture, "broker: a copy that was moved away and needs t
   ++env.process;
   spawn_anew();
   jump({node_registered{other, directory_id{draw_uuid(random)}, "127.0.0.1:2", "", "", "", "", "0", 7},
-        feature_level_raised{feature_level_2},
         partition_changed{id, partition_id{0}, other, leader_epoch{1}, {other}, {other}}, registration()});
   const auto first = all_ready();
   settle();
@@ -385,7 +383,6 @@ TEST_CASE_METHOD(broker_fixture, "broker: a failure is not reported again while 
   ++env.process;
   spawn_anew();
   jump({node_registered{other, directory_id{draw_uuid(random)}, "127.0.0.1:2", "", "", "", "", "0", 7},
-        feature_level_raised{feature_level_2},
         partition_changed{id, partition_id{0}, other, leader_epoch{1}, {other, env.self}, {other}},
         registration()});
   settle();

@@ -76,14 +76,13 @@ struct bucket_actor_fixture : protocol::metadata_fixture {
     book.changed(changes);
     routes.publish(book.next(image, hosting, {}, env.self, env.self));
   }
-  void join(int32_t id, const std::string& bucket_name = "/bucket", int32_t level = newest_feature_level) {
+  void join(int32_t id, const std::string& bucket_name = "/bucket") {
     auto node = protocol::node_record(id);
     node.process = env.process;
-    node.feature_level = level;
     node.bucket = bucket_name;
     commit({node});
   }
-  void raise_level() { commit({feature_level_raised{feature_level_3}, term_began{env.self, 0xa}}); }
+  void raise_level() { commit({feature_level_raised{oldest_feature_level}, term_began{env.self, 0xa}}); }
   void found() {
     join(1);
     raise_level();
@@ -213,7 +212,7 @@ BUCKET_ACTOR_TEST(
   const auto former = archive();
   const archive_id taken{protocol::raw_id(5)};
   const auto catalog = add_foreign_catalog(taken);
-  commit({feature_level_raised{feature_level_4}, bucket_chosen{taken, "/bucket", former, false, true}});
+  commit({bucket_chosen{taken, "/bucket", former, false, true}});
   pass(15s);
   restart();
   CHECK(status().what == state::rehearsing);
@@ -232,12 +231,8 @@ BUCKET_ACTOR_TEST(
   CHECK(objects.keys() == std::vector{catalog});
 }
 
-BUCKET_ACTOR_TEST("it waits for an upgrade and for the other nodes' buckets, and says so") {
+BUCKET_ACTOR_TEST("it waits for the other nodes' buckets, and says so") {
   join(1);
-  join(2, "", feature_level_2);
-  pass(1s);
-  CHECK(status().what == state::upgrading);
-  CHECK(logged("upgrade node 2") == 1);
   join(2, "");
   raise_level();
   pass(1s);

@@ -56,9 +56,8 @@ struct cluster_fixture : test::deterministic_system {
   std::vector<std::string> fatal;
   uint64_t generation = 0;
   uint64_t snapshot_bytes = 4u << 20; // of the metadata log between two snapshots
-  // Of the release that all nodes have.
-  uint16_t peer_version = peer::version_max;
-  int32_t feature_level = newest_feature_level;
+  bool cuts_log = true;
+  std::function<void(const peer::message&)> on_send; // may be empty
 
   ~cluster_fixture() {
     for (auto& [id, at] : places)
@@ -71,6 +70,7 @@ struct cluster_fixture : test::deterministic_system {
   life& at(int id) { return *places.at(id)->now; }
 
   void send(int from, int to, peer::message what) {
+    if (on_send) on_send(what);
     if (!places.contains(to) || !alive(to) || cut.contains({std::min(from, to), std::max(from, to)})) return;
     letters.push_back({to, std::make_shared<peer_word>(peer_word{identity(from), std::move(what)})});
   }
@@ -133,7 +133,7 @@ struct cluster_fixture : test::deterministic_system {
         });
     persistence::recovery_report report;
     auto opened = open_metadata_log(here.disk.env(), "metadata", *here.now->commits, false, report,
-                                    {env.metadata_snapshot_bytes, true});
+                                    {env.metadata_snapshot_bytes, cuts_log});
     if (!opened) FAIL(to_string(opened.error()));
     here.now->controller = sys.spawn(controller, &env, std::make_shared<metadata_log>(std::move(*opened)),
                                      std::make_shared<cluster_created>(cluster_created{cluster, ""}));
@@ -154,8 +154,7 @@ struct cluster_fixture : test::deterministic_system {
       if (up && before != 0 && before != places.at(other)->process)
         links.link_changed(
             {{node_id{other}, before, generation}, directory_of(other), false, "it was replaced"});
-      links.link_changed(
-          {identity(other), directory_of(other), up, up ? "" : "the test said so", peer_version});
+      links.link_changed({identity(other), directory_of(other), up, up ? "" : "the test said so"});
     }
   }
   void set_cut(int a, int b, bool now_cut) {
@@ -241,7 +240,7 @@ struct cluster_fixture : test::deterministic_system {
     self.directory = directory_of(id);
     self.rpc = "127.0.0.1:" + std::to_string(10'000 + id);
     self.process = places.at(id)->process;
-    self.feature_level = feature_level;
+    self.feature_level = newest_feature_level;
     return ask(id, register_node_request{self});
   }
   answers<controller_outcome> create(int id, const std::string& name) {

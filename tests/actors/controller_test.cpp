@@ -2,6 +2,7 @@
 #include "actors/controller/controller.hpp"
 #include "actors/gateway/gateway.hpp"
 #include "actors/type_ids.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/seams/random.hpp"
 #include "simulations/disk/sim_disk.hpp"
 #include "tests/support/answers.hpp"
@@ -98,10 +99,13 @@ struct controller_fixture : test::deterministic_system {
 
   // The cluster exists and node 1 is in it.
   void settle_in() {
-    commits.finish();
-    run();
+    for (int record = 0; record < 2; ++record) { // the cluster's, and its feature level
+      commits.finish();
+      run();
+    }
     auto [answer, reply] = listen<controller_outcome>();
     node_registered self{node_id{1}, directory_id{draw_uuid(random)}, "127.0.0.1:1", "", "", "", "", "0"};
+    self.feature_level = newest_feature_level;
     caf::anon_send(subject, std::make_shared<controller_command>(
                                 controller_command{register_node_request{self}, reply}));
     run();
@@ -221,6 +225,10 @@ TEST_CASE_METHOD(controller_fixture, "controller: no record comes before the clu
   run();
   REQUIRE(heard.size() == 1);
   CHECK(std::holds_alternative<cluster_created>(heard.front()->records.at(0)));
+  CHECK(next->empty());
+  commits.finish();
+  run();
+  CHECK(heard.back()->records == std::vector<metadata_record>{feature_level_raised{oldest_feature_level}});
   REQUIRE(next->size() == 1);
   CHECK(next->front().error().code == ec::not_enough_replicas);
   CHECK(fatal.empty());

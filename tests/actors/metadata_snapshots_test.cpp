@@ -88,7 +88,7 @@ SNAPSHOT_TEST("a damaged one is reported, and the one before it is used") {
 
 SNAPSHOT_TEST("without any, the log must have its beginning") {
   SECTION("it has") {
-    feature_level = 0;
+    cuts_log = false;
     begin(1);
     create_topics(1, 100);
     auto before = at(1).told;
@@ -146,30 +146,6 @@ SNAPSHOT_TEST("a node that joins late gets one") {
   pass(seconds{1});
   CHECK(logged("node 4 needs records"));
   check_all_equal();
-}
-
-// A node of the last release reads no snapshot: it gets the whole log, which stays as long as there is one.
-SNAPSHOT_TEST("while a node has an earlier release, the log keeps its beginning") {
-  feature_level = 0;
-  peer_version = 1;
-  begin(3);
-  create_topics(1, 50);
-  crash(3);
-  create_topics(1, 50);
-  crash(1); // and begins from its own snapshot
-  start(1);
-  auto back = enter(1);
-  until([&] { return done(back); });
-  start(4);
-  start(3);
-  back = enter(3);
-  until([&] { return done(back); });
-  pass(seconds{1});
-  CHECK_FALSE(logged("needs records"));
-  CHECK(at(4).told.digest() == at(leader()).told.digest());
-  check_all_equal();
-  kill(1);
-  CHECK(open(1).value().log->log_start() == offset{0});
 }
 
 SNAPSHOT_TEST("an installation that a crash interrupted is finished by the next start") {

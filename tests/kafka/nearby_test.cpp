@@ -2,8 +2,6 @@
 #include "tests/kafka/kafka_fixture.hpp"
 #include "tests/support/scripted_front.hpp"
 
-#include "schema/feature_level.hpp"
-
 using namespace pessoa;
 using namespace pessoa::kafka;
 using namespace pessoa::kafka::test;
@@ -28,7 +26,6 @@ struct racked_node {
 
   explicit racked_node(int32_t leader) {
     script->add_node(2, "two.example:9092");
-    script->table->feature_level = feature_level_3;
     script->table->nodes[node_id{1}].registration.rack = "east";
     script->table->nodes[node_id{2}].registration.rack = "west";
     script->table->nodes[node_id{2}].linked = true;
@@ -108,7 +105,6 @@ TEST_CASE_METHOD(racked_leader, "kafka: the leader serves a client that no follo
   SECTION("no listener for Kafka") { other.registration.kafka = ""; }
   SECTION("no link") { other.linked = false; }
   SECTION("drained") { other.marks.drained = true; }
-  SECTION("an upgrade is not finished") { script->table->feature_level = feature_level_2; }
   SECTION("the client asks about divergence") {
     asked.topics[0].partitions[0].last_fetched_epoch = 3;
     script->on_epoch = [](auto&&...) { return protocol::epoch_end{leader_epoch{3}, offset{5}}; };

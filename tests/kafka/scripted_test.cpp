@@ -3,7 +3,6 @@
 #include "kafka/errors.hpp"
 #include "kafka/handlers/fetch_reads.hpp"
 #include "schema/batch/batch_filter.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/records/group_records.hpp"
 #include "tests/kafka/kafka_fixture.hpp"
 #include "tests/support/scripted_front.hpp"
@@ -124,18 +123,6 @@ TEST_CASE("kafka: every error of a partition is answered by partition", "[kafka]
     CHECK(t.ask(epochs, 4).topics[0].partitions[0].error_code
           == kafka_number(info.code, api_key::offset_for_leader_epoch, 4));
   }
-}
-
-TEST_CASE("kafka: the newer protocol of groups is refused until all nodes know it", "[kafka]") {
-  stage t;
-  t.s->on_group = [](auto&) { return result<protocol::group_answer>{protocol::consumer_group_heard{}}; };
-  consumer_group_heartbeat_request asked;
-  asked.group_id = "g";
-  auto told = t.ask(asked, 1);
-  CHECK(told.error_code == 35);
-  CHECK_THAT(told.error_message.value_or(""), Contains("upgrade them"));
-  t.s->table->feature_level = feature_level_1;
-  CHECK(t.ask(asked, 1).error_code == 0);
 }
 
 TEST_CASE("kafka: a node without a Kafka listener is no broker, and a leader there is told as unreachable",

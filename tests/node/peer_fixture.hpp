@@ -100,6 +100,7 @@ public:
     peer_limits limits;
     std::map<node_id, directory_id> registered; // what it knows of others
     std::string host = "127.0.0.1";
+    uint16_t version_max = peer::version_max;
   };
   struct member {
     peer_self self;
@@ -112,6 +113,7 @@ public:
     // Both, in the order in which they came.
     std::vector<std::variant<actors::peer_changed, std::shared_ptr<actors::peer_word>>> events;
     std::vector<std::function<void(result<node_id>)>> asked_for_ids;
+    error older_refusal; // its answer about a node that speaks only version 4
 
     [[nodiscard]] bool is_up(node_id other) const {
       for (auto change = changes.rbegin(); change != changes.rend(); ++change)
@@ -138,8 +140,12 @@ public:
   member& add(options o) {
     auto socket = *net.listen(o.host, o.port);
     auto& m = members_.emplace_back();
-    m.self = {o.cluster.value_or(cluster), o.node, o.directory.value_or(directory_of(o.node)),
-              random.next() | 1, socket->address()};
+    m.self = {o.cluster.value_or(cluster),
+              o.node,
+              o.directory.value_or(directory_of(o.node)),
+              random.next() | 1,
+              socket->address(),
+              o.version_max};
     m.loop = std::make_shared<frail_loop>(net.make_loop("peer"));
     peer_links_setup setup{std::move(socket), m.loop, m.self, &time, &random, &m.log, o.limits};
     if (has_data_loops_)
@@ -160,6 +166,7 @@ public:
       auto found = known.find(node);
       return found == known.end() ? std::nullopt : std::optional{found->second};
     };
+    hooks.refuse_older = [&m](node_id) { return m.older_refusal; };
     m.links->start(std::move(hooks));
     return m;
   }

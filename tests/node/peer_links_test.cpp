@@ -440,6 +440,7 @@ struct stranger {
 
 wire::link_hello hello_of(peer_world& w, node_id node) {
   wire::link_hello hello;
+  hello.version_min = hello.version_max = link_version_max;
   hello.cluster = w.cluster;
   hello.node = node;
   hello.directory = peer_world::directory_of(node);
@@ -490,12 +491,54 @@ TEST_CASE("peer links: a version that is too far away is refused with both range
   auto& a = w.add({one});
   stranger newer{w, a};
   auto hello = hello_of(w, two);
-  hello.version_min = 5;
+  hello.version_min = 6;
   hello.version_max = 7;
   newer.say(frame_head::kind::signal, peer::lane::control, wire::encode_signal(hello));
   newer.send();
-  CHECK(newer.text().find("the caller 5 to 7") != std::string::npos);
-  CHECK(a.logged("the caller 5 to 7"));
+  CHECK(newer.text().find("the caller 6 to 7") != std::string::npos);
+  CHECK(a.logged("the caller 6 to 7"));
+}
+
+TEST_CASE("peer links: a node before release 0.4 is refused by name", "[peer]") {
+  peer_world w;
+  auto& a = w.add({one});
+  stranger older{w, a};
+  auto hello = hello_of(w, two);
+  hello.version_min = 1;
+  hello.version_max = 3;
+  older.say(frame_head::kind::signal, peer::lane::control, wire::encode_signal(hello));
+  older.send();
+  CHECK_THAT(older.text(), Catch::Contains("node 2 runs a release before 0.6: stop all older nodes"));
+  CHECK(a.logged("node 2 runs a release before 0.6"));
+}
+
+TEST_CASE("peer links: version 4 gets no link while the metadata speaks against its node", "[peer]") {
+  peer_world w;
+  auto& a = w.add({one});
+  auto& older = w.add({two, {}, {}, 0, {}, {}, "127.0.0.1", 4});
+  auto& newer = w.add({three});
+  const auto refuse = [&] { a.older_refusal = {ec::unsupported_version, "it is too old"}; };
+  SECTION("this node dials") {
+    refuse();
+    older.loop->blocked = true;
+    a.links->set_address(two, older.self.address);
+  }
+  SECTION("the other one dials") {
+    refuse();
+    older.links->set_address(one, a.self.address);
+  }
+  SECTION("they have a link already") {
+    a.links->set_address(two, older.self.address);
+    REQUIRE(w.until([&] { return a.is_up(two); }));
+    CHECK(a.changes.back().version == 4);
+    refuse();
+  }
+  REQUIRE(w.until([&] { return a.logged("it is too old") && !a.is_up(two); }));
+  a.links->set_address(three, newer.self.address);
+  w.pass(3s);
+  CHECK(a.is_up(three));
+  CHECK_FALSE(a.is_up(two));
+  CHECK_FALSE(older.is_up(one));
 }
 
 TEST_CASE("peer links: frames that lie about themselves end their connection and nothing else", "[peer]") {

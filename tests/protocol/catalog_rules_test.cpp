@@ -304,10 +304,6 @@ TEST_CASE("catalogs: of two archives the first is chosen, and each request commi
   CHECK(cluster.image.bucket() == bucket_chosen{second, "/b", first, true});
   cluster.ask(choose_bucket_request{second, "/b", second, true});
   CHECK(cluster.image.bucket() == bucket_chosen{second, "/b", first, false});
-
-  in_sync_fixture older;
-  older.form();
-  CHECK(older.ask(choose_bucket_request{first, "/a", {}}).refused.code == ec::unsupported_version);
 }
 
 TEST_CASE("catalogs: a leader's loss is always committed, and only in its own epoch",

@@ -79,17 +79,6 @@ TEST_CASE_METHOD(described_cluster, "columns: a topic that is created again has 
   CHECK(publish({"query a", "", "1"}).refused.code == ec::unknown_topic_id);
 }
 
-TEST_CASE_METHOD(in_sync_fixture, "columns: nothing is published while a node of release 0.5 is a member",
-                 "[protocol]") {
-  must(cluster_created{cluster_id{raw_id(9)}, "test"});
-  auto older = node_record(1);
-  older.feature_level = feature_level_4;
-  must(register_node(older, image, &back));
-  const auto topic = topic_record(1, "log", {{nodes_of({1})}});
-  must(topic);
-  CHECK(publish_columns({topic.topic, {"query a", "", "1"}}, image).error().code == ec::unsupported_version);
-}
-
 TEST_CASE("columns: a catalog keeps descriptions, and its version rises only with one", "[protocol]") {
   constexpr size_t version_at = 4;
   catalog content;

@@ -1,5 +1,4 @@
 // The controller's decisions. Each is applied to the image, so that a promise broken there fails here.
-#include "schema/feature_level.hpp"
 #include "schema/limits.hpp"
 #include "tests/protocol/metadata_fixture.hpp"
 
@@ -27,40 +26,21 @@ RULES_TEST("a topic has one partition and as many replicas as there are nodes, u
   CHECK(topic.wanted_replicas == 3); // raised as nodes join
 }
 
-RULES_TEST("a node holds so many partitions and no more, whichever topics they are of") {
+RULES_TEST("a node holds so many partitions and no more, and their fence is two records") {
   form(1);
-  auto limit = static_cast<int32_t>(partitions_per_node_before_level_5_max);
-  create("a", limit / 2);
-  create("b", limit / 2 - 1);
-  auto refused = create_topic({"c", 2, -1, {}}, image, random);
+  const auto most = partitions_per_topic_max;
+  create("last", most - 1);
+  while (image.load(node_id{1}).replicas + 1 < partitions_per_node_max)
+    for (const auto made =
+             create_topic({"t" + std::to_string(image.topics().size()), most, -1, {}}, image, random);
+         const auto& record : made.value())
+      REQUIRE(take(record).ok());
+  const auto refused = create_topic({"c", 2, -1, {}}, image, random);
   REQUIRE(code_of(refused) == ec::invalid_partitions);
   CHECK_THAT(refused.error().message,
-             Catch::Contains("19999") && Catch::Contains("20000") && Catch::Contains("delete topics"));
-  CHECK(code_of(alter_topic({"b", limit / 2 + 1, {}}, image)) == ec::invalid_partitions);
-  must(alter_topic({"b", limit / 2, {}}, image)); // the last one
-  CHECK(code_of(create_topic({"c", 1, -1, {}}, image, random)) == ec::invalid_partitions);
-  must(delete_topic("a", image));
-  must(create_topic({"c", 2, -1, {}}, image, random));
-}
-
-RULES_TEST("a node holds more partitions only from feature level 5 on, and their fence stays two records") {
-  form(1);
-  const auto add = [this](size_t number, int32_t partitions) {
-    return create_topic({"t" + std::to_string(number), partitions, -1, {}}, image, random);
-  };
-  const auto fill = [&](size_t limit) {
-    while (image.load(node_id{1}).replicas < limit)
-      for (const auto records = add(image.topics().size(), partitions_per_topic_max);
-           const auto& record : records.value())
-        REQUIRE(take(record).ok());
-    const auto refused = add(image.topics().size(), 1);
-    REQUIRE(code_of(refused) == ec::invalid_partitions);
-    return refused.error().message;
-  };
-  must(feature_level_raised{feature_level_4});
-  CHECK_THAT(fill(partitions_per_node_before_level_5_max), Catch::Contains("upgrade all nodes"));
-  must(feature_level_raised{feature_level_5});
-  CHECK_THAT(fill(partitions_per_node_max), Catch::Contains("120000") && !Catch::Contains("upgrade"));
+             Catch::Contains("119999") && Catch::Contains("120000") && Catch::Contains("delete topics"));
+  create("c", 1);
+  CHECK(code_of(alter_topic({"last", most, {}}, image)) == ec::invalid_partitions);
   const auto records = fence(node_id{1}, image);
   CHECK(records.size() == 2);
   CHECK(count_changed_partitions(records) == partitions_per_node_max);
@@ -282,7 +262,7 @@ RULES_TEST("a registration raises the epoch of every partition that the node led
     }
   }
   CHECK(raised == 3);
-  CHECK(records->size() == 10);
+  CHECK(count_changed_partitions(*records) == 9);
 }
 
 RULES_TEST("on a single node too each life has its own epochs") {

@@ -2,7 +2,6 @@
 #include "protocol/metadata/feature_rules.hpp"
 
 #include "schema/feature_level.hpp"
-#include "schema/internal_topics.hpp"
 #include "tests/protocol/metadata_fixture.hpp"
 
 using namespace pessoa;
@@ -18,12 +17,6 @@ node_registered at_level(int32_t id, int32_t level) {
 
 struct upgrade_fixture : metadata_fixture {
   void start(int32_t id, int32_t level) { must(register_node(at_level(id, level), image)); }
-  result<metadata_records> set(const std::string& key, const std::string& value) {
-    alter_topic_request asked;
-    asked.name = "log";
-    asked.config = {{key, value}};
-    return alter_topic(asked, image);
-  }
 };
 
 } // namespace
@@ -49,8 +42,6 @@ TEST_CASE_METHOD(upgrade_fixture, "feature level: a cluster of one node has that
   form(0);
   start(1, newest_feature_level);
   CHECK(image.feature_level() == newest_feature_level);
-  CHECK(create("log", 1).config.empty());
-  must(set("flush.messages", "100"));
 }
 
 TEST_CASE_METHOD(upgrade_fixture,
@@ -84,74 +75,60 @@ TEST_CASE_METHOD(upgrade_fixture, "feature level: a lost node holds it down only
 TEST_CASE_METHOD(upgrade_fixture, "feature level: a node of an older release does not come back",
                  "[metadata]") {
   form(0);
-  start(1, 1);
-  start(2, 1);
-  auto refused = register_node(at_level(2, 0), image);
+  start(1, oldest_feature_level + 1);
+  CHECK_THAT(register_node(at_level(2, 4), image).error().message,
+             Catch::StartsWith("node 2 runs a release before 0.6: stop all older nodes"));
+  auto refused = register_node(at_level(2, oldest_feature_level), image);
   REQUIRE_FALSE(refused.ok());
   CHECK(refused.error().code == ec::unsupported_version);
   CHECK_THAT(refused.error().message, Catch::Contains("node 2 runs an older release")
                                           && Catch::Contains("install the release of the other nodes"));
 }
 
-TEST_CASE_METHOD(upgrade_fixture, "feature level: topics get no setting at which an older node would stop",
+TEST_CASE_METHOD(upgrade_fixture, "feature level: what needs the next one names the nodes to upgrade",
                  "[metadata]") {
+  const auto next = oldest_feature_level + 1;
   form(0);
-  for (int32_t id : {1, 2, 3})
-    start(id, 0);
-  start(1, 1);
-  create("log");
-  for (auto [key, value] :
-       {std::pair{"flush.messages", "100"}, {"flush.ms", "1000"}, {"segment.jitter.ms", "5"}}) {
-    CAPTURE(key);
-    create_topic_request asked;
-    asked.name = "other";
-    asked.config = {{key, value}};
-    for (auto& refused : {set(key, value), create_topic(asked, image, random)}) {
-      REQUIRE_FALSE(refused.ok());
-      CHECK(refused.error().code == ec::unsupported_version);
-      CHECK_THAT(refused.error().message,
-                 Catch::Contains(key) && Catch::Contains("upgrade node 2 and node 3 first"));
-    }
+  for (const int32_t id : {1, 2, 3})
+    start(id, oldest_feature_level);
+  start(1, next);
+  CHECK_THAT(check_level(next, "it can be done", image).error().message,
+             Catch::Contains("upgrade node 2 and node 3 first"));
+  start(2, next);
+  start(3, next);
+  CHECK(check_level(next, "it can be done", image).ok());
+}
+
+TEST_CASE_METHOD(upgrade_fixture, "feature level: an upgrade is unfinished while an older node counts",
+                 "[metadata]") {
+  const node_id self{1};
+  form(0);
+  start(2, 4);
+  CHECK_FALSE(has_unfinished_upgrade(self, image)); // it copies the log, and has not reached its registration
+  start(1, oldest_feature_level);
+  CHECK(has_unfinished_upgrade(self, image));
+  must(feature_level_raised{oldest_feature_level});
+  CHECK(has_unfinished_upgrade(self, image));
+  SECTION("it is upgraded") { start(2, oldest_feature_level); }
+  SECTION("it is lost") {
+    node_marks marks;
+    marks.lost = true;
+    must(fence(node_id{2}, image));
+    must(node_marked{node_id{2}, marks});
   }
-  must(set("retention.ms", "1000"));
-  // Settings that the topic has already do not hold up other changes.
-  must(topic_config_changed{image.find("log")->id, {{"flush.ms", "7"}}});
-  must(set("retention.ms", "2000"));
-  start(2, 1);
-  start(3, 1);
-  must(set("flush.messages", "100"));
+  CHECK_FALSE(has_unfinished_upgrade(self, image));
 }
 
-TEST_CASE_METHOD(upgrade_fixture, "feature level: the schema store and guards wait for level 3",
-                 "[metadata]") {
-  form(0);
-  start(1, feature_level_2);
-  create_topic_request topic;
-  topic.name = "log";
-  must(create_topic(topic, image, random));
-  topic.name = schemas_topic;
-  CHECK_THAT(create_topic(topic, image, random).error().message, Catch::Contains("upgrade node 1"));
-  CHECK_THAT(set("value.schema.ids", "1:1").error().message, Catch::Contains("upgrade node 1"));
-  start(1, feature_level_3);
-  must(create_topic(topic, image, random));
-  must(set("value.schema.ids", "1:1"));
-  CHECK(image.find(schemas_topic)->settings.retention_ms == -1);
-}
-
-TEST_CASE_METHOD(upgrade_fixture, "feature level: level 2 takes the settings of a bucket that it can store",
-                 "[metadata]") {
-  form(0);
-  start(1, feature_level_1);
-  create_topic_request topic;
-  topic.name = "log";
-  must(create_topic(topic, image, random));
-  CHECK_THAT(set("local.retention.ms", "5").error().message, Catch::Contains("upgrade node 1"));
-  start(1, feature_level_2);
-  must(set("local.retention.ms", "5"));
-  must(set("local.retention.bytes", "-2"));
-  must(set("remote.storage.enable", "false"));
-  CHECK_THAT(set("remote.storage.enable", "True").error().message, Catch::Contains("upgrade node 1"));
-  start(1, feature_level_3);
-  must(set("remote.storage.enable", "True"));
-  CHECK(image.find("log")->settings.uploads());
+TEST_CASE("feature level: of the nodes that speak version 4, only those of release 0.6 get a link",
+          "[metadata]") {
+  const node_id other{2};
+  CHECK(refuse_older_peer(other, 5, 5, false).code == ec::none);
+  CHECK(refuse_older_peer(other, std::nullopt, 5, false).code == ec::none); // its registration will tell
+  CHECK(refuse_older_peer(other, 4, 4, false).code == ec::none); // of the past, while the log is copied
+  CHECK_THAT(refuse_older_peer(other, 4, 5, false).message,
+             Catch::StartsWith("node 2 runs a release before 0.6"));
+  CHECK_THAT(refuse_older_peer(other, 3, 3, true).message,
+             Catch::StartsWith("node 2 runs a release before 0.6") && Catch::Contains("finish the upgrade"));
+  CHECK(refuse_older_peer(other, 5, 4, true).code == ec::unsupported_version);
+  CHECK(refuse_older_peer(other, std::nullopt, 4, true).code == ec::unsupported_version);
 }

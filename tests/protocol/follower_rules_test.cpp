@@ -202,14 +202,8 @@ TEST_CASE_METHOD(partition_follower_fixture, "follower: a copy takes over the le
   peer::replica_data data{{}, leader_epoch{5}, incarnation{20}, offset{0}, bytes::take(batch(0, 1))};
   data.purged_end = offset{50};
   begin(0, {});
-  SECTION("as they are") {
-    data.tombstones_end = offset{30};
-    data.unclassified_end = offset{20};
-    note(follower->hear(data, now));
-    CHECK(did<write_batches>().purged == purge_marks{offset{50}, offset{30}, offset{20}});
-  }
-  SECTION("as unclassified from an earlier release") {
-    note(follower->hear(data, now));
-    CHECK(did<write_batches>().purged == purge_marks::unclassified(offset{50}));
-  }
+  data.tombstones_end = offset{30};
+  data.unclassified_end = offset{20};
+  note(follower->hear(data, now));
+  CHECK(did<write_batches>().purged == purge_marks{offset{50}, offset{30}, offset{20}});
 }

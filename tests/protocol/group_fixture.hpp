@@ -2,7 +2,6 @@
 #pragma once
 
 #include "protocol/group/group_coordinator.hpp"
-#include "schema/feature_level.hpp"
 #include "tests/support/memory_table.hpp"
 
 #include <catch2/catch.hpp>
@@ -29,11 +28,9 @@ inline std::string assignment_of(const std::vector<int32_t>& partitions) {
 // The topics of a cluster.
 class named_topics final : public p::group_topics {
 public:
-  int32_t level = newest_feature_level;
   leader_epoch epoch{0}; // of every partition
   std::set<std::string> compacted;
 
-  [[nodiscard]] int32_t feature_level() const override { return level; }
   [[nodiscard]] leader_epoch epoch_of(const partition_key& /*partition*/) const override { return epoch; }
   [[nodiscard]] bool is_compacted(const std::string& name) const override { return compacted.contains(name); }
   void set(const std::string& name, int32_t partitions) {

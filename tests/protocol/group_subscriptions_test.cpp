@@ -25,8 +25,7 @@ struct static_group : group_world {
   std::string a, b;
   int32_t generation = 0;
 
-  explicit static_group(int32_t level = newest_feature_level) {
-    topics.level = level;
+  static_group() {
     topics.set("t", 2);
     topics.set("u", 1);
     settings.session_timeout_max = 24h * 100;
@@ -74,7 +73,7 @@ struct static_group : group_world {
 } // namespace
 
 TEST_CASE("group: a static member that restarts with the same topics causes no rebalance", "[group]") {
-  static_group w{GENERATE(feature_level_1, feature_level_2)};
+  static_group w;
   w.topics.set("t", 3); // an assignor may leave partitions out
   if (GENERATE(false, true)) w.fail_over();
   auto joined = w.ask<p::group_joined>(static_join("a", {{"t"}, {}}));
@@ -90,7 +89,7 @@ TEST_CASE("group: a static member that restarts with the same topics causes no r
 }
 
 TEST_CASE("group: a static member that restarts with other topics causes a rebalance", "[group]") {
-  static_group w{GENERATE(feature_level_1, feature_level_2)};
+  static_group w;
   if (GENERATE(false, true)) w.fail_over();
   auto asked = static_join("a", {{"t", "later"}, {}});
   CHECK_FALSE(w.answered(w.send(asked)));
@@ -132,15 +131,6 @@ TEST_CASE("group: a new coordinator describes members with their metadata", "[gr
   REQUIRE(members.size() == 2);
   CHECK(members[0].metadata == write_consumer_subscription(w.first_subscription));
   CHECK(members[1].metadata == write_consumer_subscription(w.second_subscription));
-}
-
-TEST_CASE("group: below feature level 2 metadata is not stored, and is made from the assignment", "[group]") {
-  static_group w{feature_level_1};
-  w.fail_over();
-  for (auto& record : w.groups->groups().at("g").member_records())
-    CHECK(std::get<group_member_changed>(record).metadata.empty());
-  auto members = w.ask<p::group_description>(p::describe_group{"g"}).members;
-  CHECK(read_consumer_subscription(members.at(0).metadata) == consumer_subscription{{"t"}, {}});
 }
 
 TEST_CASE("group: subscriptions decide which offsets can be deleted", "[group]") {

@@ -90,15 +90,11 @@ HOSTING_TEST("a new life of a member is told to the replicas that it concerns") 
   CHECK(effects.tell[0].lives.count(node_id{2}) == 0);
 }
 
-HOSTING_TEST("a replica that a record takes away is deleted, and one that comes back begins anew") {
+HOSTING_TEST("a replica that comes back while it is deleted begins anew") {
   begin();
-  SECTION("when it is open") { subject.opened(image, key(), std::nullopt); }
-  SECTION("when it could not be opened") { subject.opened(image, key(), error{ec::storage_failed, "test"}); }
-  CHECK(say(change(2, 1, nodes_of({2}))).remove
-        == (subject.find(key())->stage == replica_stage::opening ? std::vector<partition_key>{}
-                                                                 : std::vector{key()}));
-  if (subject.find(key())->stage == replica_stage::opening) // being opened: as soon as that has ended
-    CHECK(subject.opened(image, key(), std::nullopt).remove == std::vector{key()});
+  subject.opened(image, key(), std::nullopt);
+  say(change(2, 1, nodes_of({2})));
+  CHECK(subject.released(image, key(), leader_epoch{1}).remove == std::vector{key()});
   CHECK(say(change(2, 2, nodes_of({2, 1}))).open.empty());
   CHECK(subject.gone(image, key(), false).open == std::vector{key()});
 }
@@ -173,7 +169,6 @@ HOSTING_TEST("a stop before the registration leaves things as they were") {
 HOSTING_TEST(
     "a damaged copy is set aside once the controller has made it unelectable, and then opened anew") {
   begin();
-  say(feature_level_raised{2});
   subject.opened(image, key(), std::nullopt);
   const bool damaged = GENERATE(true, false);
   subject.failed(key(), {ec::storage_failed, "test"}, damaged);
@@ -186,7 +181,6 @@ HOSTING_TEST(
 
 HOSTING_TEST("a removed copy is deleted only when the leader of the newest epoch has released it") {
   begin();
-  say(feature_level_raised{2});
   subject.opened(image, key(), std::nullopt);
   auto effects = say(change(2, 1, nodes_of({2, 3})));
   CHECK(effects.remove.empty());
@@ -197,7 +191,6 @@ HOSTING_TEST("a removed copy is deleted only when the leader of the newest epoch
 
 HOSTING_TEST("a leftover is checked like a removed copy, and set aside if it cannot be opened") {
   form(3);
-  must(feature_level_raised{2});
   must(topic_record(1, "log", {{nodes_of({2, 3})}}));
   subject.registered(image);
   CHECK(subject.found(image, key(1)).open.empty()); // the topic never had it

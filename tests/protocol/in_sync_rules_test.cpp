@@ -324,47 +324,6 @@ IN_SYNC_TEST("a topic that was made on one node has its three replicas as nodes 
   CHECK(log().min_in_sync == 2);
 }
 
-IN_SYNC_TEST("a copy that is half made on a lost node is made elsewhere if it can be") {
-  form(1);
-  key = {create("log").id, partition_id{0}};
-  must(register_node(node_record(2), image));
-  commit(look_after(image, everybody(), random));
-  commit(fence(node_id{2}, image));
-  CHECK(look_after(image, {node_id{1}}, random).empty()); // it may return
-  must(register_node(node_record(3), image));
-  commit(look_after(image, {node_id{1}, node_id{3}}, random));
-  CHECK(log().adding.empty());
-  CHECK(log().epoch == leader_epoch{1});
-  commit(look_after(image, {node_id{1}, node_id{3}}, random));
-  CHECK(log().adding == nodes_of({3}));
-}
-
-IN_SYNC_TEST("a copy on a node that is lost is made again on another one") {
-  form(3);
-  key = {create("log").id, partition_id{0}};
-  commit(fence(node_id{2}, image));
-  const std::set<node_id> up = {node_id{1}, node_id{3}}, lost = {node_id{2}};
-  CHECK(look_after(image, up, random, {}, lost).empty()); // no other node is free
-  must(register_node(node_record(4), image));
-  const std::set<node_id> more = {node_id{1}, node_id{3}, node_id{4}};
-  CHECK(look_after(image, more, random).empty()); // it may come back
-
-  commit(look_after(image, more, random, {}, lost));
-  CHECK(log().adding == nodes_of({4}));
-  CHECK(log().removing == nodes_of({2}));
-  CHECK(look_after(image, more, random, {}, lost).empty());
-  auto before = log();
-  auto request = proposal({1, 3, 4});
-  request.swap = true;
-  CHECK(ask(request).refused.code == ec::none);
-  CHECK(log().isr == nodes_of({1, 3, 4}));
-  CHECK_FALSE(contains(log().replicas, node_id{2}));
-  CHECK(log().replicas.size() == 3);
-  CHECK(log().min_in_sync == before.min_in_sync);
-  CHECK(log().epoch > before.epoch);
-  CHECK(look_after(image, more, random, {}, lost).empty());
-}
-
 IN_SYNC_TEST("a topic is made while a node is down, which follows when it returns") {
   form(3);
   commit(fence(node_id{2}, image));

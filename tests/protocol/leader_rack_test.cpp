@@ -84,18 +84,6 @@ TEST_CASE("leader rack: the default is the one that most nodes name", "[protocol
   CHECK(default_leader_rack(f.image.nodes()) == "west");
 }
 
-TEST_CASE("leader rack: it needs feature level 3", "[protocol][sites]") {
-  metadata_fixture f;
-  f.must(cluster_created{cluster_id{raw_id(9)}, "test"});
-  auto record = node_record(1);
-  record.feature_level = feature_level_2;
-  record.rack = record.leader_rack = "east";
-  f.must(register_node(record, f.image));
-  CHECK_FALSE(leader_rack_nodes{f.image, {}}.has(node_id{1}));
-  CHECK(create_topic({"t", 1, -1, {{"leader.rack", "east"}}}, f.image, f.random).error().code
-        == ec::unsupported_version);
-}
-
 TEST_CASE("leader rack: new partitions are led there, evenly", "[protocol][sites]") {
   sites_fixture f{6};
   const auto replicas = GENERATE(1, 2, 3, 5);

@@ -1,9 +1,8 @@
-// One record for all partitions of a node that is fenced or returns. The oracle is a cluster of feature level 4, which writes the
-// whole state of each partition.
+// One record for all partitions of a node that is fenced or returns. The oracle is the record with the
+// whole state of a partition.
 #include "protocol/metadata/partition_deltas.hpp"
 
 #include "protocol/metadata/partition_draft.hpp"
-#include "schema/feature_level.hpp"
 #include "tests/protocol/moves_fixture.hpp"
 
 using namespace pessoa;
@@ -11,20 +10,13 @@ using namespace pessoa::protocol;
 
 namespace {
 
-struct cluster_of_level : metadata_fixture {
-  cluster_of_level(int32_t level, int32_t nodes) {
-    must(cluster_created{cluster_id{raw_id(9)}, "test"});
-    for (int32_t id = 1; id <= nodes; ++id) {
-      auto record = node_record(id);
-      record.feature_level = level;
-      must(register_node(record, image));
-    }
-    REQUIRE(image.feature_level() == level);
+struct drawn_cluster : metadata_fixture {
+  explicit drawn_cluster(int32_t nodes) {
+    form(nodes);
     for (int32_t replicas = 1; replicas <= nodes; ++replicas)
       create("t" + std::to_string(replicas), 4, replicas);
   }
 
-  // The same seed gives the same events at both levels.
   void take_random_event(seeded_random& dice) {
     const node_id node{1 + static_cast<int32_t>(dice.below(image.nodes().size()))};
     std::vector<node_id> avoided;
@@ -65,31 +57,29 @@ struct cluster_of_level : metadata_fixture {
 
 } // namespace
 
-TEST_CASE("deltas: they leave every partition as whole records do", "[protocol][controller][model]") {
+TEST_CASE("deltas: they leave every partition as its draft has it", "[protocol][controller][model]") {
   const auto seed = GENERATE(range(1, 31));
   INFO("seed " << seed);
-  cluster_of_level whole{feature_level_4, 1 + seed % 5};
-  cluster_of_level compact{feature_level_5, 1 + seed % 5};
-  seeded_random whole_dice{static_cast<uint64_t>(seed)};
-  seeded_random compact_dice{static_cast<uint64_t>(seed)};
+  drawn_cluster cluster{1 + seed % 5};
+  seeded_random dice{static_cast<uint64_t>(seed)};
   for (int step = 0; step < 150; ++step) {
-    whole.take_random_event(whole_dice);
-    compact.take_random_event(compact_dice);
-    REQUIRE(compact.image.topics() == whole.image.topics());
+    cluster.take_random_event(dice);
+    const node_id node{1 + static_cast<int32_t>(dice.below(cluster.image.nodes().size()))};
+    for (const auto& [id, topic] : cluster.image.topics())
+      for (size_t i = 0; i < topic.partitions.size(); ++i) {
+        auto state = topic.partitions[i];
+        if (!contains(state.replicas, node)) continue;
+        partition_draft draft{topic, i, living_nodes{cluster.image}};
+        if (dice.below(2) == 0)
+          draft.doubt(node, dice.below(2) == 0);
+        else if (contains(state.isr, node))
+          draft.remove_from_in_sync(node);
+        if (state.leader == node || state.leader == node_id{-1}) draft.elect_any();
+        if (!draft.changed()) continue;
+        apply_delta(state, delta_between(state, draft.state()));
+        REQUIRE(state == state_of(draft.record()));
+      }
   }
-  CHECK(compact.image.last() < whole.image.last());
-}
-
-TEST_CASE("deltas: a fence is two records from feature level 5 on, and older nodes never see one",
-          "[protocol][controller]") {
-  const auto is_delta = [](const auto& record) { return std::holds_alternative<partitions_changed>(record); };
-  const auto whole = fence(node_id{2}, cluster_of_level{feature_level_4, 3}.image);
-  const auto compact = fence(node_id{2}, cluster_of_level{feature_level_5, 3}.image);
-  CHECK(std::ranges::none_of(whole, is_delta));
-  REQUIRE(compact.size() == 2);
-  CHECK(is_delta(compact.front()));
-  CHECK(count_changed_partitions(whole) == whole.size() - 1);
-  CHECK(count_changed_partitions(compact) == whole.size() - 1);
 }
 
 TEST_CASE("deltas: a record with one contradiction changes no partition", "[protocol][metadata]") {

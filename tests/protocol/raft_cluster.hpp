@@ -109,7 +109,6 @@ struct raft_cluster {
                          .election_min = std::chrono::milliseconds{300},
                          .election_max = std::chrono::milliseconds{600}};
   std::vector<int> first_voters;
-  std::set<int> old_releases; // these nodes know nothing of snapshots
   uint64_t seed = 1;
   instant now{std::chrono::hours{1}};
   std::map<int, node> nodes;
@@ -130,8 +129,7 @@ struct raft_cluster {
       n.applied = lines_of(snapshot.data);
     }
     auto log = n.log;
-    bool whole = !log.empty() && log.front().base == offset{0} && !old_releases.empty();
-    if (!whole) std::erase_if(log, [&](auto& entry) { return entry.end <= snapshot.end; });
+    std::erase_if(log, [&](auto& entry) { return entry.end <= snapshot.end; });
     raft_start begin{voter_of(id),
                      {voters_of(first_voters), {}},
                      n.vote,
@@ -145,9 +143,7 @@ struct raft_cluster {
     take(n, n.raft->begin(now));
   }
   void link(int a, int b, bool up) { // as `a` sees it
-    if (alive(a))
-      take(nodes.at(a),
-           nodes.at(a).raft->peer_changed(node_id{b}, disk_of(b), up, now, !old_releases.contains(b)));
+    if (alive(a)) take(nodes.at(a), nodes.at(a).raft->peer_changed(node_id{b}, disk_of(b), up, now));
   }
   [[nodiscard]] bool alive(int id) const { return nodes.at(id).raft.has_value(); }
 
@@ -179,7 +175,7 @@ struct raft_cluster {
         || offset{static_cast<int64_t>(n.applied.size())} == n.raft->snapshot().end)
       return;
     keep(n, snapshot_of(n.applied, {voters_of(first_voters), {}}));
-    take(n, n.raft->snapshot_taken(n.snapshots.back(), old_releases.empty()));
+    take(n, n.raft->snapshot_taken(n.snapshots.back()));
   }
   // Of the write under way so many entries are found later, and nothing of it when `torn`.
   void crash(int id, bool torn = true, size_t entries = 0) {
@@ -225,10 +221,6 @@ struct raft_cluster {
     }
     for (auto& m : did.send) {
       tell(name + " -> " + words(m));
-      bool about_snapshots = std::holds_alternative<peer::snapshot_part>(m.what)
-                             || std::holds_alternative<peer::snapshot_answer>(m.what);
-      if (about_snapshots && old_releases.contains(m.to.value()))
-        fail("node " + name + " sends what an old release cannot read");
       network.push_back({n.id, m.to.value(), std::move(m.what)});
     }
     for (auto& entry : did.committed)

@@ -16,7 +16,6 @@ public:
     cluster_.first_voters = {1};
     if (seed % 2 == 0) cluster_.settings.append_bytes_max = 1; // one entry per message
     if (seed % 3 == 0) cluster_.settings.snapshot_part_bytes = 50;
-    if (seed % 5 == 0) cluster_.old_releases = {2};
     cluster_.tell = [this](const std::string& line) {
       if (lines_.size() > 60) lines_.erase(lines_.begin());
       lines_.push_back(line);

@@ -69,10 +69,6 @@ private:
       cluster_.settings.snapshot_part_bytes = 8;
       return;
     }
-    if (verb == "old") {
-      cluster_.old_releases.insert(number());
-      return;
-    }
     if (verb == "snapshot") return cluster_.take_snapshot(number());
     if (verb == "voters") return begin(numbers());
     if (verb == "observer") return join(number());

@@ -148,8 +148,6 @@ RAFT_TEST("a node that has lost its log neither votes nor stands until it has re
       .term = leader_epoch{5}, .last_term = leader_epoch{4}, .log_end = offset{9}, .transfer = true};
   CHECK_FALSE(std::get<peer::vote_answer>(last_answer(request)).granted);
   CHECK(std::get<peer::append_answer>(last_answer(entry("a", 0, 1, -1))).recovering);
-  subject.peer_changed(node_id{2}, disk_of(2), true, now, true, false); // an earlier release
-  CHECK(std::get<peer::append_answer>(last_answer(entry("b", 1, 1, 1))).end == offset{0});
   subject.recovered(now);
   CHECK(std::get<peer::vote_answer>(last_answer(request)).granted);
 }

@@ -147,12 +147,6 @@ TEST_CASE_METHOD(replicated_fixture,
     set_in_sync({node_id{1}});
     CHECK(offset_answers.empty());
   }
-  SECTION("a follower of an earlier release is not asked") {
-    confirm(2, peer::no_round);
-    confirm(3, peer::no_round);
-    CHECK(offset_answers.at(901).ok());
-    CHECK(told.size() == 2);
-  }
 }
 
 TEST_CASE_METHOD(replicated_fixture,
@@ -173,7 +167,6 @@ TEST_CASE_METHOD(replicated_fixture,
   report(2, 3, 0, 2);
   CHECK(leader->removable() == offset{0});
   SECTION("when the last of them has removed them") { report(3, 3, 0, 2); }
-  SECTION("not waiting for one of a release that does not say where its log begins") { report(3, 3, 0, -1); }
   SECTION("or when the others are in sync without it") { set_in_sync({node_id{1}, node_id{2}}); }
   SECTION("never while too few are in sync, as any of the others may lead next") {
     set_in_sync({node_id{1}});
@@ -570,7 +563,7 @@ TEST_CASE_METHOD(cut_fixture, "replication: a leader that reaches too few replic
     cut({2});
     CHECK(proposed() == std::vector{3, 1, 2});
     for (int refusal = 0; refusal < 3; ++refusal)
-      record(); // a controller of an earlier release
+      record(); // the controller elects nobody
     CHECK(proposed() == std::vector{1, 3});
   }
   SECTION("the successor is a member of the committed set") {

@@ -176,13 +176,6 @@ TEST_CASE_METHOD(archive_restore_fixture, "restore: a rehearsal never comes to o
   CHECK(image.bucket() == rehearsed);
 }
 
-TEST_CASE_METHOD(metadata_fixture, "restore: a rehearsal waits for feature level 4", "[protocol][restore]") {
-  form(1);
-  must(feature_level_raised{feature_level_3});
-  CHECK(adopt_archive({archive_id{{1}}, 1, true}, image, timestamp{5000}).error().code
-        == ec::unsupported_version);
-}
-
 TEST_CASE("restore: an epoch of restored records is no divergence", "[protocol][restore]") {
   const partition_origin origin{2, offset{0}, offset{300}, leader_epoch{2}, leader_epoch{2}};
   const std::vector<epoch_begin> lineage{

@@ -282,15 +282,6 @@ STALE_TEST("the mark of a diverged node ends with its next registration") {
   CHECK_FALSE(image.find_node(node_id{3})->marks.diverged);
 }
 
-TEST_CASE_METHOD(in_sync_fixture, "controller: marks and losses wait until all nodes are upgraded",
-                 "[protocol][controller]") {
-  lay(3, 3);
-  auto refused = ask(mark_disk_request{life(1), true, true}).refused;
-  CHECK(refused.code == ec::unsupported_version);
-  CHECK_THAT(refused.message, Catch::Contains("upgrade node 1 and node 2 and node 3"));
-  CHECK(ask(record_loss_request{{key, offset{1}}}).refused.code == ec::unsupported_version);
-}
-
 TEST_CASE("hosting: a disk is full below the reserve, and low below twice that and for an hour after",
           "[protocol][hosting]") {
   disk_watch watch{800};

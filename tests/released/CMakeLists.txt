@@ -56,6 +56,10 @@ foreach(release IN LISTS releases)
   released_test(data STARTS pessoa-streams pessoa-connect
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py Released.test_data_opens_whole)
   set_tests_properties(released.${release}.data PROPERTIES RESOURCE_LOCK released-addresses COST ${starts_early})
+  if(EXISTS ${sources}/cluster.py) # it has three nodes
+    released_test(missing_node COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/missing_node_test.py)
+    set_tests_properties(released.${release}.missing_node PROPERTIES RESOURCE_LOCK released-addresses)
+  endif()
   if(release STREQUAL "63af63f")
     released_test(offsets COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py
       Released.test_offsets_of_63af63f_are_read_in_kafkas_format)

@@ -1,6 +1,5 @@
 #include "schema/topic_config.hpp"
 
-#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
@@ -70,32 +69,6 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
   CHECK(names.size() == entries.size());
   for (auto& name : names)
     CHECK(entries.count(name) == 1);
-}
-
-TEST_CASE("topic config: a setting that older releases cannot read has a feature level", "[schema][config]") {
-  // Those of the releases before there were levels. A new setting needs one, or it stops the nodes that are upgraded last.
-  const std::set<std::string_view> oldest = {"cleanup.policy",
-                                             "compression.type",
-                                             "delete.retention.ms",
-                                             "max.compaction.lag.ms",
-                                             "max.message.bytes",
-                                             "message.timestamp.after.max.ms",
-                                             "message.timestamp.before.max.ms",
-                                             "message.timestamp.type",
-                                             "min.cleanable.dirty.ratio",
-                                             "min.compaction.lag.ms",
-                                             "min.insync.replicas",
-                                             "preallocate",
-                                             "retention.bytes",
-                                             "retention.ms",
-                                             "segment.bytes",
-                                             "segment.ms",
-                                             "unclean.leader.election.enable"};
-  for (auto& key : topic_config_keys()) {
-    INFO(key.name);
-    CHECK((key.feature_level == 0) == (oldest.count(key.name) == 1));
-    CHECK(key.feature_level <= newest_feature_level);
-  }
 }
 
 TEST_CASE("topic config: a leader rack is a short line of text", "[schema][config]") {
