@@ -86,7 +86,7 @@ Function* real(const char* name) {
   return reinterpret_cast<Function*>(found);
 }
 
-[[gnu::constructor]] void keep_writes_visible() { pessoa::cli::refuse_io_uring(); }
+[[gnu::constructor]] void keep_writes_visible() { pessoa::dev::refuse_io_uring(); }
 
 } // namespace
 

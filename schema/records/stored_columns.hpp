@@ -1,4 +1,4 @@
-// A topic's description of its columns, as nodes store it. They do not parse it; services/sql/columns/ does.
+// A topic's description of its columns, as nodes store it. They do not parse it; services/types/ does.
 #pragma once
 
 #include "schema/base/result.hpp"

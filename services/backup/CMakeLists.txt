@@ -1,5 +1,5 @@
 # `pessoa backup` and `pessoa restore`.
-pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
+pessoa_library(pessoa_backup PRECOMPILED pessoa_cli_headers
   SOURCES
     access_backup.cpp
     access_file.cpp
@@ -29,4 +29,4 @@ pessoa_library(pessoa_cli_backup PRECOMPILED pessoa_cli_headers
     silence_watch.cpp
     tombstone_samples.cpp
     transfers.cpp
-  LINK pessoa_cli_reports pessoa_registry)
+  LINK pessoa_reports pessoa_registry)

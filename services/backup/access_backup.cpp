@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -164,4 +164,4 @@ client::result<void> restore_access(const client::cluster& cluster, access_chang
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -4,7 +4,7 @@
 #include "services/backup/backup_directory.hpp"
 #include "services/backup/report.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 // Saves what the caller may read, and notes the rest. For that rest, an earlier backup in the directory stays.
 client::result<void> back_up_access(const client::cluster& cluster, const backup_directory& to,
@@ -17,4 +17,4 @@ client::result<access_changed> find_missing_access(const client::cluster& cluste
 client::result<void> restore_access(const client::cluster& cluster, access_changed missing,
                                     transfer_report& report);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

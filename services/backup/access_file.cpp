@@ -3,14 +3,14 @@
 #include "schema/base/crypto.hpp"
 #include "services/backup/checked_json.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
 constexpr std::array verifier_fields{"sha256", "sha512"};
 
-json saved_user_to_json(const user_change& user) {
-  json out{{"name", to_manifest_text(user.name)}, {"admin", user.admin.value_or(false)}};
+program::json saved_user_to_json(const user_change& user) {
+  program::json out{{"name", to_manifest_text(user.name)}, {"admin", user.admin.value_or(false)}};
   for (size_t i = 0; i < verifier_fields.size(); ++i)
     if (const auto verifier = user.verifiers.at(i).value_or(scram_verifier{}); verifier.iterations > 0)
       out[verifier_fields.at(i)] = {{"iterations", verifier.iterations},
@@ -20,7 +20,7 @@ json saved_user_to_json(const user_change& user) {
   return out;
 }
 
-json saved_rule_to_json(const access_rule& rule) {
+program::json saved_rule_to_json(const access_rule& rule) {
   return {{"principal", to_manifest_text(rule.principal)},
           {"resource", name_of(rule.kind)},
           {"name", to_manifest_text(rule.name)},
@@ -30,26 +30,26 @@ json saved_rule_to_json(const access_rule& rule) {
           {"host", to_manifest_text(rule.host)}};
 }
 
-json saved_quota_to_json(const quota_change& quota) {
-  json out{{"quota", name_of(quota.key.kind)}, {"rate", quota.rate}};
+program::json saved_quota_to_json(const quota_change& quota) {
+  program::json out{{"quota", name_of(quota.key.kind)}, {"rate", quota.rate}};
   if (quota.key.user) out["user"] = to_manifest_text(*quota.key.user);
   if (quota.key.client_id) out["clientId"] = to_manifest_text(*quota.key.client_id);
   return out;
 }
 
-std::string text_field(const json& in, const char* field) {
+std::string text_field(const program::json& in, const char* field) {
   return from_manifest_text(in.at(field).get<std::string>());
 }
 
 template <class Parse>
-auto parsed_field(const json& in, const char* field, Parse parse)
+auto parsed_field(const program::json& in, const char* field, Parse parse)
     -> result<typename decltype(parse(""))::value_type> {
   const auto value = parse(in.at(field).get<std::string>());
   if (!value) return error{ec::corrupt_data, std::string{"a field "} + field + " has an invalid value"};
   return *value;
 }
 
-result<user_change> saved_user_from_json(const json& in) {
+result<user_change> saved_user_from_json(const program::json& in) {
   user_change out{text_field(in, "name"), user_change::action::create, in.at("admin").get<bool>()};
   for (size_t i = 0; i < verifier_fields.size(); ++i) {
     if (!in.contains(verifier_fields.at(i))) continue;
@@ -63,7 +63,7 @@ result<user_change> saved_user_from_json(const json& in) {
   return out;
 }
 
-result<access_rule> saved_rule_from_json(const json& in) {
+result<access_rule> saved_rule_from_json(const program::json& in) {
   PESSOA_TRY(const auto kind, parsed_field(in, "resource", resource_named));
   PESSOA_TRY(const auto operation, parsed_field(in, "operation", operation_named));
   return access_rule{text_field(in, "principal"),   kind,      text_field(in, "name"),
@@ -71,7 +71,7 @@ result<access_rule> saved_rule_from_json(const json& in) {
                      text_field(in, "host")};
 }
 
-result<quota_change> saved_quota_from_json(const json& in) {
+result<quota_change> saved_quota_from_json(const program::json& in) {
   PESSOA_TRY(const auto kind, parsed_field(in, "quota", quota_named));
   quota_change out{{{}, {}, kind}, in.at("rate").get<double>()};
   if (in.contains("user")) out.key.user = text_field(in, "user");
@@ -82,7 +82,9 @@ result<quota_change> saved_quota_from_json(const json& in) {
 } // namespace
 
 std::string encode_access_file(const access_changed& all) {
-  json body{{"users", json::array()}, {"rules", json::array()}, {"quotas", json::array()}};
+  program::json body{{"users", program::json::array()},
+                     {"rules", program::json::array()},
+                     {"quotas", program::json::array()}};
   for (const auto& user : all.users)
     body["users"].push_back(saved_user_to_json(user));
   for (const auto& rule : all.added)
@@ -94,7 +96,7 @@ std::string encode_access_file(const access_changed& all) {
 
 result<access_changed> decode_access_file(std::string_view text) {
   access_changed out;
-  PESSOA_CHECK(decode_checked_json(text, [&](const json& body) -> result<void> {
+  PESSOA_CHECK(decode_checked_json(text, [&](const program::json& body) -> result<void> {
     for (const auto& user : body.at("users")) {
       PESSOA_TRY(out.users.emplace_back(), saved_user_from_json(user));
     }
@@ -109,4 +111,4 @@ result<access_changed> decode_access_file(std::string_view text) {
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -73,4 +73,4 @@ std::vector<std::string> missing_state_notes(const manifest& backup,
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

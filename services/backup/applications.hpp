@@ -4,7 +4,7 @@
 #include "pessoa/admin.hpp"
 #include "services/backup/manifest.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 // Whether a connector may keep there how far it has read.
 [[nodiscard]] bool is_position_topic(const std::string& name);
@@ -22,4 +22,4 @@ std::vector<std::string> missing_state_notes(const manifest& backup,
                                              const std::vector<const saved_topic*>& restored,
                                              const std::vector<client::topic_info>& present);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -4,13 +4,13 @@
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/backup/backup_directory.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 #include <span>
 #include <string_view>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -179,7 +179,7 @@ std::string remedy_for_partitions(const archive_findings& found) {
     nodes.reserve(found.restarts.size());
     for (const auto node : found.restarts)
       nodes.push_back(joined("node ", node));
-    return "put the objects back; or restart " + join(nodes, ", ")
+    return "put the objects back; or restart " + program::join(nodes, ", ")
            + " before the next upload, so that the newest records are uploaded again. Then verify again";
   }
   if (found.give_ups.empty())
@@ -193,7 +193,7 @@ std::string remedy_for_partitions(const archive_findings& found) {
   return "put the objects back. If they are gone for good, first copy all readable records below the offset "
          "of --before, "
          "also those that only the disks have. Then delete them all with "
-         + join(commands, ", ");
+         + program::join(commands, ", ");
 }
 
 } // namespace
@@ -263,7 +263,7 @@ std::string remedy_for(const archive_findings& found) {
   if (of_groups > 0)
     remedies.emplace_back("put the object of the groups back, or restart the nodes one by one, so that they "
                           "save the offsets anew");
-  return join(remedies, "; ");
+  return program::join(remedies, "; ");
 }
 
 client::error with_bucket_hint(client::error why) {
@@ -279,4 +279,4 @@ client::error with_bucket_hint(client::error why) {
                    "the store, and run the command again");
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -6,7 +6,7 @@
 #include <functional>
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 struct checked_partition {
   client::topic_partition at;
@@ -46,4 +46,4 @@ client::result<archive_findings> check_own_archive(const client::cluster& cluste
 // Gives an error of the nodes' store a hint about the bucket.
 [[nodiscard]] client::error with_bucket_hint(client::error why);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -4,12 +4,12 @@
 #include "schema/index_errors.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/backup/report.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 #include <bit>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -73,7 +73,7 @@ std::string warning_of_skipped_input(std::vector<std::string> groups) {
     groups.push_back(joined("and ", count - names_max, " more in 'pessoa group list'"));
   }
   return joined(
-      counted(count, "group"), " will continue at saved offsets: ", join(groups, ", "),
+      counted(count, "group"), " will continue at saved offsets: ", program::join(groups, ", "),
       ". Such a group skips input only if it wrote its results to a topic that is not restored in full, "
       "such as a compacted one or one with gaps that --allow-gaps has accepted, "
       "if it was moved back in the last moments before the loss, or if the cluster still had a node of "
@@ -184,4 +184,4 @@ bool began_to_restore(const archive_catalog& own, const archive_catalog& other) 
             });
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -4,7 +4,7 @@
 #include "pessoa/admin.hpp"
 #include "schema/records/archive_contents.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 struct found_topic {
   archived_topic topic;
@@ -31,4 +31,4 @@ struct archive_plan {
 // Whether the cluster of `own` had only begun to restore the archive that has `other`, as one for a rehearsal has.
 [[nodiscard]] bool began_to_restore(const archive_catalog& own, const archive_catalog& other);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -3,17 +3,18 @@
 #include "schema/internal_topics.hpp"
 #include "services/backup/access_backup.hpp"
 #include "services/backup/applications.hpp"
+#include "services/backup/commands.hpp"
 #include "services/backup/open_transactions.hpp"
 #include "services/backup/partition_backup.hpp"
 #include "services/backup/queue_backup.hpp"
 #include "services/backup/report.hpp"
 #include "services/backup/saved_schemas.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 #include <chrono>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -47,7 +48,7 @@ void pass_on_mark(saved_topic& entry, int32_t partition, int64_t tombstones_end)
 class backup_run {
 public:
   backup_run(const client::cluster& cluster, const backup_directory& directory, const save_options& options,
-             console& term, transfer_report& report)
+             program::console& term, transfer_report& report)
       : cluster_(cluster), admin_(cluster), access_(cluster), directory_(directory), options_(options),
         term_(term), report_(report), queues_(report),
         next_(directory.finished().value_or(manifest{cluster.id(), {}})) {}
@@ -285,7 +286,7 @@ private:
   const client::backup_access access_;
   const backup_directory& directory_;
   const save_options& options_;
-  console& term_;
+  program::console& term_;
   transfer_report& report_;
   queue_backup queues_;
   manifest next_;
@@ -294,8 +295,8 @@ private:
   std::map<std::string, saved_topic> saved_;          // in this run, by name
 };
 
-client::result<void> back_up(console& term, const save_options& o, transfer_report& report) {
-  PESSOA_TRY(const auto cluster, connect(o.connection, term));
+client::result<void> back_up(program::console& term, const save_options& o, transfer_report& report) {
+  PESSOA_TRY(const auto cluster, program::connect(o.connection, term));
   PESSOA_TRY(const auto directory, backup_directory::open(o.directory, backup_directory::access::write));
   // After a disaster, a scheduled backup of the new and empty cluster must not replace the one that is needed.
   if (const auto& earlier = directory.finished(); earlier && earlier->cluster != cluster.id())
@@ -316,7 +317,7 @@ client::result<void> back_up(console& term, const save_options& o, transfer_repo
 
 } // namespace
 
-void add_backup(command root, invocation& inv) {
+void add_backup(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("backup", "Copy topics, group offsets, queues, schemas, users and quotas "
                                            "into a directory, while the cluster serves");
   app.footer(
@@ -324,7 +325,7 @@ void add_backup(command root, invocation& inv) {
   auto o = std::make_shared<save_options>();
   add_backup_options(app, *o);
   app.add_parsed(
-      "--timeout", o->timeout, parse_duration,
+      "--timeout", o->timeout, program::parse_duration,
       "How long to try for a cut; without one, to wait for open transactions and compaction (90s)");
   app.add_flag("--no-cut", o->without_cut,
                "Neither pause commits nor hold compaction; the backup is then not one moment of the cluster");
@@ -336,4 +337,4 @@ void add_backup(command root, invocation& inv) {
   });
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -3,7 +3,7 @@
 #include "schema/base/local_path.hpp"
 #include "schema/topic_config.hpp"
 #include "services/backup/access_file.hpp"
-#include "services/common/program/files.hpp"
+#include "services/program/files.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -14,7 +14,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -63,9 +63,9 @@ client::result<backup_directory> backup_directory::open(const std::string& path,
     return with_hint({ec::invalid_argument, "the directory of the backup " + *why},
                      "give the path of a directory; another tool can copy it to or from other storage");
   if (how == access::write)
-    if (auto made = make_directories(path); !made) return with_hint(made.error(), hint);
+    if (auto made = program::make_directories(path); !made) return with_hint(made.error(), hint);
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (descriptor < 0) return with_hint(file_error("cannot open the directory", path, errno), hint);
+  if (descriptor < 0) return with_hint(program::file_error("cannot open the directory", path, errno), hint);
   backup_directory out{path, descriptor};
   // Some network file systems have no locks; that is no reason to refuse a backup.
   if (::flock(descriptor, (how == access::write ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0 && errno == EWOULDBLOCK)
@@ -76,7 +76,7 @@ client::result<backup_directory> backup_directory::open(const std::string& path,
 }
 
 client::result<void> backup_directory::read_manifest(access how) {
-  const auto text = read_file(path_of(manifest_name));
+  const auto text = program::read_file(path_of(manifest_name));
   if (!text && text.error().code != ec::not_found)
     return with_hint(text.error(), "check the permissions and the disk");
   if (text) {
@@ -96,8 +96,8 @@ client::result<void> backup_directory::read_manifest(access how) {
 }
 
 result<void> backup_directory::commit(const manifest& backup) const {
-  if (::fsync(*descriptor_) != 0 && errno != EINVAL) return file_error("cannot sync", path_, errno);
-  PESSOA_CHECK(write_file(path_of(manifest_name), encode_manifest(backup)));
+  if (::fsync(*descriptor_) != 0 && errno != EINVAL) return program::file_error("cannot sync", path_, errno);
+  PESSOA_CHECK(program::write_file(path_of(manifest_name), encode_manifest(backup)));
   std::set<std::string> named;
   for (const auto& [name, topic] : backup.topics)
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -116,7 +116,7 @@ bool backup_directory::has_access_file() const {
 }
 
 client::result<std::optional<access_changed>> backup_directory::read_access_file() const {
-  const auto text = read_file(path_of(access_file_name));
+  const auto text = program::read_file(path_of(access_file_name));
   if (!text && text.error().code == ec::not_found) return std::optional<access_changed>{};
   if (!text) return with_hint(text.error(), "only the owner of the backup may read it");
   auto decoded = decode_access_file(*text);
@@ -125,7 +125,7 @@ client::result<std::optional<access_changed>> backup_directory::read_access_file
 }
 
 result<void> backup_directory::write_access_file(const access_changed& all) const {
-  return write_file(path_of(access_file_name), encode_access_file(all));
+  return program::write_file(path_of(access_file_name), encode_access_file(all));
 }
 
 bool is_selected(const std::vector<std::string>& patterns, const std::string& name) {
@@ -143,4 +143,4 @@ client::result<void> check_patterns(const std::vector<std::string>& patterns,
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

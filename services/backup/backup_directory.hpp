@@ -3,11 +3,11 @@
 
 #include "schema/access/access_records.hpp"
 #include "services/backup/manifest.hpp"
-#include "services/common/program/connection.hpp"
+#include "services/program/connection.hpp"
 
 #include <optional>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 class backup_directory {
 public:
@@ -45,4 +45,4 @@ client::result<void> check_patterns(const std::vector<std::string>& patterns,
 // The error with a remedy for the user of a backup, where the usual hint speaks of nodes.
 [[nodiscard]] client::error with_hint(client::error why, std::string hint);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <chrono>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -110,4 +110,4 @@ client::result<void> plan_ranges(const client::backup_access& from, backup_plan&
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

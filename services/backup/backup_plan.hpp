@@ -6,7 +6,7 @@
 
 #include <optional>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 struct planned_topic {
   client::topic_description described;
@@ -35,4 +35,4 @@ client::result<backup_plan> plan_cut(const client::admin& admin, client::cluster
 // Each range ends at the partition's present high watermark.
 client::result<void> plan_ranges(const client::backup_access& from, backup_plan& plan);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 // The part of a file that has been read or written.
 struct file_extent {
@@ -51,4 +51,4 @@ private:
   std::vector<uint8_t> buffer_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -14,14 +14,14 @@
 #include "services/backup/column_restore.hpp"
 #include "services/backup/group_restore.hpp"
 #include "services/backup/silence_watch.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 #include <filesystem>
 #include <thread>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -70,13 +70,13 @@ std::string some_topic_names(const archive_catalog& catalog) {
   std::vector<std::string> names;
   for (const auto& topic : catalog.topics)
     if (names.size() <= names_max) names.push_back(names.size() < names_max ? topic.name : "...");
-  return join(names, ", ");
+  return program::join(names, ", ");
 }
 
 class bucket_restore_run {
 public:
-  bucket_restore_run(console& term, const client::cluster& cluster, const bucket_restore_options& options,
-                     transfer_report& report)
+  bucket_restore_run(program::console& term, const client::cluster& cluster,
+                     const bucket_restore_options& options, transfer_report& report)
       : term_(term), cluster_(cluster), archives_(cluster), access_(cluster), options_(options),
         report_(report) {}
 
@@ -270,7 +270,8 @@ private:
   }
 
   void show(const std::vector<catalogued_archive>& candidates) {
-    table text{{"archive", "cluster", "catalog written", ">topics", ">partitions", ">size", "names"}};
+    program::table text{
+        {"archive", "cluster", "catalog written", ">topics", ">partitions", ">size", "names"}};
     for (const auto& archive : candidates) {
       const auto topics = read_topics(archive, false);
       uint64_t partitions = 0, bytes = 0;
@@ -279,7 +280,7 @@ private:
         if (topics) bytes += (*topics)[i].bytes();
       }
       text.row({to_string(archive.id), to_string(archive.catalog.cluster),
-                format_time(archive.catalog.written), joined(archive.catalog.topics.size()),
+                program::format_time(archive.catalog.written), joined(archive.catalog.topics.size()),
                 joined(partitions), topics ? format_bytes(static_cast<double>(bytes)) : "unknown",
                 some_topic_names(archive.catalog)});
     }
@@ -442,7 +443,7 @@ private:
     if (folders.empty()) return {};
     return with_hint({ec::corrupt_data, "the catalog's topics are restored, but the archive has objects of "
                                             + counted(folders.size(), "other topic") + ", in "
-                                            + status->archive + "/topics/: " + join(folders, ", ")},
+                                            + status->archive + "/topics/: " + program::join(folders, ", ")},
                      "such a topic is newer than the catalog, or was deleted. Download its objects, and "
                      "print their records with 'pessoa set-aside FILE'");
   }
@@ -489,7 +490,7 @@ private:
     return {};
   }
 
-  console& term_;
+  program::console& term_;
   const client::cluster cluster_;
   const client::archive_access archives_;
   const client::backup_access access_;
@@ -514,7 +515,7 @@ bool names_a_bucket(const std::string& source) {
   return false;
 }
 
-client::result<void> restore_bucket(console& term, const backup_options& source,
+client::result<void> restore_bucket(program::console& term, const backup_options& source,
                                     const bucket_restore_options& options, transfer_report& report) {
   PESSOA_TRY(const auto address, parse_bucket_address(source.directory));
   std::optional<archive_id> named;
@@ -525,9 +526,9 @@ client::result<void> restore_bucket(console& term, const backup_options& source,
                        "leave --archive out to see the archives");
     named = archive_id{*id};
   }
-  PESSOA_TRY(const auto cluster, connect(source.connection, term));
-  announce(term, cluster);
+  PESSOA_TRY(const auto cluster, program::connect(source.connection, term));
+  program::announce(term, cluster);
   return bucket_restore_run{term, cluster, options, report}.run(address.name(), named);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

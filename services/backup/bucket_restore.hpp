@@ -3,7 +3,7 @@
 
 #include "services/backup/report.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 struct bucket_restore_options {
   std::optional<std::string> archive;
@@ -13,7 +13,7 @@ struct bucket_restore_options {
 // Whether it is an address of S3, or a directory that has an archive and no backup.
 [[nodiscard]] bool names_a_bucket(const std::string& source);
 
-client::result<void> restore_bucket(console& term, const backup_options& source,
+client::result<void> restore_bucket(program::console& term, const backup_options& source,
                                     const bucket_restore_options& options, transfer_report& report);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

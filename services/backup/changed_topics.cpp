@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -63,4 +63,4 @@ std::string cut_beside(const std::vector<client::topic_info>& changed, const std
   return uuid_text(out);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -4,7 +4,7 @@
 #include "pessoa/admin.hpp"
 #include "services/backup/manifest.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 // Those with more records or other committed offsets than the backup has.
 client::result<std::vector<client::topic_info>> find_changed_topics(const client::admin& admin,
@@ -14,4 +14,4 @@ client::result<std::vector<client::topic_info>> find_changed_topics(const client
 // a run that is repeated.
 std::string cut_beside(const std::vector<client::topic_info>& changed, const std::string& saved_cut);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -1,6 +1,6 @@
 #include "services/backup/column_restore.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 client::result<void> restore_columns(const client::admin& admin, const client::topic_info& topic,
                                      const client::published_columns& columns, transfer_report& report) {
@@ -14,4 +14,4 @@ client::result<void> restore_columns(const client::admin& admin, const client::t
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

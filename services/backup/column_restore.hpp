@@ -3,10 +3,10 @@
 
 #include "services/backup/report.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 // Does nothing once the topic's restore has finished. A cluster below feature level 5 gets a note in place of the description.
 client::result<void> restore_columns(const client::admin& admin, const client::topic_info& topic,
                                      const client::published_columns& columns, transfer_report& report);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -2,7 +2,7 @@
 
 #include "services/backup/backup_directory.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 client::result<void> restore_group(const client::backup_access& to, const std::string& group,
                                    const std::vector<client::group_offset>& offsets) {
@@ -12,4 +12,4 @@ client::result<void> restore_group(const client::backup_access& to, const std::s
                    "stop the group's consumers, and run the command again");
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

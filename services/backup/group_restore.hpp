@@ -3,10 +3,10 @@
 
 #include "client/backup_access.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 // Error also: topic_restoring, with a remedy, if the group has members.
 client::result<void> restore_group(const client::backup_access& to, const std::string& group,
                                    const std::vector<client::group_offset>& offsets);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

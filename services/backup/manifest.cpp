@@ -13,11 +13,11 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
-json file_to_json(const saved_file& file) {
+program::json file_to_json(const saved_file& file) {
   return {{"generation", file.generation},
           {"start", file.start},
           {"end", file.end},
@@ -25,13 +25,13 @@ json file_to_json(const saved_file& file) {
           {"crc32c", file.crc32c}};
 }
 
-saved_file file_from_json(const json& in) {
+saved_file file_from_json(const program::json& in) {
   return {in.at("generation").get<uint32_t>(), in.at("start").get<int64_t>(), in.at("end").get<int64_t>(),
           in.at("bytes").get<uint64_t>(), in.at("crc32c").get<uint32_t>()};
 }
 
-json topic_to_json(const saved_topic& topic) {
-  auto config = json::object(), partitions = json::array(), groups = json::array();
+program::json topic_to_json(const saved_topic& topic) {
+  auto config = program::json::object(), partitions = program::json::array(), groups = program::json::array();
   for (const auto& [key, value] : topic.config)
     config[key] = to_manifest_text(value);
   for (const auto& p : topic.partitions) {
@@ -39,20 +39,20 @@ json topic_to_json(const saved_topic& topic) {
     if (p.tail) partitions.back()["tail"] = file_to_json(*p.tail);
   }
   for (const auto& [id, offsets] : topic.groups) {
-    auto list = json::array();
+    auto list = program::json::array();
     for (const auto& o : offsets)
       list.push_back({{"partition", o.partition},
                       {"committed", o.committed},
                       {"metadata", to_manifest_text(o.metadata)}});
     groups.push_back({{"id", to_manifest_text(id)}, {"offsets", std::move(list)}});
   }
-  json out{{"name", topic.name},
-           {"id", topic.id},
-           {"savedAtMs", topic.saved_at_ms},
-           {"replicas", topic.replicas},
-           {"config", std::move(config)},
-           {"partitions", std::move(partitions)},
-           {"groups", std::move(groups)}};
+  program::json out{{"name", topic.name},
+                    {"id", topic.id},
+                    {"savedAtMs", topic.saved_at_ms},
+                    {"replicas", topic.replicas},
+                    {"config", std::move(config)},
+                    {"partitions", std::move(partitions)},
+                    {"groups", std::move(groups)}};
   if (!topic.cut.empty()) out["cut"] = topic.cut;
   for (const auto& [id, cut, ends, stable_ends] : topic.origins)
     out["origins"].push_back({{"id", id}, {"cut", cut}, {"ends", ends}, {"stableEnds", stable_ends}});
@@ -65,7 +65,7 @@ json topic_to_json(const saved_topic& topic) {
 }
 
 // Throws json::exception for a missing field or a wrong type.
-saved_topic topic_from_json(const json& in) {
+saved_topic topic_from_json(const program::json& in) {
   saved_topic out;
   in.at("name").get_to(out.name);
   in.at("id").get_to(out.id);
@@ -83,7 +83,7 @@ saved_topic topic_from_json(const json& in) {
     };
     out.columns = {part("publisher"), part("json"), part("owner")};
   }
-  for (const auto& origin : in.value("origins", json::array()))
+  for (const auto& origin : in.value("origins", program::json::array()))
     out.origins.push_back({origin.at("id").get<std::string>(), origin.at("cut").get<std::string>(),
                            origin.at("ends").get<std::vector<int64_t>>(),
                            origin.at("stableEnds").get<std::vector<int64_t>>()});
@@ -114,9 +114,9 @@ bool is_plausible(const saved_topic& topic) {
             });
 }
 
-result<manifest> manifest_from_json(const json& body) {
+result<manifest> manifest_from_json(const program::json& body) {
   manifest out{body.at("cluster").get<std::string>(), {}};
-  PESSOA_TRY(out.queues, queue_settings_from_json(body.value("queues", json::array())));
+  PESSOA_TRY(out.queues, queue_settings_from_json(body.value("queues", program::json::array())));
   for (const auto& entry : body.at("topics")) {
     auto topic = topic_from_json(entry);
     if (!is_plausible(topic) || !out.topics.emplace(topic.name, topic).second)
@@ -153,7 +153,7 @@ uint64_t saved_topic::fingerprint() const {
   content.erase("savedAtMs");
   content.erase("cut");
   content.erase("columns"); // release 0.5 does not read them, and may have begun the restore
-  const auto text = print(content);
+  const auto text = program::print(content);
   return (uint64_t{crc32c(as_bytes(text))} << 32 | static_cast<uint32_t>(murmur2(as_bytes(text)))) | 1;
 }
 
@@ -177,7 +177,7 @@ std::string dead_letter_topic_in(const share_settings& settings) {
 }
 
 std::string encode_manifest(const manifest& backup) {
-  json body{{"cluster", backup.cluster}, {"topics", json::array()}};
+  program::json body{{"cluster", backup.cluster}, {"topics", program::json::array()}};
   auto format = backup_format::without_tails;
   for (const auto& [name, topic] : backup.topics) {
     body["topics"].push_back(topic_to_json(topic));
@@ -196,11 +196,11 @@ std::string encode_manifest(const manifest& backup) {
 
 result<manifest> decode_manifest(std::string_view text) {
   manifest out;
-  PESSOA_CHECK(decode_checked_json(text, [&](const json& body) -> result<void> {
+  PESSOA_CHECK(decode_checked_json(text, [&](const program::json& body) -> result<void> {
     PESSOA_TRY(out, manifest_from_json(body));
     return {};
   }));
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 struct saved_file {
   uint32_t generation = 0; // of its file; rises when the log is copied anew
@@ -85,4 +85,4 @@ std::string encode_manifest(const manifest& backup);
 // Errors: corrupt_data, unsupported_version.
 result<manifest> decode_manifest(std::string_view text);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

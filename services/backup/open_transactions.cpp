@@ -1,12 +1,12 @@
 #include "services/backup/open_transactions.hpp"
 
 #include "services/backup/backup_directory.hpp"
-#include "services/common/reports/open_transactions.hpp"
+#include "services/reports/open_transactions.hpp"
 
 #include <algorithm>
 #include <thread>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -30,17 +30,17 @@ client::result<void> drop_stable(const client::backup_access& from, std::vector<
 }
 
 std::string describe_unstable(const client::admin& admin, const std::vector<unstable_range>& ranges) {
-  std::vector<blocked_partition> blocked;
+  std::vector<reports::blocked_partition> blocked;
   blocked.reserve(ranges.size());
   for (const auto& [at, missing] : ranges)
     blocked.push_back({{at.topic->name, at.index}, missing});
-  return describe_blocked(admin, blocked);
+  return reports::describe_blocked(admin, blocked);
 }
 
 } // namespace
 
 client::result<void> await_open_transactions(const client::cluster& cluster, const backup_plan& plan,
-                                             std::chrono::milliseconds timeout, console& term) {
+                                             std::chrono::milliseconds timeout, program::console& term) {
   const client::backup_access from{cluster};
   const client::admin admin{cluster};
   std::vector<unstable_range> blocked;
@@ -63,4 +63,4 @@ client::result<void> await_open_transactions(const client::cluster& cluster, con
                    "'pessoa txn abort ID --yes'; an earlier backup in the directory is unchanged");
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

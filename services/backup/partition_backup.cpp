@@ -6,7 +6,7 @@
 #include "services/backup/batch_file.hpp"
 #include "services/backup/tombstone_samples.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -303,4 +303,4 @@ client::result<copied_partition> back_up_partition(const client::backup_access& 
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

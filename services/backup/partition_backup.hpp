@@ -11,7 +11,7 @@
 
 #include <chrono>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 struct partition_job {
   const client::topic_info& topic;
@@ -40,4 +40,4 @@ client::result<copied_partition> back_up_partition(const client::backup_access& 
                                                    const backup_directory& to, const partition_job& job,
                                                    transfer_progress& progress);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -5,7 +5,7 @@
 #include "services/backup/batch_file.hpp"
 #include "services/backup/restore_requests.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -75,4 +75,4 @@ client::result<void> restore_partition(const client::backup_access& to, const re
   return sender.flush();
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

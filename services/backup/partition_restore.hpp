@@ -5,7 +5,7 @@
 #include "services/backup/manifest.hpp"
 #include "services/backup/transfers.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 struct partition_file {
   std::string path;
@@ -30,4 +30,4 @@ struct restore_job {
 client::result<void> restore_partition(const client::backup_access& to, const restore_job& job,
                                        transfer_progress& progress);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -149,4 +149,4 @@ void queue_backup::settle_shared_names(manifest& backup, const std::set<std::str
   }
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

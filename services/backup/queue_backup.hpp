@@ -4,7 +4,7 @@
 #include "client/queue_state.hpp"
 #include "services/backup/report.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 class queue_backup {
 public:
@@ -28,4 +28,4 @@ private:
   std::map<std::string, std::string> topic_names_; // by id
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -7,7 +7,7 @@
 #include <array>
 #include <limits>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -17,7 +17,7 @@ constexpr std::array<named_state, 3> saved_states{{{"ready", delivery_state::rea
                                                    {"rejected", delivery_state::rejected}}};
 constexpr int64_t saved_count_max = INT64_MAX / 2;
 
-json open_run_to_json(const open_run& run) {
+program::json open_run_to_json(const open_run& run) {
   const auto state = run.status.is_dying() ? run.status.state : delivery_state::ready;
   return {{"first", run.first.value()},
           {"count", run.count},
@@ -26,22 +26,24 @@ json open_run_to_json(const open_run& run) {
           {"suspect", run.status.suspect}};
 }
 
-json partition_progress_to_json(int32_t partition, const queue_progress& progress,
-                                const saved_queue_topic& topic) {
-  auto open = json::array(), marks = json::array();
+program::json partition_progress_to_json(int32_t partition, const queue_progress& progress,
+                                         const saved_queue_topic& topic) {
+  auto open = program::json::array(), marks = program::json::array();
   for (const auto& run : progress.open)
     open.push_back(open_run_to_json(run));
   for (const auto& [id, next, ranges] : progress.retries.marks) {
     const auto name = topic.letter_topics.find(id);
-    marks.push_back({{"topic", name != topic.letter_topics.end() ? json(name->second) : json{}},
-                     {"id", to_string(id)},
-                     {"next", next.value()}});
+    marks.push_back(
+        {{"topic", name != topic.letter_topics.end() ? program::json(name->second) : program::json{}},
+         {"id", to_string(id)},
+         {"next", next.value()}});
     for (const auto& range : ranges)
       marks.back()["ranges"].push_back({{"begin", range.begin.value()}, {"end", range.end.value()}});
   }
-  json out{{"partition", partition},   {"end", progress.end.value()}, {"open", std::move(open)},
-           {"dead", progress.dead},    {"expired", progress.expired}, {"series", progress.retries.series},
-           {"marks", std::move(marks)}};
+  program::json out{{"partition", partition},      {"end", progress.end.value()},
+                    {"open", std::move(open)},     {"dead", progress.dead},
+                    {"expired", progress.expired}, {"series", progress.retries.series},
+                    {"marks", std::move(marks)}};
   if (const auto& timing = progress.timing)
     out["due"] = {{"cursorMs", timing->cursor.due.value()},
                   {"cursorOffset", timing->cursor.at.value()},
@@ -49,14 +51,14 @@ json partition_progress_to_json(int32_t partition, const queue_progress& progres
   return out;
 }
 
-error invalid_queue_field(const json& in, const char* field, const std::string& expected) {
-  return {ec::corrupt_data,
-          joined("\"", field, "\" is ", pessoa::quoted(print(in.at(field))), ", and must be ", expected)};
+error invalid_queue_field(const program::json& in, const char* field, const std::string& expected) {
+  return {ec::corrupt_data, joined("\"", field, "\" is ", pessoa::quoted(program::print(in.at(field))),
+                                   ", and must be ", expected)};
 }
 
 // The library's conversions would round a fraction, and wrap a number that is too large.
 template <class Number>
-result<Number> queue_number(const json& in, const char* field, int64_t least,
+result<Number> queue_number(const program::json& in, const char* field, int64_t least,
                             int64_t most = std::numeric_limits<Number>::max()) {
   const auto& value = in.at(field);
   const bool fits =
@@ -66,9 +68,11 @@ result<Number> queue_number(const json& in, const char* field, int64_t least,
   return value.get<Number>();
 }
 
-const json::array_t& queue_list(const json& in) { return in.get_ref<const json::array_t&>(); }
+const program::json::array_t& queue_list(const program::json& in) {
+  return in.get_ref<const program::json::array_t&>();
+}
 
-result<void> add_open_run(const json& in, queue_progress& out) {
+result<void> add_open_run(const program::json& in, queue_progress& out) {
   const auto earliest = out.open.empty() ? offset{0} : out.open.back().first + out.open.back().count;
   PESSOA_TRY(const auto first, queue_number<int64_t>(in, "first", earliest.value(), out.end.value() - 1));
   PESSOA_TRY(
@@ -82,7 +86,7 @@ result<void> add_open_run(const json& in, queue_progress& out) {
   return {};
 }
 
-result<void> add_retry_mark(const json& in, retry_state& out, saved_queue_topic& topic) {
+result<void> add_retry_mark(const program::json& in, retry_state& out, saved_queue_topic& topic) {
   const auto id = parse_uuid(in.at("id").get<std::string>());
   if (!id) return invalid_queue_field(in, "id", "the id of a topic");
   PESSOA_TRY(const auto next, queue_number<int64_t>(in, "next", 0, saved_count_max));
@@ -101,14 +105,14 @@ result<void> add_retry_mark(const json& in, retry_state& out, saved_queue_topic&
   return {};
 }
 
-result<due_progress> due_progress_from_json(const json& in, offset end) {
+result<due_progress> due_progress_from_json(const program::json& in, offset end) {
   PESSOA_TRY(const auto due, queue_number<int64_t>(in, "cursorMs", -1));
   PESSOA_TRY(const auto at, queue_number<int64_t>(in, "cursorOffset", -1, saved_count_max));
   PESSOA_TRY(const auto floor, queue_number<int64_t>(in, "floor", 0, end.value()));
   return due_progress{{timestamp{due}, offset{at}}, offset{floor}, due_progress::uncounted};
 }
 
-result<void> add_partition_progress(const json& in, const std::vector<saved_partition>& partitions,
+result<void> add_partition_progress(const program::json& in, const std::vector<saved_partition>& partitions,
                                     saved_queue_topic& topic) {
   PESSOA_TRY(const auto index, queue_number<int32_t>(in, "partition", 0, std::ssize(partitions) - 1));
   if (topic.progress.contains(index)) return invalid_queue_field(in, "partition", "listed only once");
@@ -133,7 +137,7 @@ result<void> add_partition_progress(const json& in, const std::vector<saved_part
   return {};
 }
 
-result<saved_queue_topic> queue_topic_from_json(const json& in,
+result<saved_queue_topic> queue_topic_from_json(const program::json& in,
                                                 const std::vector<saved_partition>& partitions) {
   saved_queue_topic out;
   PESSOA_TRY(out.first_partitions, queue_number<int32_t>(in, "firstPartitions", 0, std::ssize(partitions)));
@@ -144,10 +148,10 @@ result<saved_queue_topic> queue_topic_from_json(const json& in,
 
 } // namespace
 
-json queue_settings_to_json(const std::map<std::string, share_settings>& queues) {
-  auto out = json::array();
+program::json queue_settings_to_json(const std::map<std::string, share_settings>& queues) {
+  auto out = program::json::array();
   for (const auto& [name, settings] : queues) {
-    auto config = json::object();
+    auto config = program::json::object();
     for (const auto& [key, value] : settings)
       config[key] = to_manifest_text(value);
     out.push_back({{"name", to_manifest_text(name)}, {"config", std::move(config)}});
@@ -155,10 +159,10 @@ json queue_settings_to_json(const std::map<std::string, share_settings>& queues)
   return out;
 }
 
-json queue_progress_to_json(const saved_topic& topic) {
-  auto out = json::array();
+program::json queue_progress_to_json(const saved_topic& topic) {
+  auto out = program::json::array();
   for (const auto& [name, saved] : topic.queues) {
-    auto partitions = json::array();
+    auto partitions = program::json::array();
     for (const auto& [index, progress] : saved.progress)
       partitions.push_back(partition_progress_to_json(index, progress, saved));
     out.push_back({{"name", to_manifest_text(name)},
@@ -168,20 +172,21 @@ json queue_progress_to_json(const saved_topic& topic) {
   return out;
 }
 
-result<std::map<std::string, share_settings>> queue_settings_from_json(const json& in) {
+result<std::map<std::string, share_settings>> queue_settings_from_json(const program::json& in) {
   std::map<std::string, share_settings> out;
   for (const auto& entry : queue_list(in)) {
     const auto name = from_manifest_text(entry.at("name").get<std::string>());
     if (name.empty() || out.contains(name))
       return error{ec::corrupt_data, "the entry of queue " + pessoa::quoted(name) + " is invalid"};
     auto& settings = out[name];
-    for (const auto& [key, value] : entry.at("config").get_ref<const json::object_t&>())
+    for (const auto& [key, value] : entry.at("config").get_ref<const program::json::object_t&>())
       settings[key] = from_manifest_text(value.get<std::string>());
   }
   return out;
 }
 
-result<void> add_queue_progress_from_json(const json& in, const std::map<std::string, share_settings>& queues,
+result<void> add_queue_progress_from_json(const program::json& in,
+                                          const std::map<std::string, share_settings>& queues,
                                           saved_topic& topic) {
   for (const auto& entry : queue_list(in)) {
     const auto name = from_manifest_text(entry.at("name").get<std::string>());
@@ -197,4 +202,4 @@ result<void> add_queue_progress_from_json(const json& in, const std::map<std::st
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -226,4 +226,4 @@ void queue_restore::note_missing_topics(const planned_queue& queue, const topics
                ", which is not from this backup: a retry can miss dead records, or repeat finished ones"));
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

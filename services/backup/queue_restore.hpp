@@ -4,7 +4,7 @@
 #include "client/queue_state.hpp"
 #include "services/backup/report.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 class queue_restore {
 public:
@@ -41,4 +41,4 @@ private:
   std::vector<planned_queue> queues_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -1,17 +1,17 @@
 #include "services/backup/report.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
-void add_backup_options(command app, backup_options& options, const std::string& about_directory) {
+void add_backup_options(program::command app, backup_options& options, const std::string& about_directory) {
   app.add_text("directory", options.directory, about_directory).required();
   app.add_texts("--topic", options.patterns,
                 "Only these topics: a name, or a pattern such as 'orders*'; may be repeated");
-  add_output(app, options.as_json);
-  add_connection(app, options.connection);
+  program::add_output(app, options.as_json);
+  program::add_connection(app, options.connection);
 }
 
 std::string counted(uint64_t count, const char* noun) {
@@ -59,23 +59,23 @@ void transfer_report::note(const std::vector<std::string>& texts) {
 
 int transfer_report::end(const client::result<void>& outcome, const std::string& verb, bool as_json) {
   term_.end_progress();
-  if (!outcome) return fail(term_, outcome.error());
+  if (!outcome) return program::fail(term_, outcome.error());
   if (as_json)
-    term_.line(print({{"topics", topics_},
-                      {"partitions", partitions_},
-                      {"groups", groups_.size()},
-                      {"queues", queues_},
-                      {"bytes", bytes_},
-                      {"bytesCopied", copied_},
-                      {"cut", cut_.empty() ? json{} : json(cut_)},
-                      {"notes", notes_}}));
+    term_.line(program::print({{"topics", topics_},
+                               {"partitions", partitions_},
+                               {"groups", groups_.size()},
+                               {"queues", queues_},
+                               {"bytes", bytes_},
+                               {"bytesCopied", copied_},
+                               {"cut", cut_.empty() ? program::json{} : program::json(cut_)},
+                               {"notes", notes_}}));
   else
     term_.line(joined(verb, " ", counted(topics_, "topic"), " with ", counted(partitions_, "partition"),
                       " and the offsets of ", counted(groups_.size(), "group"),
                       queues_ > 0 ? ", and " + counted(queues_, "queue") : "", ": ",
                       format_bytes(static_cast<double>(bytes_)), ", ",
                       format_bytes(static_cast<double>(copied_)), " copied now"));
-  return exit_ok;
+  return program::exit_ok;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -2,19 +2,19 @@
 #pragma once
 
 #include "services/backup/manifest.hpp"
-#include "services/common/program/connection.hpp"
+#include "services/program/connection.hpp"
 
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 struct backup_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string directory;
   std::vector<std::string> patterns;
   bool as_json = false;
 };
-void add_backup_options(command app, backup_options& options,
+void add_backup_options(program::command app, backup_options& options,
                         const std::string& about_directory = "The directory of the backup");
 
 // "1 topic", "2 topics".
@@ -22,7 +22,7 @@ std::string counted(uint64_t count, const char* noun);
 
 class transfer_report {
 public:
-  explicit transfer_report(console& term) : term_(term) {}
+  explicit transfer_report(program::console& term) : term_(term) {}
 
   // Adds `copied` to the bytes that were copied, and draws a bar if stderr is a terminal.
   void show_progress(const std::string& activity, uint64_t done, uint64_t all, uint64_t copied);
@@ -37,11 +37,11 @@ public:
   int end(const client::result<void>& outcome, const std::string& verb, bool as_json);
 
 private:
-  console& term_;
+  program::console& term_;
   uint64_t topics_ = 0, partitions_ = 0, queues_ = 0, bytes_ = 0, copied_ = 0;
   std::string cut_; // that all topics have; else empty
   std::set<std::string> groups_;
   std::vector<std::string> notes_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

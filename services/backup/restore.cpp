@@ -10,13 +10,14 @@
 #include "services/backup/bucket_restore.hpp"
 #include "services/backup/changed_topics.hpp"
 #include "services/backup/column_restore.hpp"
+#include "services/backup/commands.hpp"
 #include "services/backup/group_restore.hpp"
 #include "services/backup/partition_restore.hpp"
 #include "services/backup/queue_restore.hpp"
 #include "services/backup/report.hpp"
 #include "services/backup/saved_schemas.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -207,7 +208,8 @@ private:
   std::vector<client::topic_info> changed_;
 };
 
-client::result<void> restore_backup(console& term, const restore_options& o, transfer_report& report) {
+client::result<void> restore_backup(program::console& term, const restore_options& o,
+                                    transfer_report& report) {
   PESSOA_TRY(const auto directory, backup_directory::open(o.directory, backup_directory::access::read));
   std::vector<const saved_topic*> topics;
   std::vector<std::string> names;
@@ -217,8 +219,8 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
     names.push_back(name);
   }
   PESSOA_CHECK(check_patterns(o.patterns, names, "the backup"));
-  PESSOA_TRY(const auto cluster, connect(o.connection, term));
-  announce(term, cluster);
+  PESSOA_TRY(const auto cluster, program::connect(o.connection, term));
+  program::announce(term, cluster);
   access_changed missing;
   if (o.with_access || o.only_access) {
     PESSOA_TRY(missing, find_missing_access(cluster, directory, report));
@@ -245,7 +247,7 @@ client::result<void> restore_backup(console& term, const restore_options& o, tra
   return {};
 }
 
-int restore_backup_or_bucket(console& term, const restore_options& o) {
+int restore_backup_or_bucket(program::console& term, const restore_options& o) {
   const bool is_bucket = o.bucket.archive || names_a_bucket(o.directory);
   if (is_bucket && (!o.patterns.empty() || o.with_access || o.only_access || o.without_schemas))
     return term.usage(
@@ -267,7 +269,7 @@ int restore_backup_or_bucket(console& term, const restore_options& o) {
 
 } // namespace
 
-void add_restore(command root, invocation& inv) {
+void add_restore(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand(
       "restore",
       "Create the topics of a backup or a bucket, with the same offsets, on a cluster of any size");
@@ -293,4 +295,4 @@ void add_restore(command root, invocation& inv) {
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return restore_backup_or_bucket(term, *o); }; });
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 client::result<void> restore_requests::add(const stored_batch& batch) {
   PESSOA_CHECK(fill_up_to(batch.header.base_offset.value()));
@@ -37,4 +37,4 @@ client::result<void> restore_requests::push(byte_view batch, int64_t end) {
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -6,7 +6,7 @@
 
 #include <functional>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 class restore_requests {
 public:
@@ -31,4 +31,4 @@ private:
   size_t count_ = 0;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -8,7 +8,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -233,4 +233,4 @@ client::result<void> note_restored_ids(const client::cluster& cluster, const bac
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -5,7 +5,7 @@
 #include "services/backup/report.hpp"
 #include "services/registry/store/change.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 // Whether the cluster's store may replace the saved one while topic `kept` of an earlier run stays. Error: topic_exists.
 client::result<void> check_store_replaceable(const client::cluster& cluster,
@@ -31,4 +31,4 @@ client::result<void> note_restored_ids(const client::cluster& cluster, const bac
                                        const std::vector<const saved_topic*>& topics,
                                        std::vector<registry::set_provenance> notes, transfer_report& report);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

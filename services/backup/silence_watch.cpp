@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <thread>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 client::result<silence_watch> silence_watch::begin(const client::archive_access& archives,
                                                    const archive_id& archive) {
@@ -50,4 +50,4 @@ client::result<void> silence_watch::check() const {
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

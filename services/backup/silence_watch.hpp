@@ -4,7 +4,7 @@
 #include "client/archive_access.hpp"
 #include "services/backup/report.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 // Error of all: directory_in_use, if a sign has been renewed since the beginning; those of archive_access.
 class silence_watch {
@@ -27,4 +27,4 @@ private:
   std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

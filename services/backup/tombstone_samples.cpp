@@ -2,7 +2,7 @@
 
 #include "schema/batch/batch_filter.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -36,4 +36,4 @@ client::result<bool> tombstone_samples::have_changed(const client::backup_access
   return false;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

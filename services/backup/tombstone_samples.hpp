@@ -9,7 +9,7 @@
 
 #include <optional>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 class tombstone_samples {
 public:
@@ -23,4 +23,4 @@ private:
   std::optional<batch_header> without_horizon_, with_horizon_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

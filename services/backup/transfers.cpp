@@ -7,7 +7,7 @@
 #include <mutex>
 #include <thread>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 namespace {
 
@@ -101,4 +101,4 @@ client::result<void> run_transfers(const std::vector<transfer>& transfers, const
   return transfer_pool{transfers}.run(activity, report);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

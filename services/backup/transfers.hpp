@@ -6,7 +6,7 @@
 #include <atomic>
 #include <functional>
 
-namespace pessoa::cli {
+namespace pessoa::backup {
 
 struct transfer_totals {
   std::atomic<uint64_t> copied{0}; // bytes that went over the network
@@ -39,4 +39,4 @@ struct transfer {
 client::result<void> run_transfers(const std::vector<transfer>& transfers, const std::string& activity,
                                    transfer_report& report);
 
-} // namespace pessoa::cli
+} // namespace pessoa::backup

@@ -34,7 +34,7 @@ pessoa_library(pessoa_connect_status PRECOMPILED pessoa_cli_headers
     command/description.cpp
     command/status.cpp
     command/topic_readers.cpp
-  LINK pessoa_connect_state pessoa_cli_reports)
+  LINK pessoa_connect_state pessoa_reports)
 
 # The TOML file, threads and the verbs. With the runtime, this is pessoa::connect.
 pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
@@ -52,7 +52,7 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/snapshot.cpp
     command/acknowledge.cpp
     command/syntax_advice.cpp
-  LINK pessoa_connect_runtime pessoa_connect_status pessoa_cli_worker)
+  LINK pessoa_connect_runtime pessoa_connect_status pessoa_expressions pessoa_program_metrics)
 
 # The setting `select`. Only the program links it, so that pessoa::connect needs no SQL parser.
 pessoa_library(pessoa_connect_select
@@ -61,9 +61,9 @@ pessoa_library(pessoa_connect_select
     select/select_setting.cpp
     select/select_statement.cpp
     select/topic_selection.cpp
-  LINK pessoa_connect_command pessoa_cli_schemas pessoa_sql)
+  LINK pessoa_connect_command pessoa_schemas pessoa_sql)
 
-pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connectors/postgres/row_encoder.cpp LINK pessoa_cli_words)
+pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connectors/postgres/row_encoder.cpp LINK pessoa_formats)
 
 pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
   SOURCES
@@ -121,63 +121,6 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/s3/s3_sink.cpp
     connectors/s3/s3_source.cpp
     connectors/schema_conversion.cpp
-  LINK pessoa_connect_command pessoa_connect_select pessoa_s3 pessoa_pgoutput pessoa_cli_schemas pessoa_sql_columns
+  LINK pessoa_connect_command pessoa_connect_select pessoa_s3 pessoa_pgoutput pessoa_schemas pessoa_types_columns
   PRIVATE_LINK ${CMAKE_DL_LIBS} PkgConfig::zlib PkgConfig::zstd)
 target_include_directories(pessoa_connectors SYSTEM PRIVATE ${libpq_INCLUDE_DIRS}) # it loads libpq when that is first needed
-
-# The format of Iceberg tables, without I/O.
-pessoa_library(pessoa_iceberg_format PRECOMPILED pessoa_cli_headers
-  SOURCES
-    connectors/iceberg/avro_file.cpp
-    connectors/iceberg/manifest.cpp
-    connectors/iceberg/merge_plan.cpp
-    connectors/iceberg/record_rows.cpp
-    connectors/iceberg/scalars.cpp
-    connectors/iceberg/schema_evolution.cpp
-    connectors/iceberg/schema_json.cpp
-    connectors/iceberg/snapshot_plan.cpp
-    connectors/iceberg/table_metadata.cpp
-    connectors/iceberg/topic_offsets.cpp
-  LINK pessoa_connect_runtime pessoa_connect_state pessoa_cli_schemas pessoa_sql_columns
-  PRIVATE_LINK PkgConfig::zlib)
-
-pessoa_library(pessoa_iceberg PRECOMPILED pessoa_cli_headers
-  SOURCES
-    connectors/iceberg/bucket_store.cpp
-    connectors/iceberg/catalog_routes.cpp
-    connectors/iceberg/data_reader.cpp
-    connectors/iceberg/data_writer.cpp
-    connectors/iceberg/file_catalog.cpp
-    connectors/iceberg/file_rewriter.cpp
-    connectors/iceberg/folder_store.cpp
-    connectors/iceberg/iceberg_sink.cpp
-    connectors/iceberg/key_changes.cpp
-    connectors/iceberg/key_index.cpp
-    connectors/iceberg/lake.cpp
-    connectors/iceberg/lake_command.cpp
-    connectors/iceberg/lake_reports.cpp
-    connectors/iceberg/parquet_loader.cpp
-    connectors/iceberg/rest_catalog.cpp
-    connectors/iceberg/spill_file.cpp
-    connectors/iceberg/table.cpp
-    connectors/iceberg/table_comparison.cpp
-    connectors/iceberg/table_content.cpp
-    connectors/iceberg/table_writer.cpp
-  LINK pessoa_iceberg_format pessoa_connectors
-  PRIVATE_LINK ${CMAKE_DL_LIBS})
-
-# The program loads it from its own directory, or from lib/pessoa when it is installed.
-if(TARGET pessoa_arrow)
-  add_library(pessoa_parquet MODULE connectors/iceberg/parquet_module.cpp)
-  target_include_directories(pessoa_parquet PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(pessoa_parquet PRIVATE pessoa_arrow)
-  set_target_properties(pessoa_parquet PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR} CXX_VISIBILITY_PRESET hidden
-    INSTALL_RPATH "$ORIGIN")
-endif()
-
-add_executable(pessoa-connect main.cpp)
-target_link_libraries(pessoa-connect PRIVATE -Wl,--as-needed pessoa_iceberg)
-if(TARGET pessoa_parquet)
-  add_dependencies(pessoa-connect pessoa_parquet)
-endif()
-set_target_properties(pessoa-connect PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

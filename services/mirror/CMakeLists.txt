@@ -11,11 +11,11 @@ pessoa_library(pessoa_cli_mirror_source
     source/source_settings.cpp
     source/source_socket.cpp
     source/source_tls.cpp
-  LINK pessoa_cli_base
+  LINK pessoa_program
   PRIVATE_LINK pessoa_kafka_codec pessoa_wire PkgConfig::openssl)
 
 # `pessoa mirror`.
-pessoa_library(pessoa_cli_mirror PRECOMPILED pessoa_cli_headers
+pessoa_library(pessoa_mirror PRECOMPILED pessoa_cli_headers
   SOURCES
     broker_copier.cpp
     copied_batches.cpp
@@ -40,4 +40,4 @@ pessoa_library(pessoa_cli_mirror PRECOMPILED pessoa_cli_headers
     foreign_schemas.cpp
     log_anchor.cpp
     offset_gate.cpp
-  LINK pessoa_cli_backup pessoa_cli_mirror_source)
+  LINK pessoa_backup pessoa_cli_mirror_source)

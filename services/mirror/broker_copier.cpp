@@ -4,7 +4,7 @@
 
 #include <future>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -210,4 +210,4 @@ private:
 
 void copy_from_broker(mirror_context& mirror, int32_t broker) { broker_copier{mirror, broker}.run(); }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

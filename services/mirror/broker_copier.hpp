@@ -3,9 +3,9 @@
 
 #include "services/mirror/mirror_context.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Returns when the mirror stops.
 void copy_from_broker(mirror_context& mirror, int32_t broker);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -7,7 +7,7 @@
 
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -51,14 +51,15 @@ bool lacks_records(const batch_header& batch) {
   return batch.record_count < batch.next_offset().value() - batch.base_offset.value();
 }
 
-restore_requests requests_into(copied_batches& out) {
+backup::restore_requests requests_into(copied_batches& out) {
   return {out.end, 0, [&out](bytes request, int64_t /*end*/) {
             out.requests.push_back(std::move(request));
             return client::result<void>{};
           }};
 }
 
-client::result<void> add_committed(restore_requests& requests, const stored_batch& batch, offset from) {
+client::result<void> add_committed(backup::restore_requests& requests, const stored_batch& batch,
+                                   offset from) {
   if (batch.header.base_offset >= from && !batch.header.transactional()) return requests.add(batch);
   std::vector<uint8_t> changed;
   if (batch.header.base_offset < from) {
@@ -71,7 +72,7 @@ client::result<void> add_committed(restore_requests& requests, const stored_batc
   return requests.add({header, changed});
 }
 
-client::result<void> add_fetched(const source_fetched& fetched, restore_requests& requests,
+client::result<void> add_fetched(const source_fetched& fetched, backup::restore_requests& requests,
                                  copied_batches& out) {
   aborted_producers aborted{fetched.aborted};
   for (auto rest = fetched.batches.view(); !rest.empty();) {
@@ -139,4 +140,4 @@ client::result<void> check_storable(const copied_batches& batches) {
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

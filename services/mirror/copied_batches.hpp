@@ -4,7 +4,7 @@
 
 #include "services/mirror/source/source_cluster.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 struct copied_batches {
   std::vector<bytes> requests; // from the offset that was fetched; none if the answer has nothing new
@@ -23,4 +23,4 @@ copied_batches copy_gap(int64_t from, int64_t end);
 // Whether a node would refuse one of them for its content, and why. It expands every record.
 client::result<void> check_storable(const copied_batches& batches);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 mirror_report copy_progress::report(int64_t now_ms) const {
   auto out = report_;
@@ -117,4 +117,4 @@ void copy_progress::degrade(mirror_state state, std::string reason) {
   report_.state = state;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

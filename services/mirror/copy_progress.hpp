@@ -5,7 +5,7 @@
 
 #include <deque>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Obstacles and suspicions count when they have lasted so long, which a failover does not.
 inline constexpr int64_t mirror_patience_ms = 5000;
@@ -68,4 +68,4 @@ private:
   std::deque<seen_end> ends_;       // that the position has not reached, ascending
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -7,7 +7,7 @@
 #include "services/mirror/partition_check.hpp"
 #include "services/registry/store/provenance_notes.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -67,4 +67,4 @@ client::result<void> note_mirrored_ids(mirror_context& mirror, const source_meta
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -3,10 +3,10 @@
 #include "schema/base/joined.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/reports/mirror_status.hpp"
 #include "services/mirror/partition_check.hpp"
+#include "services/reports/mirror_status.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -100,7 +100,8 @@ offsets_by_partition group_copier::awaited_ends(const source_metadata& source,
     if (!mirror_.options.selection.has(topic)) continue;
     if (const auto there = present.find(topic.name); there != present.end()) {
       const auto same = check_same_topic(there->second, mirror_.source_id, &topic);
-      if (!is_unpromoted_mirror(there->second) || (!same && same.error().code == ec::unknown_topic)) continue;
+      if (!reports::is_unpromoted_mirror(there->second) || (!same && same.error().code == ec::unknown_topic))
+        continue;
     }
     const auto copies = mirror_.copies.find(topic.name);
     const auto copied = copies == mirror_.copies.end() ? 0 : copies->second.size();
@@ -179,4 +180,4 @@ client::result<void> group_copier::write_group(group_outcome& group, bool renews
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -5,7 +5,7 @@
 #include "services/mirror/mirror_context.hpp"
 #include "services/mirror/offset_gate.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // A group that has offsets in the copies, or has failed.
 struct group_outcome {
@@ -60,4 +60,4 @@ private:
   std::map<std::string, known_group> groups_; // also deleted ones, which may return with lower offsets
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -2,7 +2,7 @@
 
 #include "schema/base/joined.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 std::optional<group_objection> objection_to(const group_outcome& group,
                                             const std::vector<expired_offsets>& expired, bool is_kept) {
@@ -38,4 +38,4 @@ std::optional<group_objection> objection_to(const group_outcome& group,
   return std::nullopt;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

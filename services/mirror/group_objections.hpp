@@ -4,7 +4,7 @@
 #include "services/mirror/group_copier.hpp"
 #include "services/mirror/topic_copier.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 struct group_objection {
   std::string reason, remedy;
@@ -15,4 +15,4 @@ struct group_objection {
 [[nodiscard]] std::optional<group_objection>
 objection_to(const group_outcome& group, const std::vector<expired_offsets>& expired, bool is_kept);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

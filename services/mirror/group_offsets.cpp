@@ -1,6 +1,6 @@
 #include "services/mirror/group_offsets.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 offset_changes group_offsets::plan(const std::vector<source_offset>& source,
                                    const std::vector<client::group_offset>& present, bool renews) {
@@ -29,4 +29,4 @@ void group_offsets::settle() {
     seen.went_back = false;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -3,7 +3,7 @@
 
 #include "pessoa/admin.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 struct source_offset {
   client::group_offset offset;
@@ -31,4 +31,4 @@ private:
   std::map<client::topic_partition, seen_offset> seen_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -3,7 +3,7 @@
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -58,4 +58,4 @@ client::result<std::vector<std::string>> find_hidden_names(source_cluster& sourc
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -4,10 +4,10 @@
 
 #include "services/mirror/topic_rules.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // The resources that the user may not describe, in words. Empty: the source's lists are complete.
 client::result<std::vector<std::string>> find_hidden_names(source_cluster& source,
                                                            const topic_selection& selection);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -11,7 +11,7 @@
 #include "services/mirror/reporter.hpp"
 #include "services/mirror/status_text.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -25,7 +25,7 @@ constexpr const char* force_hint = "'pessoa mirror promote --force' promotes the
 
 // The command ends with status 3 for this code.
 client::error not_promoted(const std::string& why, const std::string& hint) {
-  return with_hint({ec::timed_out, why}, hint);
+  return backup::with_hint({ec::timed_out, why}, hint);
 }
 
 // None if the second has no partition that the first lacks, or has at another offset.
@@ -81,8 +81,9 @@ private:
     for (const auto& name : first.promoted)
       out_.notes.push_back("topic " + name + " was promoted before");
     if (topics_.empty())
-      return with_hint({ec::not_found, "no mirror of " + mirror_.options.from + " is still to be promoted"},
-                       "'pessoa topic list' shows the mirrors; -b names the destination");
+      return backup::with_hint(
+          {ec::not_found, "no mirror of " + mirror_.options.from + " is still to be promoted"},
+          "'pessoa topic list' shows the mirrors; -b names the destination");
     auto done = catch_up();
     // So that `status` shows what this pass has found.
     if (!done) (void)publish_reports(mirror_);
@@ -162,7 +163,7 @@ private:
   // The state of a stream application fits only the offsets that its group has at the source.
   void find_one_moment(const group_pass& pass) {
     for (const auto& topic : topics_) {
-      const auto application = application_of_topology(topic.name);
+      const auto application = backup::application_of_topology(topic.name);
       if (!application || std::ranges::any_of(pass.groups, [&](const group_outcome& group) {
             return group.name == *application && !group.problem && !group.runs_here && !group.is_ahead;
           }))
@@ -177,12 +178,12 @@ private:
     const std::lock_guard lock{mirror_.mutex};
     out_.last = own_status(mirror_);
     auto troubled = out_.last.partitions;
-    std::erase_if(troubled, [&](const mirrored_partition& one) {
+    std::erase_if(troubled, [&](const reports::mirrored_partition& one) {
       return !one.report
              || (trusts_obstacles ? one.verdict.state : one.report->state) == mirror_state::copying;
     });
     if (troubled.empty()) return {};
-    const bool is_for_good = std::ranges::any_of(troubled, [](const mirrored_partition& one) {
+    const bool is_for_good = std::ranges::any_of(troubled, [](const reports::mirrored_partition& one) {
       return one.report && one.report->state != mirror_state::copying;
     });
     const auto* remedy = is_for_good ? "delete that copy, so that 'pessoa mirror run' makes a new one"
@@ -276,7 +277,7 @@ private:
       ends = read_ends(source_bound::end);
     }
     if (!ends)
-      return with_hint(
+      return backup::with_hint(
           {ec::timed_out, "the topics are promoted, but it is unknown whether the source has grown since: "
                               + reason_of(ends.error())},
           "compare the ends of the source's partitions with those above");
@@ -285,7 +286,7 @@ private:
       if (const auto copied = ends_[at]; end != copied)
         grown.push_back(joined(to_string(at), " from offset ", copied, " to ", end));
     if (grown.empty()) return {};
-    return with_hint(
+    return backup::with_hint(
         {ec::timed_out, "the topics are promoted, but the source has grown since: " + summary_of(grown)},
         "a producer still writes there: move it, and send these records again");
   }
@@ -316,10 +317,10 @@ client::result<void> finish_mirrors(const client::cluster& cluster, std::vector<
                                     const topic_selection& selection,
                                     const std::set<std::string>& of_one_moment, promotion& out) {
   const auto store = std::ranges::find(chosen, schemas_topic, &client::topic_info::name);
-  if (store != chosen.end() && !is_selected(selection.patterns, store->name)) {
+  if (store != chosen.end() && !backup::is_selected(selection.patterns, store->name)) {
     PESSOA_TRY(const auto all, cluster.topics());
     if (std::ranges::any_of(all, [&](const client::topic_info& topic) {
-          return is_unpromoted_mirror(topic) && have_same_source(topic, *store)
+          return reports::is_unpromoted_mirror(topic) && have_same_source(topic, *store)
                  && std::ranges::count(chosen, topic.name, &client::topic_info::name) == 0;
         })) {
       out.notes.emplace_back("the schemas stay a mirror until the last topic is promoted");
@@ -330,12 +331,12 @@ client::result<void> finish_mirrors(const client::cluster& cluster, std::vector<
   for (const auto& topic : chosen) {
     const auto recorded =
         record_ends(cluster, topic, of_one_moment.contains(topic.name) ? cut : std::nullopt, out);
-    if (!recorded) return with_hint(recorded.error(), "nothing was promoted; run the command again");
+    if (!recorded) return backup::with_hint(recorded.error(), "nothing was promoted; run the command again");
   }
   for (const auto& topic : chosen) {
     if (const auto done = client::backup_access{cluster}.finish_restore(topic); !done)
-      return with_hint(done.error(),
-                       "run the command again, for topic " + topic.name + " and those after it");
+      return backup::with_hint(done.error(),
+                               "run the command again, for topic " + topic.name + " and those after it");
     out.topics.push_back(topic.name);
   }
   // Tools that watch the lag of all groups would see that of these offsets grow.
@@ -348,4 +349,4 @@ client::result<void> finish_mirrors(const client::cluster& cluster, std::vector<
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

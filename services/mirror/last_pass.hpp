@@ -1,14 +1,14 @@
 // The promotion of mirrors whose source is there: copies until it stands still, finishes the topics, and looks at it again.
 #pragma once
 
-#include "services/common/reports/mirror_status.hpp"
 #include "services/mirror/mirror_context.hpp"
+#include "services/reports/mirror_status.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 struct promotion {
   std::vector<std::string> topics; // that are promoted, also after an error
-  mirror_status last;              // of these, just before
+  reports::mirror_status last;     // of these, just before
   size_t groups = 0;
   std::vector<std::string> notes;
 };
@@ -23,4 +23,4 @@ client::result<void> finish_mirrors(const client::cluster& cluster, std::vector<
                                     const topic_selection& selection,
                                     const std::set<std::string>& of_one_moment, promotion& out);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -5,7 +5,7 @@
 #include <numeric>
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 std::optional<log_anchor> anchor_in(byte_view batches, int64_t end) {
   std::optional<log_anchor> out;
@@ -40,4 +40,4 @@ std::vector<bool> find_anchors(source_cluster& source, const std::vector<anchore
   return found;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -4,7 +4,7 @@
 
 #include "services/mirror/source/source_cluster.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 struct log_anchor {
   int64_t last_offset = 0;
@@ -25,4 +25,4 @@ struct anchored_log {
 // only a comparison of records can tell more. Requires: all have one leader.
 [[nodiscard]] std::vector<bool> find_anchors(source_cluster& source, const std::vector<anchored_log>& logs);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -3,7 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/batch/stored_batches.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -91,4 +91,4 @@ client::result<std::optional<int64_t>> last_time_between(mirror_context& mirror,
   return std::optional<int64_t>{};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

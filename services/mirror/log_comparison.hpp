@@ -4,7 +4,7 @@
 #include "services/mirror/mirror_context.hpp"
 #include "services/mirror/tail_comparison.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Records that are in the source's bucket come only to a fetch that waits. One that does not wait still starts their download.
 enum class bucket_wait : uint8_t { none, patient };
@@ -29,4 +29,4 @@ client::result<bool> has_last_record(mirror_context& mirror, const client::topic
 client::result<std::optional<int64_t>> last_time_between(mirror_context& mirror, const source_place& place,
                                                          int64_t start, int64_t end, bucket_wait wait);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

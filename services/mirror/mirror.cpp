@@ -5,34 +5,34 @@
 #include "services/mirror/mirror_context.hpp"
 #include "services/mirror/status_text.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
-void add_topic_patterns(command app, mirror_options& options) {
+void add_topic_patterns(program::command app, mirror_options& options) {
   app.add_texts("--topic", options.selection.patterns,
                 "Only these topics: a name, or a pattern such as 'orders*'; may be repeated");
-  add_output(app, options.as_json);
-  add_connection(app, options.connection);
+  program::add_output(app, options.as_json);
+  program::add_connection(app, options.connection);
 }
 
-client::result<mirror_status> find_mirror_status(console& term, const mirror_options& o) {
-  PESSOA_TRY(const auto cluster, connect(o.connection, term));
+client::result<reports::mirror_status> find_mirror_status(program::console& term, const mirror_options& o) {
+  PESSOA_TRY(const auto cluster, program::connect(o.connection, term));
   PESSOA_TRY(auto topics, cluster.topics());
   std::erase_if(topics, [&](const client::topic_info& topic) {
-    return !is_unpromoted_mirror(topic) || !is_selected(o.selection.patterns, topic.name);
+    return !reports::is_unpromoted_mirror(topic) || !backup::is_selected(o.selection.patterns, topic.name);
   });
   if (topics.empty() && o.selection.patterns.empty())
-    return with_hint({ec::not_found, "the cluster has no mirror that is still to be promoted"},
-                     "'pessoa mirror run' begins one; -b names the destination");
+    return backup::with_hint({ec::not_found, "the cluster has no mirror that is still to be promoted"},
+                             "'pessoa mirror run' begins one; -b names the destination");
   std::vector<std::string> names;
   for (const auto& topic : topics)
     names.push_back(topic.name);
-  PESSOA_CHECK(check_patterns(o.selection.patterns, names, "the unpromoted mirrors"));
-  return read_mirror_status(cluster, topics);
+  PESSOA_CHECK(backup::check_patterns(o.selection.patterns, names, "the unpromoted mirrors"));
+  return reports::read_mirror_status(cluster, topics);
 }
 
-void add_mirror_status(command mirror, invocation& inv) {
+void add_mirror_status(program::command mirror, program::invocation& inv) {
   auto app = mirror.add_subcommand("status", "Show the state and the lag of each mirrored partition");
   app.footer(
       "It needs only the destination. The exit status is 3 if a partition is stopped or incomplete, if its\n"
@@ -42,16 +42,16 @@ void add_mirror_status(command mirror, invocation& inv) {
   app.callback([&inv, o] {
     inv.run = [&term = inv.term, o]() -> int {
       const auto status = find_mirror_status(term, *o);
-      if (!status) return fail(term, status.error());
+      if (!status) return program::fail(term, status.error());
       print_mirror_status(term, *status, o->as_json);
-      return status->is_healthy() ? exit_ok : exit_unhealthy;
+      return status->is_healthy() ? program::exit_ok : program::exit_unhealthy;
     };
   });
 }
 
 } // namespace
 
-option add_mirror_options(command app, mirror_options& options) {
+program::option add_mirror_options(program::command app, mirror_options& options) {
   const auto from =
       app.add_text("--from", options.from,
                    "The source's Kafka listeners, HOST:PORT[,...]: Kafka 2.5 or later, Redpanda or Pessoa");
@@ -65,7 +65,7 @@ option add_mirror_options(command app, mirror_options& options) {
   return from;
 }
 
-void add_mirror(command root, invocation& inv) {
+void add_mirror(program::command root, program::invocation& inv) {
   auto mirror = root.add_subcommand(
       "mirror", "Copy topics and group offsets from Kafka or another Pessoa, at the same offsets");
   mirror.require_subcommand();
@@ -74,4 +74,4 @@ void add_mirror(command root, invocation& inv) {
   add_mirror_promote(mirror, inv);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

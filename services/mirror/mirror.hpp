@@ -1,17 +1,17 @@
 // Shared by the commands of `pessoa mirror`.
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 struct mirror_options;
 
-void add_mirror(command root, invocation& inv);
-void add_mirror_run(command mirror, invocation& inv);
-void add_mirror_promote(command mirror, invocation& inv);
+void add_mirror(program::command root, program::invocation& inv);
+void add_mirror_run(program::command mirror, program::invocation& inv);
+void add_mirror_promote(program::command mirror, program::invocation& inv);
 
 // Returns --from.
-option add_mirror_options(command app, mirror_options& options);
+program::option add_mirror_options(program::command app, mirror_options& options);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

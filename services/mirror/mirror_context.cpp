@@ -2,9 +2,9 @@
 
 #include "schema/base/joined.hpp"
 #include "services/backup/backup_directory.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 int64_t mirror_time_ms() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(
@@ -18,7 +18,7 @@ std::string reason_of(const client::error& why) {
 
 std::string summary_of(const std::vector<std::string>& problems) {
   const auto shown = std::min<size_t>(problems.size(), 3);
-  const auto out = join(std::span{problems}.first(shown), "; ");
+  const auto out = program::join(std::span{problems}.first(shown), "; ");
   return shown == problems.size() ? out : joined(out, "; and ", problems.size() - shown, " more");
 }
 
@@ -49,18 +49,19 @@ void partition_copy::succeed() {
 }
 
 client::result<std::unique_ptr<mirror_context>> mirror_context::open(const mirror_options& options,
-                                                                     console& term) {
+                                                                     program::console& term) {
   constexpr std::chrono::seconds source_timeout{15};
   PESSOA_TRY(auto source, source_cluster::open(options.from, options.from_config, source_timeout));
-  PESSOA_TRY(auto to, resolve(options.connection, term));
+  PESSOA_TRY(auto to, program::resolve(options.connection, term));
   // The partitions of a source's broker are written together, so one without a leader must not be waited for long.
   to.settings.emplace("default.api.timeout.ms", "10000");
-  PESSOA_TRY(auto destination, client::cluster::connect(settings_for(to)));
-  announce(term, destination);
+  PESSOA_TRY(auto destination, client::cluster::connect(program::settings_for(to)));
+  program::announce(term, destination);
   PESSOA_TRY(auto found, source->metadata());
   if (found.cluster_id == destination.id())
-    return with_hint({ec::invalid_argument, "the source " + options.from + " is the destination itself"},
-                     "name the other cluster with --from, and the one that gets the copies with -b");
+    return backup::with_hint(
+        {ec::invalid_argument, "the source " + options.from + " is the destination itself"},
+        "name the other cluster with --from, and the one that gets the copies with -b");
   auto out = std::make_unique<mirror_context>(options, std::move(destination), std::move(source),
                                               std::move(found.cluster_id), term);
   PESSOA_TRY(const auto present, out->destination.topics());
@@ -69,7 +70,7 @@ client::result<std::unique_ptr<mirror_context>> mirror_context::open(const mirro
     if (options.selection.has(topic)) names.push_back(topic.name);
   for (const auto& topic : present)
     if (mirrors_cluster(topic, out->source_id)) names.push_back(topic.name);
-  PESSOA_CHECK(check_patterns(options.selection.patterns, names, "the source"));
+  PESSOA_CHECK(backup::check_patterns(options.selection.patterns, names, "the source"));
   for (const auto group : {mirror_group, mirror_fault_group}) {
     const auto reports = client::admin{out->destination}.describe_group(group);
     if (!reports && reports.error().code == ec::group_denied) return reports.error();
@@ -78,7 +79,7 @@ client::result<std::unique_ptr<mirror_context>> mirror_context::open(const mirro
 }
 
 mirror_context::mirror_context(mirror_options given, client::cluster to, std::unique_ptr<source_cluster> from,
-                               std::string from_id, console& term)
+                               std::string from_id, program::console& term)
     : options(std::move(given)), destination(std::move(to)), source(std::move(from)),
       source_id(std::move(from_id)), term_(term) {}
 
@@ -142,4 +143,4 @@ bool mirror_context::wait(std::unique_lock<std::mutex>& lock, std::chrono::milli
   return !is_stopping;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -2,20 +2,20 @@
 #pragma once
 
 #include "client/mirror_access.hpp"
-#include "services/common/program/connection.hpp"
 #include "services/mirror/copied_batches.hpp"
 #include "services/mirror/copy_progress.hpp"
 #include "services/mirror/log_anchor.hpp"
 #include "services/mirror/topic_rules.hpp"
+#include "services/program/connection.hpp"
 
 #include <condition_variable>
 #include <mutex>
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 struct mirror_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string from, from_config;
   topic_selection selection;
   bool as_json = false;
@@ -65,9 +65,10 @@ using partition_copy_ptr = std::shared_ptr<partition_copy>;
 class mirror_context {
 public:
   // Errors also: invalid_argument, if both are one cluster.
-  static client::result<std::unique_ptr<mirror_context>> open(const mirror_options& options, console& term);
+  static client::result<std::unique_ptr<mirror_context>> open(const mirror_options& options,
+                                                              program::console& term);
   mirror_context(mirror_options given, client::cluster to, std::unique_ptr<source_cluster> from,
-                 std::string from_id, console& term);
+                 std::string from_id, program::console& term);
 
   // From any thread.
   void say(const std::string& text);
@@ -99,7 +100,7 @@ public:
   bool is_stopping = false;
 
 private:
-  console& term_;
+  program::console& term_;
   std::mutex term_mutex_;
 };
 
@@ -108,4 +109,4 @@ client::result<void> delete_reports(const client::cluster& destination, const st
 // The first few of several problems, in one text.
 [[nodiscard]] std::string summary_of(const std::vector<std::string>& problems);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -55,4 +55,4 @@ const client::group_offset* offset_gate::passed(const source_moment::group_parti
   return found == passed_.offsets.end() ? nullptr : &found->second;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

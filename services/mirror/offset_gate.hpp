@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 using offsets_by_partition = std::map<client::topic_partition, int64_t>;
 
@@ -43,4 +43,4 @@ private:
   std::optional<blocker> blocker_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -2,7 +2,7 @@
 
 #include "schema/base/joined.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -251,4 +251,4 @@ void check_partitions(mirror_context& mirror, const std::vector<partition_copy_p
   partition_check{mirror, partitions, wait}.run();
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

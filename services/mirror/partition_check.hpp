@@ -5,7 +5,7 @@
 #include "services/mirror/log_comparison.hpp"
 #include "services/mirror/mirror_context.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Requires: they are in the phase `checking`, and sorted by topic. They end in one of the others. Without a wait, one whose
 // last records are in a bucket is marked as deferred.
@@ -15,4 +15,4 @@ void check_partitions(mirror_context& mirror, const std::vector<partition_copy_p
 // Requires: `topic` has the partition.
 [[nodiscard]] source_place place_in(const source_topic& topic, int32_t index);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -4,7 +4,7 @@
 #include "services/mirror/partition_check.hpp"
 #include "services/mirror/reporter.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -75,4 +75,4 @@ std::vector<partition_copy_ptr> record_copier::take_deferred() {
   return {first};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

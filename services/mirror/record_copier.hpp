@@ -6,7 +6,7 @@
 
 #include <thread>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Stops the mirror when it ends. Then its threads end with the calls that they are making.
 class record_copier {
@@ -26,4 +26,4 @@ private:
   std::vector<std::jthread> threads_;       // they add to that map, and so end before it
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

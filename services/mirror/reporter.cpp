@@ -5,7 +5,7 @@
 
 #include <charconv>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -106,9 +106,9 @@ std::chrono::milliseconds report_interval(size_t partitions) {
 }
 
 // Keeps those whose state is news.
-void keep_changed(std::vector<mirrored_partition>& partitions,
+void keep_changed(std::vector<reports::mirrored_partition>& partitions,
                   std::map<client::topic_partition, mirror_state>& told) {
-  std::erase_if(partitions, [&](const mirrored_partition& one) {
+  std::erase_if(partitions, [&](const reports::mirrored_partition& one) {
     return !one.report || std::exchange(told[one.at], one.verdict.state) == one.verdict.state;
   });
 }
@@ -135,12 +135,12 @@ client::result<void> publish_reports(mirror_context& mirror) {
   return outcome;
 }
 
-mirror_status own_status(const mirror_context& mirror) {
+reports::mirror_status own_status(const mirror_context& mirror) {
   const auto now_ms = mirror_time_ms();
-  mirror_status out;
+  reports::mirror_status out;
   for (const auto& copy : mirror.all_partitions()) {
     const auto position = copy->progress.position();
-    auto one = unreported_partition({copy->topic->info.name, copy->index});
+    auto one = reports::unreported_partition({copy->topic->info.name, copy->index});
     if (position) {
       const auto report = copy->progress.report(now_ms);
       one = {one.at, *position, report, judge_mirror(report, *position, now_ms)};
@@ -178,4 +178,4 @@ void keep_reporting(mirror_context& mirror) {
   }
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -1,15 +1,15 @@
 // pessoa mirror run --from HOST:PORT [--from-config FILE] [--topic PATTERN] [--no-schemas] [--allow-hidden]
-#include "services/common/program/interrupt.hpp"
 #include "services/mirror/group_copier.hpp"
 #include "services/mirror/mirror.hpp"
 #include "services/mirror/record_copier.hpp"
 #include "services/mirror/reporter.hpp"
 #include "services/mirror/status_text.hpp"
 #include "services/mirror/topic_copier.hpp"
+#include "services/program/interrupt.hpp"
 
 #include <future>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -98,21 +98,22 @@ client::result<void> copy_until_stopped(mirror_context& mirror, lasting_problems
   return publish_reports(mirror);
 }
 
-int run_mirror(console& term, const mirror_options& options) {
+int run_mirror(program::console& term, const mirror_options& options) {
   constexpr std::chrono::seconds ending_max{3};
   const auto opened = mirror_context::open(options, term);
-  if (!opened) return fail(term, opened.error());
+  if (!opened) return program::fail(term, opened.error());
   auto& mirror = **opened;
   const auto first = copy_topics(mirror, missing_topics::create);
-  if (!first) return fail(term, first.error());
+  if (!first) return program::fail(term, first.error());
   const auto lasting = std::ranges::find_if_not(first->problems, is_transient);
-  if (mirror.copies.empty() && lasting != first->problems.end()) return fail_at_runtime(term, *lasting);
+  if (mirror.copies.empty() && lasting != first->problems.end())
+    return program::fail_at_runtime(term, *lasting);
   lasting_problems problems{mirror, &mirror_context::topics_left_out};
   problems.set(first->problems);
   for (const auto& name : first->promoted)
     mirror.say("topic " + name + " was promoted, and is left alone");
 
-  const interrupts signals;
+  const program::interrupts signals;
   mirror.say("mirroring " + options.from + "; 'pessoa mirror status' shows the lag");
   auto copying = std::async(std::launch::async, [&] { return copy_until_stopped(mirror, problems); });
   while (signals.wait_for(std::chrono::hours{1})) {
@@ -124,14 +125,14 @@ int run_mirror(console& term, const mirror_options& options) {
   const auto reported = copying.get();
   if (!reported) term.warn("the destination has not stored the last report: " + reason_of(reported.error()));
   auto status = own_status(mirror);
-  std::erase_if(status.partitions, [](const mirrored_partition& one) { return !one.report; });
+  std::erase_if(status.partitions, [](const reports::mirrored_partition& one) { return !one.report; });
   print_mirror_status(term, status, options.as_json);
-  return reported && status.is_healthy() ? exit_ok : exit_unhealthy;
+  return reported && status.is_healthy() ? program::exit_ok : program::exit_unhealthy;
 }
 
 } // namespace
 
-void add_mirror_run(command mirror, invocation& inv) {
+void add_mirror_run(program::command mirror, program::invocation& inv) {
   auto app = mirror.add_subcommand("run", "Copy the source's topics and group offsets, until it is ended");
   app.footer("No existing topic is touched. Consumers may read the copies; producers wait for 'pessoa mirror "
              "promote'.\n"
@@ -141,4 +142,4 @@ void add_mirror_run(command mirror, invocation& inv) {
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_mirror(term, *o); }; });
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -1,12 +1,12 @@
 #include "services/mirror/status_text.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
-std::vector<std::string> state_lines(const std::vector<mirrored_partition>& partitions) {
+std::vector<std::string> state_lines(const std::vector<reports::mirrored_partition>& partitions) {
   std::map<std::pair<std::string, std::string>, std::vector<int32_t>> alike;
   for (const auto& one : partitions) {
     const auto& verdict = one.verdict;
@@ -18,22 +18,23 @@ std::vector<std::string> state_lines(const std::vector<mirrored_partition>& part
   std::vector<std::string> out;
   out.reserve(alike.size());
   for (const auto& [said, indexes] : alike)
-    out.push_back(joined(said.first, "[", join(indexes, ","), "] is ", said.second));
+    out.push_back(joined(said.first, "[", program::join(indexes, ","), "] is ", said.second));
   return out;
 }
 
-std::vector<std::string> problem_lines(const mirror_status& status) {
+std::vector<std::string> problem_lines(const reports::mirror_status& status) {
   auto troubled = status.partitions;
-  std::erase_if(troubled, [](const mirrored_partition& one) { return one.verdict.is_healthy(); });
+  std::erase_if(troubled, [](const reports::mirrored_partition& one) { return one.verdict.is_healthy(); });
   auto out = state_lines(troubled);
   for (const auto& text : status.left_out)
     out.push_back("not copied: " + text);
   return out;
 }
 
-void print_mirror_status(console& term, const mirror_status& status, bool as_json) {
-  if (as_json) return term.line(print(mirror_status_as_json(status)));
-  table out{{"topic", ">partition", "source", "state", ">position", ">source end", ">lag", ">seconds"}};
+void print_mirror_status(program::console& term, const reports::mirror_status& status, bool as_json) {
+  if (as_json) return term.line(program::print(reports::mirror_status_as_json(status)));
+  program::table out{
+      {"topic", ">partition", "source", "state", ">position", ">source end", ">lag", ">seconds"}};
   for (const auto& one : status.partitions) {
     const auto known = [&](int64_t number) { return one.report ? std::to_string(number) : "-"; };
     const auto report = one.report.value_or(mirror_report{.copy_id = {}, .source = "-"});
@@ -46,4 +47,4 @@ void print_mirror_status(console& term, const mirror_status& status, bool as_jso
     term.line(line);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -4,7 +4,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/batch/stored_batches.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -87,4 +87,4 @@ client::result<tail_comparison> compare_tails(const tail_reader& copy, const tai
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

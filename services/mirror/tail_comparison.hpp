@@ -5,7 +5,7 @@
 
 #include <functional>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Committed batches, from the one that has this offset.
 using tail_reader = std::function<client::result<copied_batches>(int64_t from)>;
@@ -22,4 +22,4 @@ struct tail_comparison {
 client::result<tail_comparison> compare_tails(const tail_reader& copy, const tail_reader& source,
                                               int64_t start, int64_t end, bool is_compacted);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

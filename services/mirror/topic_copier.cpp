@@ -6,13 +6,13 @@
 #include "schema/internal_topics.hpp"
 #include "services/backup/backup_directory.hpp"
 #include "services/backup/report.hpp"
-#include "services/common/reports/mirror_status.hpp"
 #include "services/mirror/foreign_schemas.hpp"
 #include "services/mirror/hidden_names.hpp"
 #include "services/mirror/log_comparison.hpp"
 #include "services/mirror/partition_check.hpp"
+#include "services/reports/mirror_status.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -28,7 +28,7 @@ public:
   client::result<topic_pass> run() {
     PESSOA_TRY(present_, mirror_.look_at_destination());
     for (const auto& [name, topic] : present_)
-      if (is_unpromoted_mirror(topic) && mirrors_cluster(topic, mirror_.source_id)
+      if (reports::is_unpromoted_mirror(topic) && mirrors_cluster(topic, mirror_.source_id)
           && mirror_.options.selection.has(name))
         attach(topic);
     PESSOA_TRY(out_.source, mirror_.source->metadata());
@@ -81,10 +81,10 @@ private:
       return {};
     PESSOA_TRY(const bool has_all, has_last_record(mirror_, present_.at(name), place_in(*store, 0)));
     if (has_all) return {};
-    return with_hint({ec::topic_exists,
-                      "the source's schemas have changed since they were promoted here, so records "
-                      "with the newer ones cannot be decoded"},
-                     "give --no-schemas, and decode those records with --registry URL of the source");
+    return backup::with_hint({ec::topic_exists,
+                              "the source's schemas have changed since they were promoted here, so records "
+                              "with the newer ones cannot be decoded"},
+                             "give --no-schemas, and decode those records with --registry URL of the source");
   }
 
   bool is_to_follow(const source_topic& topic) {
@@ -101,11 +101,12 @@ private:
       // Otherwise its partitions report that it was created again.
       note_problem(
           topic.name,
-          with_hint({ec::topic_exists, "it exists in the destination, and is no mirror of the source's"},
-                    topic.name == schemas_topic
-                        ? "give --no-schemas, and decode the copies with --registry URL of the source; or "
-                          "delete it if no record here has a schema"
-                        : "a mirror never overwrites: delete the topic, or choose the others with --topic"));
+          backup::with_hint(
+              {ec::topic_exists, "it exists in the destination, and is no mirror of the source's"},
+              topic.name == schemas_topic
+                  ? "give --no-schemas, and decode the copies with --registry URL of the source; or "
+                    "delete it if no record here has a schema"
+                  : "a mirror never overwrites: delete the topic, or choose the others with --topic"));
     }
     return false;
   }
@@ -159,7 +160,7 @@ private:
     // An earlier node has passed the request on without the flag, to a controller that knows the setting.
     if (is_too_old && created && created->restoring) PESSOA_CHECK(admin_.delete_topic(topic.name));
     if (is_too_old)
-      return with_hint(
+      return backup::with_hint(
           {ec::unsupported_version,
            created ? "a node of the destination runs a release without mirrors"
                    : "a node of the destination runs an earlier release: " + created.error().message},
@@ -168,7 +169,8 @@ private:
     PESSOA_CHECK(created);
     // A copy that the user may not describe would look deleted.
     PESSOA_CHECK(mirror_.destination.topic(topic.name));
-    mirror_.say("mirroring topic " + topic.name + " with " + counted(topic.partitions.size(), "partition"));
+    mirror_.say("mirroring topic " + topic.name + " with "
+                + backup::counted(topic.partitions.size(), "partition"));
     auto described = describe(topic.name, columns); // before its first record can be read
     attach(*created);
     if (topic.name == schemas_topic) warn_of_own_topics();
@@ -302,7 +304,7 @@ private:
     if (!time_ms) return {};
     PESSOA_TRY(const auto bytes, retained_bytes(place, found));
     if (!are_expired(settings, mirror_time_ms() - std::max<int64_t>(*time_ms, 0), bytes))
-      return with_hint(
+      return backup::with_hint(
           {ec::topic_exists, joined("the offsets ", start, " to ", found.log_start - 1, " of partition ",
                                     place.index, " were removed here, and the source keeps them")},
           "delete that copy, so that 'pessoa mirror run' makes a new one");
@@ -311,7 +313,7 @@ private:
   }
 
   void attach(const client::topic_info& topic) {
-    if (topic.partitions.empty() || !is_unpromoted_mirror(topic)) return;
+    if (topic.partitions.empty() || !reports::is_unpromoted_mirror(topic)) return;
     const std::lock_guard lock{mirror_.mutex};
     auto& partitions = mirror_.copies[topic.name];
     if (!partitions.empty() && partitions.front()->topic->info.id != topic.id) {
@@ -345,12 +347,12 @@ client::result<void> check_nothing_is_hidden(const mirror_context& mirror) {
   if (mirror.options.allows_hidden) return {};
   const auto hidden = find_hidden_names(*mirror.source, mirror.options.selection);
   if (!hidden)
-    return with_hint(
+    return backup::with_hint(
         {is_transient(hidden.error()) ? ec::timed_out : ec::topic_exists,
          "it is unknown whether the source hides groups or topics: " + reason_of(hidden.error())},
         "if this lasts, give --allow-hidden to go on without them");
   if (hidden->empty()) return {};
-  return with_hint(
+  return backup::with_hint(
       {ec::topic_exists,
        "groups or topics may be hidden, because the source's user may not describe " + summary_of(*hidden)},
       "allow that, or select less with --topic or --no-schemas; --allow-hidden goes on without them");
@@ -367,4 +369,4 @@ client::result<topic_pass> copy_topics(mirror_context& mirror, missing_topics mi
   return pass;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -3,7 +3,7 @@
 
 #include "services/mirror/mirror_context.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Offsets that the source still has, but that have expired, and are gone in the copy.
 struct expired_offsets {
@@ -24,4 +24,4 @@ enum class missing_topics : uint8_t { create, leave };
 // One at a time. Each copy of the source that is selected becomes one of the mirror's, also if its topic is gone.
 client::result<topic_pass> copy_topics(mirror_context& mirror, missing_topics missing);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -11,7 +11,7 @@
 #include <array>
 #include <charconv>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -52,10 +52,10 @@ bool topic_selection::has(const std::string& name) const {
   if (name == schemas_topic) return !without_schemas;
   if (is_provider_topic(name))
     return std::ranges::any_of(patterns, [&name](const std::string& pattern) {
-      return !pattern.starts_with('*') && is_selected({pattern}, name);
+      return !pattern.starts_with('*') && backup::is_selected({pattern}, name);
     });
   return !is_internal_topic(name) && name != apply_topic && std::ranges::count(brokers_topics, name) == 0
-         && is_selected(patterns, name);
+         && backup::is_selected(patterns, name);
 }
 
 uint64_t mirror_fingerprint(const std::string& cluster_id, const topic_id& topic) {
@@ -154,4 +154,4 @@ std::optional<int64_t> delete_retention_of(const std::map<std::string, std::stri
   return config && config->compacts() ? std::optional{config->delete_retention_ms} : std::nullopt;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -4,7 +4,7 @@
 #include "pessoa/cluster.hpp"
 #include "services/mirror/source/source_cluster.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 struct topic_selection {
   std::vector<std::string> patterns; // none: all topics
@@ -42,4 +42,4 @@ possible_repartition_owners(const std::string& name, const std::map<std::string,
 // None unless the topic is compacted.
 [[nodiscard]] std::optional<int64_t> delete_retention_of(const std::map<std::string, std::string>& settings);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -1,12 +1,12 @@
 # Runs SQL over a cluster's topics, for the command and the console.
-pessoa_library(pessoa_cli_query PRECOMPILED pessoa_cli_headers
+pessoa_library(pessoa_query PRECOMPILED pessoa_cli_headers
   SOURCES
     key_reader.cpp
     query.cpp
     topic_reader.cpp
     look_ahead.cpp
     name_check.cpp
-  LINK pessoa_cli_reports pessoa_cli_schemas pessoa_sql)
+  LINK pessoa_reports pessoa_schemas pessoa_sql)
 
 # Continuous queries. A library of its own, so that the console does not link them.
 pessoa_library(pessoa_query_streams PRECOMPILED pessoa_cli_headers
@@ -21,4 +21,4 @@ pessoa_library(pessoa_query_streams PRECOMPILED pessoa_cli_headers
     stream_group_topology.cpp
     stream_join_topology.cpp
     table_topology.cpp
-  LINK pessoa_cli_query pessoa_streams)
+  LINK pessoa_query pessoa_streams)

@@ -4,7 +4,7 @@
 #include "schema/topic_config.hpp"
 #include "services/sql/execution/memory_budget.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 namespace {
 
@@ -52,4 +52,4 @@ client::result<void> report_column_losses(const sql::plan& of, const sql::read_c
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -4,7 +4,7 @@
 #include "pessoa/error.hpp"
 #include "services/sql/planner/read_columns.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 // Error: invalid_config, with a remedy. A query that began under earlier rules only warns.
 client::result<void> report_column_losses(const sql::plan& of, const sql::read_columns& columns,
@@ -12,4 +12,4 @@ client::result<void> report_column_losses(const sql::plan& of, const sql::read_c
                                           const std::string& target,
                                           const std::function<void(const std::string&)>& warn);
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

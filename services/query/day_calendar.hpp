@@ -2,10 +2,10 @@
 #pragma once
 
 #include "pessoa/streams/topology.hpp"
-#include "services/sql/text/time_zone.hpp"
+#include "services/types/time_zone.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
-streams::detail::day_calendar calendar_of(const sql::time_zone& zone);
+streams::detail::day_calendar calendar_of(const types::time_zone& zone);
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -3,13 +3,13 @@
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/row_headers.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/partition_choice.hpp"
+#include "services/program/values.hpp"
 #include "services/query/part_decoder.hpp"
+#include "services/reports/partition_choice.hpp"
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 namespace {
 
@@ -154,7 +154,7 @@ std::vector<std::string> followed_tables::take_warnings() {
   // At each doubling, so that a table with many bad rows does not flood the log.
   if (bad_records_ > 2 * reported_bad_records_) {
     reported_bad_records_ = bad_records_;
-    warnings_.push_back("bad rows left out of joined tables: " + format_count(bad_records_)
+    warnings_.push_back("bad rows left out of joined tables: " + program::format_count(bad_records_)
                         + " so far, the last in " + last_bad_record_);
   }
   if (const auto now = std::chrono::steady_clock::now();
@@ -162,7 +162,7 @@ std::vector<std::string> followed_tables::take_warnings() {
     reported_unmatched_ = unmatched_;
     unmatched_report_due_ = now + unmatched_report_interval;
     warnings_.push_back(
-        joined("records without a matching row: ", format_count(unmatched_), " so far, the last in ",
+        joined("records without a matching row: ", program::format_count(unmatched_), " so far, the last in ",
                sql::describe(query_.topics.front().name, last_unmatched_), ", which found none in ",
                query_.topics[unmatched_source_].name,
                query_.plan->sources[unmatched_source_].filter.empty() ? "" : " that satisfies the conditions",
@@ -219,7 +219,7 @@ client::result<void> followed_tables::run_round(const std::stop_token& stop) {
     return wanted_;
   }();
   if (changes_) changes_->begin_round();
-  auto partitions = partitions_of({query_.topics.front()});
+  auto partitions = reports::partitions_of({query_.topics.front()});
   for (auto index = static_cast<int32_t>(partitions.size()); !ends.empty() && index <= ends.rbegin()->first;
        ++index)
     partitions.push_back({partitions.front().topic, index});
@@ -308,7 +308,7 @@ void followed_tables::watch_starts() {
   for (auto& each : tables_) {
     if (!each.watches_starts) continue;
     const auto& topic = query_.topics[each.source];
-    const auto ranges = source_.offsets_of(partitions_of({topic}));
+    const auto ranges = source_.offsets_of(reports::partitions_of({topic}));
     if (!ranges) continue; // the next round reports the cause
     if (each.first_ranges.empty()) each.first_ranges = *ranges;
     each.watches_starts = std::equal(ranges->begin(), ranges->end(), each.first_ranges.begin(),
@@ -355,4 +355,4 @@ void followed_tables::reject(const std::string& place, const std::string& reason
   last_bad_record_ = place + ": " + reason;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -18,7 +18,7 @@
 #include <mutex>
 #include <thread>
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 // Whether a query waits for the cause to pass.
 bool is_temporary(const client::error& why);
@@ -102,7 +102,7 @@ private:
   bool skips_bad_records_;
   std::chrono::milliseconds row_wait_;
   sql::memory_budget memory_;
-  record_decoding decoding_;
+  schemas::record_decoding decoding_;
   std::vector<table> tables_;
   bool is_retrying_ = false;
   std::chrono::steady_clock::time_point starts_due_;
@@ -128,4 +128,4 @@ private:
   std::jthread thread_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

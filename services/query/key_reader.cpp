@@ -3,7 +3,7 @@
 #include "client/worker/remedy.hpp"
 #include "schema/topic_config.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 std::optional<key_reader> key_reader::open(const client::cluster& cluster, const client::topic_info& topic,
                                            std::string key, std::optional<client::partition_ranges> ranges) {
@@ -39,4 +39,4 @@ client::result<void> key_reader::read(const std::function<void(const client::rec
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -4,7 +4,7 @@
 #include "client/scan.hpp"
 #include "pessoa/keyed_topic.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 class key_reader {
 public:
@@ -31,4 +31,4 @@ private:
   bool is_done_ = false;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -2,7 +2,7 @@
 
 #include "services/query/part_decoder.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 look_ahead::look_ahead(topic_reader reader, const planned_query& query, size_t source,
                        sql::memory_budget& memory, std::function<void()> check)
@@ -37,4 +37,4 @@ void look_ahead::read_until(const std::function<bool()>& is_answered) {
   }
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -6,7 +6,7 @@
 #include "services/query/topic_reader.hpp"
 #include "services/sql/execution/member_survey.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 // Functions throw sql::query_failure.
 class look_ahead {
@@ -26,9 +26,9 @@ private:
 
   topic_reader reader_;
   std::function<void()> check_;
-  record_decoding decoding_;
+  schemas::record_decoding decoding_;
   sql::member_survey survey_;
   uint64_t records_ = 0;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

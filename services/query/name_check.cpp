@@ -2,13 +2,13 @@
 
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
-#include "services/common/reports/partition_choice.hpp"
 #include "services/query/part_decoder.hpp"
+#include "services/reports/partition_choice.hpp"
 
 #include <algorithm>
 #include <vector>
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 namespace {
 
@@ -16,7 +16,7 @@ constexpr uint64_t name_sample_records = 100'000;
 
 class name_search {
 public:
-  name_search(const planned_query& query, size_t source, record_decoding& decoding,
+  name_search(const planned_query& query, size_t source, schemas::record_decoding& decoding,
               const std::function<bool()>& goes_on)
       : topic_(query.topics[source]), fields_(query.plan->sources[source].fields), decoding_(decoding),
         goes_on_(goes_on), reader_(*query.plan, source, make_part_decoder(decoding)) {}
@@ -28,7 +28,7 @@ public:
                                  .is_cancelled = [this] { return !goes_on_(); }};
     options.settings["isolation.level"] = "read_committed";
     PESSOA_TRY(auto scan, client::scan::open(cluster, std::move(options)));
-    PESSOA_CHECK(scan.add_to_end(partitions_of({topic_}), client::on_open_transaction::stop));
+    PESSOA_CHECK(scan.add_to_end(reports::partitions_of({topic_}), client::on_open_transaction::stop));
     while (!scan.is_done() && (records_ < name_sample_records || !misspellings().empty())) {
       PESSOA_TRY(const auto records, scan.next());
       for (const auto& record : records) {
@@ -74,7 +74,7 @@ private:
 
   const client::topic_info& topic_;
   const std::vector<sql::field>& fields_;
-  record_decoding& decoding_;
+  schemas::record_decoding& decoding_;
   const std::function<bool()>& goes_on_;
   sql::row_reader reader_;
   sql::source_row row_;
@@ -91,7 +91,8 @@ sql::query_failure fail_misspelling(const std::string& topic, const sql::misspel
 }
 
 client::result<void> check_member_names(const client::cluster& cluster, const planned_query& query,
-                                        record_decoding& decoding, const std::function<bool()>& goes_on) {
+                                        schemas::record_decoding& decoding,
+                                        const std::function<bool()>& goes_on) {
   for (size_t source = 0; source < query.topics.size() && goes_on(); ++source)
     if (const auto found = name_search{query, source, decoding, goes_on}.run(cluster);
         found && !found->empty())
@@ -99,4 +100,4 @@ client::result<void> check_member_names(const client::cluster& cluster, const pl
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -4,7 +4,7 @@
 #include "services/query/query.hpp"
 #include "services/sql/execution/row_reader.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 sql::query_failure fail_misspelling(const std::string& topic, const sql::misspelling& of);
 
@@ -13,6 +13,7 @@ sql::query_failure fail_misspelling(const std::string& topic, const sql::misspel
 // and stops when `goes_on` is false.
 // Error: invalid_argument. It leaves bad records, and sources that it cannot read, for the query to report.
 client::result<void> check_member_names(const client::cluster& cluster, const planned_query& query,
-                                        record_decoding& decoding, const std::function<bool()>& goes_on);
+                                        schemas::record_decoding& decoding,
+                                        const std::function<bool()>& goes_on);
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

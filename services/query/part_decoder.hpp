@@ -1,14 +1,14 @@
 // Connects the decoding of records with SQL's rows.
 #pragma once
 
-#include "services/common/schemas/record_decoding.hpp"
+#include "services/schemas/record_decoding.hpp"
 #include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/execution/row_reader.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 // `by` outlives the result. The caller awaits each record just before SQL reads it.
-inline sql::part_decoder make_part_decoder(record_decoding& by) {
+inline sql::part_decoder make_part_decoder(schemas::record_decoding& by) {
   if (!by.parts().any()) return {};
   return [&by](bool is_key, std::string_view bytes) {
     const auto& part = by.last_part(is_key);
@@ -20,4 +20,4 @@ inline sql::part_decoder make_part_decoder(record_decoding& by) {
   };
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -4,12 +4,12 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/remedies.hpp"
-#include "services/common/schemas/topic_columns.hpp"
 #include "services/query/key_reader.hpp"
 #include "services/query/look_ahead.hpp"
 #include "services/query/name_check.hpp"
 #include "services/query/part_decoder.hpp"
 #include "services/query/topic_reader.hpp"
+#include "services/schemas/topic_columns.hpp"
 #include "services/sql/evaluator/similar_names.hpp"
 #include "services/sql/execution/finite_query.hpp"
 #include "services/sql/planner/planner.hpp"
@@ -17,7 +17,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 namespace {
 
@@ -233,7 +233,7 @@ private:
   std::deque<topic_reader> readers_;
   std::array<std::optional<look_ahead>, sql::sources_max> ahead_; // by source
   query_summary summary_;
-  record_decoding decoding_;
+  schemas::record_decoding decoding_;
   sql::finite_query query_;
 };
 
@@ -258,10 +258,11 @@ client::result<void> add_description(const client::cluster& cluster, const std::
                                      const query_setup& setup, sql::plan_options& options) {
   auto* const schemas = setup.decoding.parts.values ? setup.decoding.source.get() : nullptr;
   const auto warn = [&options](const std::string& text) { options.warnings.push_back(text); };
-  PESSOA_TRY(auto found, find_topic_columns(cluster, topic, schemas, warn, setup.on_registry_outage));
+  PESSOA_TRY(auto found,
+             schemas::find_topic_columns(cluster, topic, schemas, warn, setup.on_registry_outage));
   if (found)
     options.descriptions[topic] =
-        std::make_shared<const sql::record_description>(std::move(found->description));
+        std::make_shared<const types::record_description>(std::move(found->description));
   return {};
 }
 
@@ -308,4 +309,4 @@ sql::query_failure fail_record(const std::string& place, const std::string& reas
               + remedy_text(remedy_code::skip_bad_records, wording)};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -2,24 +2,24 @@
 #pragma once
 
 #include "pessoa/client.hpp"
-#include "services/common/schemas/record_decoding.hpp"
+#include "services/schemas/record_decoding.hpp"
 #include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/planner/type_record.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 struct planned_query {
   std::shared_ptr<const sql::plan> plan;
   std::vector<client::topic_info> topics; // of each source
-  decoding_setup decoding = {};
+  schemas::decoding_setup decoding = {};
 };
 
 struct query_setup {
-  sql::time_zone zone = {};
+  types::time_zone zone = {};
   bool is_continuous = false;
   sql::rule_set rules = sql::rule_set::current;
   remedy_wording wording = remedy_wording::command;
-  decoding_setup decoding = {};                 // if it decodes values, their schemas describe the topics
+  schemas::decoding_setup decoding = {};        // if it decodes values, their schemas describe the topics
   std::optional<sql::earlier_run> earlier = {}; // of an INSERT
   // Waits after an outage of the registry, and returns whether to try again. Empty: an outage is an error.
   std::function<bool(const client::error&)> on_registry_outage = {};
@@ -56,4 +56,4 @@ size_t fetch_bytes_beside(const sql::memory_budget& memory);
 sql::query_failure fail_record(const std::string& place, const std::string& reason,
                                remedy_wording wording = remedy_wording::command);
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

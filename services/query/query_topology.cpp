@@ -14,7 +14,7 @@
 #include <charconv>
 #include <span>
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 namespace {
 
@@ -70,7 +70,7 @@ void query_topology::tag_descriptions(const std::vector<client::topic_info>& sou
                                       const std::string& target, const std::set<std::string>& read_columns) {
   for (const auto& each : sources)
     app_.tag(streams::source_tag + each.name, streams::description_version(each));
-  app_.tag(streams::output_tag + target, sql::encode_description(plan_.results));
+  app_.tag(streams::output_tag + target, types::encode_description(plan_.results));
   for (const auto& each : read_columns)
     app_.tag(streams::read_column_tag + each, {});
 }
@@ -130,4 +130,4 @@ void query_topology::check_one_result(size_t results_of_row) const {
              plan_.sources.size() == 2 ? plan_.sources.back().topic : "the one that has the many rows")};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

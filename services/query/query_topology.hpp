@@ -7,7 +7,7 @@
 #include "services/sql/execution/row_mapper.hpp"
 #include "services/streams/core/failure.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 // The rules that a recorded statement names behind its checksum. None if they are those of a later release.
 std::optional<sql::rule_set> recorded_rules(std::string_view recorded);
@@ -73,4 +73,4 @@ protected:
   streams::topology app_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -1,8 +1,8 @@
 #include "services/query/schema_watch.hpp"
 
-#include "services/common/schemas/topic_columns.hpp"
+#include "services/schemas/topic_columns.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 client::result<registry::found_schema> schema_watch::find(const registry::schema_name& name) {
   PESSOA_TRY(auto found, source_->find(name));
@@ -16,7 +16,8 @@ client::result<registry::found_schema> schema_watch::find(const registry::schema
 // The record waits during an outage. The readers of a topic report its other errors.
 client::result<void> schema_watch::compare_descriptions() {
   for (const auto& each : plan_->sources) {
-    const auto now = find_topic_columns(cluster_, each.topic, source_.get(), [](const std::string&) {});
+    const auto now =
+        schemas::find_topic_columns(cluster_, each.topic, source_.get(), [](const std::string&) {});
     if (!now && registry::is_outage(now.error())) return now.error();
     if (!now) continue;
     if (*now ? !each.description || *each.description != (*now)->description : each.description != nullptr)
@@ -26,4 +27,4 @@ client::result<void> schema_watch::compare_descriptions() {
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

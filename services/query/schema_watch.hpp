@@ -10,7 +10,7 @@
 #include <mutex>
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 // Thread-safe.
 class schema_watch final : public registry::schema_source {
@@ -37,4 +37,4 @@ private:
   std::set<registry::schema_name> seen_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -6,26 +6,28 @@
 // docs/internals/formats/streams.md has the bytes of these two.
 
 template <>
-struct pessoa::streams::codec<pessoa::cli::sql_topology::item> {
-  static const std::string& encode(const cli::sql_topology::item& of) { return of.value.value(); }
-  static cli::sql_topology::item decode(std::string_view bytes) { return {.value = std::string{bytes}}; }
+struct pessoa::streams::codec<pessoa::query::sql_topology::item> {
+  static const std::string& encode(const pessoa::query::sql_topology::item& of) { return of.value.value(); }
+  static pessoa::query::sql_topology::item decode(std::string_view bytes) {
+    return {.value = std::string{bytes}};
+  }
 };
 
 template <>
-struct pessoa::streams::codec<pessoa::cli::sql_topology::stored_group> {
-  static std::string encode(const cli::sql_topology::stored_group& of) {
+struct pessoa::streams::codec<pessoa::query::sql_topology::stored_group> {
+  static std::string encode(const pessoa::query::sql_topology::stored_group& of) {
     std::string out;
     sql::append_integer(out, of.is_visible ? 1 : 0);
     of.totals.encode(out);
     return out;
   }
-  static cli::sql_topology::stored_group decode(std::string_view bytes) {
+  static pessoa::query::sql_topology::stored_group decode(std::string_view bytes) {
     const bool is_visible = sql::take_integer(bytes) != 0;
     return {sql::group::decode(bytes), is_visible};
   }
 };
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 void sql_topology::add_to(stored_group& state, const item& input) {
   const auto& grouping = *plan_.grouping;
@@ -81,4 +83,4 @@ sql_topology::items sql_topology::aggregate(const items& inputs) {
       .with_key(&item::key);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -1,13 +1,13 @@
 // The part of sql_topology that joins two streams.
 #include "services/query/topology.hpp"
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/value_codec.hpp"
 #include "services/streams/core/store.hpp"
+#include "services/types/time_text.hpp"
 
 // docs/internals/formats/streams.md has the bytes.
 template <>
-struct pessoa::streams::codec<pessoa::cli::sql_topology::side_row> {
-  static std::string encode(const cli::sql_topology::side_row& of) {
+struct pessoa::streams::codec<pessoa::query::sql_topology::side_row> {
+  static std::string encode(const pessoa::query::sql_topology::side_row& of) {
     std::string out;
     sql::append_integer(out, of.row.origin.partition);
     sql::append_integer(out, of.row.origin.offset);
@@ -15,8 +15,8 @@ struct pessoa::streams::codec<pessoa::cli::sql_topology::side_row> {
     sql::append_values(out, of.row.columns);
     return out;
   }
-  static cli::sql_topology::side_row decode(std::string_view bytes) {
-    cli::sql_topology::side_row out;
+  static pessoa::query::sql_topology::side_row decode(std::string_view bytes) {
+    pessoa::query::sql_topology::side_row out;
     out.row.origin = {static_cast<int32_t>(sql::take_integer(bytes)), sql::take_integer(bytes)};
     if (const auto key = sql::take_value(bytes); !sql::is_null(key)) out.record_key = sql::to_text(key);
     sql::take_values(bytes, out.row.columns);
@@ -24,7 +24,7 @@ struct pessoa::streams::codec<pessoa::cli::sql_topology::side_row> {
   }
 };
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 namespace {
 
@@ -40,7 +40,7 @@ sql_topology::decoded<sql_topology::side_row> sql_topology::decode_side(size_t s
   const auto& time = plan_.stream_join->times[source];
   if (!readers_[source].read(record, row_)) return {time_of_dropped(time, source, record)};
   const auto in = readers_[source].alone(row_);
-  decoded<side_row> out{sql::floor_div(sql::event_time(time, in), sql::micros_per_ms)};
+  decoded<side_row> out{types::floor_div(sql::event_time(time, in), types::micros_per_ms)};
   const auto key = sql::join_key(source == 0 ? joined.probe_keys : joined.keys, in);
   if (!key && (source == 1 || !joined.is_left_join)) return out;
   // The empty key meets no right row. A long one can be cut, since the condition compares all of it.
@@ -92,4 +92,4 @@ sql_topology::items sql_topology::join_streams() {
   return joined.flat_map(std::identity{}).with_key(&item::key);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -2,11 +2,11 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/id_headers.hpp"
-#include "services/common/schemas/text_encoder.hpp"
+#include "services/schemas/text_encoder.hpp"
 #include "services/sql/values/data_error.hpp"
 #include "services/streams/core/failure.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 std::function<bool(const client::received&)> stream_schemas::gate() {
   if (!decoding.parts().any()) return {};
@@ -20,7 +20,7 @@ std::function<bool(const client::received&)> stream_schemas::gate() {
 std::string stream_schemas::encoded_key(std::string text) const {
   if (!encoders.keys) return text;
   std::string bytes;
-  if (const auto done = encode_key(*encoders.keys, text, bytes); !done)
+  if (const auto done = schemas::encode_key(*encoders.keys, text, bytes); !done)
     throw sql::data_error{"the key of its result cannot be encoded: " + done.error().message};
   return bytes;
 }
@@ -33,7 +33,7 @@ std::string stream_schemas::encoded_value(std::string json) const {
   return bytes;
 }
 
-std::string describe_conversions(const schema_flags& flags, const sql::time_zone& zone) {
+std::string describe_conversions(const schemas::schema_flags& flags, const types::time_zone& zone) {
   return joined("decode", flags.decode.keys ? " keys" : "", flags.decode.values ? " values" : "", ", encode ",
                 flags.encode.keys.value_or("-"), '/', flags.encode.values.value_or("-"), '/',
                 flags.encode.message, ", zone ", zone.name().empty() ? "UTC" : zone.name());
@@ -46,4 +46,4 @@ std::vector<std::string> stale_id_headers(bool rewrites_key, bool rewrites_value
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -1,28 +1,28 @@
 // Decodes the input of one topology, and encodes its results.
 #pragma once
 
-#include "services/common/program/interrupt.hpp"
-#include "services/common/schemas/record_schemas.hpp"
-#include "services/sql/text/time_zone.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/schemas/record_schemas.hpp"
+#include "services/types/time_zone.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 // Workers of one application must agree in this text.
-std::string describe_conversions(const schema_flags& flags, const sql::time_zone& zone);
+std::string describe_conversions(const schemas::schema_flags& flags, const types::time_zone& zone);
 
 // The headers that would name the former schema of a rewritten key or value.
 std::vector<std::string> stale_id_headers(bool rewrites_key, bool rewrites_value);
 
 class stream_schemas {
 public:
-  stream_schemas(const record_schemas& opened, const registry::warning_handler& warn)
+  stream_schemas(const schemas::record_schemas& opened, const registry::warning_handler& warn)
       : decoding(opened.decoding, warn), encoders(opened.encoders), source_(opened.decoding.source) {
     if (opened.target_exists) encoders.spare_earlier_worker(warn);
   }
 
-  record_decoding decoding;
-  topic_encoders encoders;
-  const interrupts* preview_signals = nullptr; // null in a worker
+  schemas::record_decoding decoding;
+  schemas::topic_encoders encoders;
+  const program::interrupts* preview_signals = nullptr; // null in a worker
 
   // Holds a record back until its schemas are there; empty if nothing is decoded. A worker serves its group meanwhile. A
   // preview would take a held input for an ended one, so its gate blocks until a signal comes.
@@ -43,7 +43,7 @@ public:
                : definition;
   }
   // For a preview: keys that pass through, and all that was encoded.
-  [[nodiscard]] decoding_setup of_results() const {
+  [[nodiscard]] schemas::decoding_setup of_results() const {
     return {source_, {decoding.parts().keys || encoders.keys.has_value(), encoders.values.has_value()}};
   }
 
@@ -51,4 +51,4 @@ private:
   std::shared_ptr<registry::schema_source> source_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

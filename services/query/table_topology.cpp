@@ -19,7 +19,7 @@ struct pessoa::streams::codec<pessoa::sql::retractable_group> {
   }
 };
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 namespace {
 
@@ -190,4 +190,4 @@ void table_topology::compute_result(const sql::retractable_group& group, sql::va
   }
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

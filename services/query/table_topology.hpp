@@ -7,7 +7,7 @@
 #include "services/query/query_topology.hpp"
 #include "services/sql/execution/retractable_group.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 class table_topology final : public query_topology {
 public:
@@ -33,4 +33,4 @@ private:
   bool has_captured_rows_ = false, has_given_notice_ = false;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

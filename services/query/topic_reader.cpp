@@ -1,12 +1,12 @@
 #include "services/query/topic_reader.hpp"
 
 #include "client/worker/remedy.hpp"
-#include "services/common/reports/partition_choice.hpp"
+#include "services/reports/partition_choice.hpp"
 
 #include <algorithm>
 #include <thread>
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 namespace {
 
@@ -39,7 +39,7 @@ client::result<client::topic_info> topic_reader::find_same_topic() const {
 client::result<void> topic_reader::note_ends() {
   const bool is_first = scan_.ranges().empty();
   PESSOA_TRY(topic_, find_same_topic());
-  PESSOA_CHECK(scan_.add_to_end(partitions_of({topic_}), client::on_open_transaction::wait));
+  PESSOA_CHECK(scan_.add_to_end(reports::partitions_of({topic_}), client::on_open_transaction::wait));
   // The scan goes by the name at first, and notices only a later deletion.
   if (is_first) PESSOA_CHECK(find_same_topic());
   return {};
@@ -83,11 +83,11 @@ client::result<void> topic_reader::explain_wait() {
   PESSOA_CHECK(find_same_topic());
   PESSOA_TRY(const auto blocked, scan_.find_blocked());
   if (!blocked.empty() && !std::exchange(has_explained_, true))
-    say_("waiting for open transactions: " + describe_blocked(client::admin{cluster_}, blocked));
+    say_("waiting for open transactions: " + reports::describe_blocked(client::admin{cluster_}, blocked));
   if (const auto troubles = scan_.source().troubles();
       !troubles.empty() && !std::exchange(has_explained_, true))
     say_("waiting: " + troubles.back());
   return {};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

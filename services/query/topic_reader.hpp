@@ -2,11 +2,11 @@
 #pragma once
 
 #include "client/scan.hpp"
-#include "services/common/reports/open_transactions.hpp"
+#include "services/reports/open_transactions.hpp"
 
 #include <functional>
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 class topic_reader {
 public:
@@ -45,4 +45,4 @@ private:
   bool has_explained_ = false; // the present wait
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -1,11 +1,11 @@
 #include "services/query/topology.hpp"
 
 #include "services/query/part_decoder.hpp"
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/value_codec.hpp"
 #include "services/streams/core/bad_row.hpp"
+#include "services/types/time_text.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 namespace {
 
@@ -40,7 +40,7 @@ int64_t sql_topology::time_of_dropped(const sql::expression& time, size_t source
   constexpr int64_t clock_skew_ms_max = 60'000;
   try {
     const auto found = time.evaluate(readers_[source].alone(row_));
-    const auto ms = sql::is_null(found) ? 0 : std::get<sql::time_value>(found).micros / sql::micros_per_ms;
+    const auto ms = sql::is_null(found) ? 0 : std::get<sql::time_value>(found).micros / types::micros_per_ms;
     return ms - clock_skew_ms_max > record.timestamp_ms
                ? 0
                : std::max<int64_t>(0, std::min(ms, record.timestamp_ms));
@@ -120,4 +120,4 @@ sql_topology::decoded<sql_topology::item> sql_topology::decode_first_source(cons
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::query

@@ -8,7 +8,7 @@
 #include "services/query/query_topology.hpp"
 #include "services/sql/execution/group.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::query {
 
 class sql_topology final : public query_topology {
 public:
@@ -59,12 +59,12 @@ private:
   sql::values group_input_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::query
 
 // read() needs a codec, although each source has a decoder of its own.
 template <class Item>
-struct pessoa::streams::codec<pessoa::cli::sql_topology::decoded<Item>> {
-  static cli::sql_topology::decoded<Item> decode(std::string_view) {
+struct pessoa::streams::codec<pessoa::query::sql_topology::decoded<Item>> {
+  static pessoa::query::sql_topology::decoded<Item> decode(std::string_view) {
     throw std::logic_error{"a source lacks its decoder"};
   }
 };

@@ -46,7 +46,7 @@ pessoa_library(pessoa_registry_formats
     formats/schema_columns.cpp
     json_schema/columns.cpp
     protobuf/columns.cpp
-  LINK pessoa_sql_columns pessoa_sql_text
+  LINK pessoa_types_columns pessoa_types_text
   PRIVATE_LINK pessoa_protobuf pessoa_re2 pessoa_json fmt::fmt)
 target_include_directories(pessoa_registry_formats SYSTEM PRIVATE ${VALIJSON_INCLUDE})
 

@@ -1,22 +1,3 @@
-# Numbers and times in text, for all tools.
-pessoa_library(pessoa_sql_text
-  SOURCES
-    text/number_text.cpp
-    text/time_text.cpp
-  LINK pessoa_schema
-  PRIVATE_LINK fmt::fmt)
-# The description of a topic's columns, for all that write or read one.
-pessoa_library(pessoa_sql_columns SOURCES columns/alternatives.cpp columns/description.cpp LINK pessoa_schema PRIVATE_LINK pessoa_json)
-# Dates and amounts as spreadsheets save them, for CSV input and for the doubts of queries.
-pessoa_library(pessoa_sql_forms
-  SOURCES
-    text/amount_text.cpp
-    text/date_pattern.cpp
-    text/form_survey.cpp
-  LINK pessoa_sql_text)
-# A library of its own, so that a node does not link cctz.
-pessoa_library(pessoa_sql_zones SOURCES text/time_zone.cpp text/local_days.cpp LINK pessoa_sql_text PRIVATE_LINK pessoa_cctz)
-
 # The language: parser, planner and operators, without I/O.
 find_package(Boost 1.81 REQUIRED CONFIG)
 pessoa_library(pessoa_sql
@@ -81,5 +62,5 @@ pessoa_library(pessoa_sql
     planner/described_fields.cpp
     planner/type_record.cpp
     values/cell_type.cpp
-  LINK pessoa_sql_columns pessoa_sql_forms pessoa_sql_zones pessoa_client
+  LINK pessoa_types_columns pessoa_types_forms pessoa_types_zones pessoa_client
   PRIVATE_LINK pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

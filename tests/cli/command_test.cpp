@@ -1,10 +1,11 @@
-#include "services/common/program/connection.hpp"
-#include "services/common/program/profile.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/profile.hpp"
 #include "tests/cli/run.hpp"
 
 #include <fstream>
 
 using namespace pessoa::cli;
+using namespace pessoa::program;
 using Catch::Contains;
 
 TEST_CASE("cli: every usage error ends with 2 and names the way to the help", "[cli]") {

@@ -1,4 +1,4 @@
-#include "services/common/formats/embedded_json.hpp"
+#include "services/formats/embedded_json.hpp"
 #include "tools/cli/records/assignment_wait.hpp"
 #include "tools/cli/records/latest_records.hpp"
 
@@ -6,6 +6,7 @@
 
 using namespace pessoa;
 using namespace pessoa::cli;
+using namespace pessoa::formats;
 using Catch::Contains;
 
 TEST_CASE("consume: JSON values are embedded with their digits, on one line", "[cli][consume]") {

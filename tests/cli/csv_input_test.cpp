@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 
 using namespace pessoa;
-using namespace pessoa::cli;
+using namespace pessoa::formats;
 using namespace pessoa::cli::testing;
 using Catch::Contains;
 using namespace std::string_literals;

@@ -10,6 +10,7 @@
 
 using namespace pessoa;
 using namespace pessoa::cli;
+using namespace pessoa::dev;
 using Catch::Contains;
 
 TEST_CASE("dev: the ready line is read whole", "[cli][dev]") {
@@ -26,7 +27,7 @@ TEST_CASE("dev: the ready line is read whole", "[cli][dev]") {
 
 TEST_CASE("dev: a cluster is remembered with its addresses and processes", "[cli][dev]") {
   scratch home;
-  profile_store store{{{"HOME", home.path}}};
+  program::profile_store store{{{"HOME", home.path}}};
   dev_cluster cluster{"dev",
                       "/data/dev",
                       "prod",
@@ -45,7 +46,7 @@ TEST_CASE("dev: a cluster is remembered with its addresses and processes", "[cli
   CHECK(back.id == "some-id");
   CHECK(store.load("dev").value().cluster_id == "some-id");
   CHECK(store.load("dev").value().bootstrap == std::vector<std::string>{"127.0.0.1:1"});
-  CHECK(print(to_json(back))
+  CHECK(program::print(to_json(back))
         == "{\"nodes\":[{\"id\":1,\"state\":\"down\",\"pid\":null,\"rpc\":\"127.0.0.1:1\",\"peer\":null,"
            "\"kafka\":\"127.0.0.1:2\","
            "\"http\":null,\"data\":\"/data/dev/node-1/data\"}]}");
@@ -53,7 +54,7 @@ TEST_CASE("dev: a cluster is remembered with its addresses and processes", "[cli
 
 TEST_CASE("dev: a profile that is no development cluster is not taken for one", "[cli][dev]") {
   scratch home;
-  environment env{{"HOME", home.path}};
+  program::environment env{{"HOME", home.path}};
   CHECK(run({"profile", "use", "dev", "-b", "127.0.0.1:1"}, env).status == 0);
   auto ended = run({"dev", "status"}, env);
   CHECK(ended.status == 2);
@@ -63,7 +64,7 @@ TEST_CASE("dev: a profile that is no development cluster is not taken for one", 
 
 TEST_CASE("dev: a profile has the addresses of all nodes, and knows the directory of each", "[cli][dev]") {
   scratch home;
-  profile_store store{{{"HOME", home.path}}};
+  program::profile_store store{{{"HOME", home.path}}};
   dev_cluster cluster{"dev", "/data/dev", "", {{1, {}, {"127.0.0.1:1", "127.0.0.1:2", {}, {}}}}, ""};
   dev_node second{3, {}, {"127.0.0.1:11", "127.0.0.1:12", {}, {}}, 2}; // the cluster left id 2 out
   cluster.nodes.push_back(second);
@@ -128,10 +129,10 @@ TEST_CASE("dev: other ports are chosen below those of outgoing connections", "[c
 
 TEST_CASE("dev: a node keeps its ports as long as nobody else listens there", "[cli][dev]") {
   scratch home;
-  console term{::open("/dev/null", O_RDWR),
-               ::open("/dev/null", O_RDWR),
-               ::open("/dev/null", O_RDWR),
-               {{"HOME", home.path}}};
+  program::console term{::open("/dev/null", O_RDWR),
+                        ::open("/dev/null", O_RDWR),
+                        ::open("/dev/null", O_RDWR),
+                        {{"HOME", home.path}}};
   auto free = [] { return "127.0.0.1:" + std::to_string(stranger{}.port); };
   dev_cluster cluster{"dev", home.path, "", {{1, {}, {free(), free(), free(), free()}}}, ""};
   auto before = cluster.nodes[0].at;
@@ -147,8 +148,8 @@ TEST_CASE("dev: a node keeps its ports as long as nobody else listens there", "[
 
 TEST_CASE("dev: what a stopped cluster has is not given to another one", "[cli][dev]") {
   scratch home;
-  environment env{{"HOME", home.path}};
-  profile_store store{env};
+  program::environment env{{"HOME", home.path}};
+  program::profile_store store{env};
   save_dev_cluster(store, {"first", "/a", "", {{1, {}, {"127.0.0.1:18880", "127.0.0.1:18881", {}, {}}}}, ""})
       .value();
   dev_cluster second{"second", "/b", "", {{1, {}, {}}, {2, {}, {"127.0.0.1:18990", {}, {}, {}}}}, ""};

@@ -14,7 +14,7 @@ using expectations = std::initializer_list<std::pair<const char*, const char*>>;
 
 // @a stands for value->>'a'. "bad" stands for every reason.
 void check_all(expectations cases, std::string_view value = csv_row,
-               expression_use use = expression_use::any) {
+               expressions::expression_use use = expressions::expression_use::any) {
   const std::regex member{"@(\\w+)"};
   for (const auto& [brief, expected] : cases) {
     const auto text = std::regex_replace(brief, member, "(value->>'$1')");
@@ -88,7 +88,7 @@ TEST_CASE("expressions: text that is a number computes as that number", "[expres
              {"value->'nine' + 1", "10"},
              {"@nine / 0", "NULL"}});
   check_all({{"@price", "21.53"}, {"value->'nine'", "9"}, {"@empty", "NULL"}, {"@na", "bad"}}, csv_row,
-            expression_use::number);
+            expressions::expression_use::number);
 }
 
 TEST_CASE("expressions: other text is bad where a number is needed, and equals no number", "[expressions]") {
@@ -159,7 +159,7 @@ TEST_CASE("expressions: empty text takes a default that feeds a number or a cond
 
 TEST_CASE("expressions: empty text that SQLite would take for 0 is reported once", "[expressions]") {
   auto reports = [](const std::string& text) {
-    const auto query = prepared(text, expression_use::any);
+    const auto query = prepared(text, expressions::expression_use::any);
     int count = 0;
     query->report_empty_text_to([&](const std::string&) { ++count; });
     for (const auto* value : {"1", "", ""})
@@ -216,7 +216,7 @@ TEST_CASE("expressions: true and false in text are conditions", "[expressions]")
              {"@nine", "passes"},
              {"@empty", "fails"},
              {"@na", "bad: (value->>'na') gives the text 'n/a' instead of true or false"}},
-            csv_row, expression_use::condition);
+            csv_row, expressions::expression_use::condition);
   check_all({{"@yes IS TRUE", "1"},
              {"@no IS NOT FALSE", "0"},
              {"@yes = TRUE", "1"},
@@ -234,10 +234,10 @@ TEST_CASE("expressions: a check does not fail for a record that the expression e
              {"@na > 5 AND @n = 1", "fails"},
              {"@n = 9 OR @na > 5", "passes"},
              {"@n = 9 AND @na > 5", "bad"}},
-            csv_row, expression_use::condition);
+            csv_row, expressions::expression_use::condition);
   check_all({{"@n = 1 AND @na > 5", "0"}, {"@n = 9 OR @na > 5", "1"}, {"iif(@na = 'n/a', 0, @na + 1)", "0"}});
   check_all({{"json_valid(value) AND @a", "fails"}, {"@a AND json_valid(value)", "fails"}, {"@a", "bad"}},
-            "{", expression_use::condition);
+            "{", expressions::expression_use::condition);
 }
 
 TEST_CASE("expressions: CAST refuses text that it would misread", "[expressions]") {
@@ -302,15 +302,15 @@ TEST_CASE("expressions: a path comes before the member of its name", "[expressio
 
 TEST_CASE("expressions: one that cannot be checked runs unchanged, with a warning", "[expressions]") {
   for (const auto* text : {"(SELECT value->>'nine') > 10", "(value->>'nine', 1) > (10, 1)"}) {
-    const auto query = prepared(text, expression_use::condition);
+    const auto query = prepared(text, expressions::expression_use::condition);
     REQUIRE(query->warnings().size() == 1);
     CHECK_THAT(query->warnings()[0], Catch::StartsWith("--flag runs without checks"));
-    CHECK(result_of(*query, expression_use::condition, csv_row) == "passes");
+    CHECK(result_of(*query, expressions::expression_use::condition, csv_row) == "passes");
   }
   std::string doubling = "value";
   for (int i = 0; i < 25; ++i)
     doubling = "nullif(" + doubling + ", 0)";
-  CHECK(prepared(doubling, expression_use::any)->warnings().size() == 1);
+  CHECK(prepared(doubling, expressions::expression_use::any)->warnings().size() == 1);
 }
 
 TEST_CASE("expressions: long chains and lists are checked", "[expressions]") {
@@ -326,10 +326,10 @@ TEST_CASE("expressions: one needs a value if it reads it without testing it for 
   for (const auto* text :
        {"value->>'a' IS NULL", "\"Value\" LIKE 'a%'", "typeof(value->>'a')", "coalesce(value->'a', 1)",
         "json_extract(value, '$.a') -- value IS NULL", "NULL IS value->>'a'"})
-    CHECK(find_column_uses(text).needs_value());
+    CHECK(expressions::find_column_uses(text).needs_value());
   for (const auto* text : {"key->>'value'", "value IS NULL OR value->>'a'", "(value) NOTNULL",
                            "value IS NOT NULL", "coalesce(value, '{}')->>'a'", "typeof(value) = 'text'"})
-    CHECK_FALSE(find_column_uses(text).needs_value());
+    CHECK_FALSE(expressions::find_column_uses(text).needs_value());
 }
 
 TEST_CASE("expressions: a tombstone meets the terms that need no value", "[expressions]") {
@@ -344,13 +344,14 @@ TEST_CASE("expressions: a tombstone meets the terms that need no value", "[expre
       {"(key AND value->>'x') = (0)", "1"},
       {"value IS NOT NULL AND value->>'x'", "value IS NOT NULL AND value->>'x'"}};
   for (const auto& [condition, expected] : cases)
-    CHECK(condition_for_tombstones(condition) == expected);
+    CHECK(expressions::condition_for_tombstones(condition) == expected);
 }
 
 TEST_CASE("expressions: the fields with literal names are found", "[expressions]") {
-  CHECK(find_named_fields("value->>'a' || 'b' || key->'c'->>'d' || json_extract(value, '$.e') || "
-                          "coalesce(value, 'f') || value->>key")
-        == std::vector<std::string>{"value->'a'", "key->'c'->'d'", "value->'$.e'"});
+  CHECK(
+      expressions::find_named_fields("value->>'a' || 'b' || key->'c'->>'d' || json_extract(value, '$.e') || "
+                                     "coalesce(value, 'f') || value->>key")
+      == std::vector<std::string>{"value->'a'", "key->'c'->'d'", "value->'$.e'"});
 }
 
 } // namespace pessoa::cli::testing

@@ -164,13 +164,15 @@ private:
 };
 
 // A subquery keeps the whole expression from being rewritten. Null if SQLite refuses it.
-std::shared_ptr<record_query> prepared_unchanged(std::string text, expression_use use) {
+std::shared_ptr<expressions::record_query> prepared_unchanged(std::string text,
+                                                              expressions::expression_use use) {
   for (const auto* short_path : {"'o.k'", "'o.s'", "'l[0]'"}) // SQLite 3.46 takes these for names
     for (auto at = text.find(short_path); at != text.npos; at = text.find(short_path))
       text.insert(at + 1, "$.");
-  const expression given{"oracle", "CASE WHEN (SELECT 1) THEN " + text + " END"};
-  const auto query = use == expression_use::condition ? record_query::prepare({}, given)
-                                                      : record_query::prepare({given}, std::nullopt);
+  const expressions::expression given{"oracle", "CASE WHEN (SELECT 1) THEN " + text + " END"};
+  const auto query = use == expressions::expression_use::condition
+                         ? expressions::record_query::prepare({}, given)
+                         : expressions::record_query::prepare({given}, std::nullopt);
   if (!query) return nullptr;
   REQUIRE((*query)->warnings().size() == 1);
   return *query;
@@ -190,9 +192,10 @@ TEST_CASE("expressions: 10,000 generated ones give SQLite's own results for well
   expression_generator generator{seed};
   int compared = 0, results = 0;
   for (int tried = 0; compared < expression_count && tried < 2 * expression_count; ++tried) {
-    const auto use = tried % 3 == 0 ? expression_use::condition : expression_use::any;
-    const auto text =
-        generator.make(use == expression_use::condition || tried % 2 == 0 ? 'N' : 'A', 1 + tried / 6 % 3);
+    const auto use =
+        tried % 3 == 0 ? expressions::expression_use::condition : expressions::expression_use::any;
+    const auto text = generator.make(
+        use == expressions::expression_use::condition || tried % 2 == 0 ? 'N' : 'A', 1 + tried / 6 % 3);
     const auto oracle = prepared_unchanged(text, use);
     if (!oracle) continue;
     ++compared;

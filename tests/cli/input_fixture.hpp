@@ -1,7 +1,7 @@
 // Byte sources and a reading loop for the tests of produce's input formats.
 #pragma once
 
-#include "services/common/formats/record_input.hpp"
+#include "services/formats/record_input.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -9,7 +9,7 @@
 namespace pessoa::cli::testing {
 
 // Gives its text in pieces of at most `piece` bytes, as a pipe does.
-class text_source final : public byte_source {
+class text_source final : public formats::byte_source {
 public:
   text_source(std::string text, size_t piece) : text_(std::move(text)), piece_(piece) {}
   result<size_t> read(char* into, size_t size) override {
@@ -26,7 +26,7 @@ private:
 };
 
 // Gives `head`, `count` times `filler`, and `tail`, without holding them in memory.
-class long_source final : public byte_source {
+class long_source final : public formats::byte_source {
 public:
   long_source(std::string head, char filler, size_t count, std::string tail = {})
       : head_(std::move(head), SIZE_MAX), tail_(std::move(tail), SIZE_MAX), filler_(filler), count_(count) {}
@@ -55,9 +55,9 @@ struct input_outcome {
   std::string error; // empty if the input was read to its end
 };
 
-inline input_outcome read_input(std::string_view format, byte_source& source,
-                                const input_options& options = {}) {
-  record_input input{input_format::parse(format).value(), source, options};
+inline input_outcome read_input(std::string_view format, formats::byte_source& source,
+                                const formats::input_options& options = {}) {
+  formats::record_input input{formats::input_format::parse(format).value(), source, options};
   input_outcome outcome;
   while (true) {
     auto next = input.next();

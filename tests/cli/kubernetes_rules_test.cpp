@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-using namespace pessoa::cli::kubernetes;
+using namespace pessoa::kubernetes;
 
 namespace {
 

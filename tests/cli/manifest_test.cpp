@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 
 using namespace pessoa;
-using namespace pessoa::cli;
+using namespace pessoa::backup;
 
 namespace {
 

@@ -11,7 +11,7 @@
 #include <random>
 
 using namespace pessoa;
-using namespace pessoa::cli;
+using namespace pessoa::mirror;
 
 namespace {
 

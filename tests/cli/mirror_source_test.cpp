@@ -1,14 +1,15 @@
 #include "schema/tls/certificates.hpp"
-#include "services/common/program/files.hpp"
 #include "services/mirror/source/java_properties.hpp"
 #include "services/mirror/source/source_cluster.hpp"
 #include "services/mirror/source/source_tls.hpp"
+#include "services/program/files.hpp"
 #include "tests/cli/run.hpp"
 #include "tools/cli/access/login_text.hpp"
 
 #include <openssl/pem.h>
 
 using namespace pessoa::cli;
+using namespace pessoa::mirror;
 using Catch::Contains;
 
 namespace {
@@ -20,7 +21,7 @@ java_properties parsed_properties(std::string_view text) {
 // Empty if the properties are accepted.
 std::string refusal_of_properties(const std::string& text) {
   const scratch folder;
-  REQUIRE(write_file(folder.path + "/source", text).ok());
+  REQUIRE(pessoa::program::write_file(folder.path + "/source", text).ok());
   const auto opened =
       source_cluster::open("127.0.0.1:9092", folder.path + "/source", std::chrono::seconds{1});
   return opened ? "" : opened.error().message;
@@ -92,7 +93,7 @@ TEST_CASE("mirror source: properties about security are used or refused, and no 
   const std::string jaas =
       sasl + "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required ";
   const scratch folder;
-  REQUIRE(write_file(folder.path + "/jks", "\xfe\xed\xfe\xed").ok());
+  REQUIRE(pessoa::program::write_file(folder.path + "/jks", "\xfe\xed\xfe\xed").ok());
   const std::vector<std::pair<std::string, std::string>> mistakes{
       {"security.protocol=hunter2", "security.protocol must be"},
       {"securty.protocol=SSL", "did you mean security.protocol"},

@@ -1,11 +1,11 @@
-#include "services/common/formats/offset_expression.hpp"
+#include "services/formats/offset_expression.hpp"
 
 #include <catch2/catch.hpp>
 
 #include <cstdlib>
 
 using namespace pessoa;
-using namespace pessoa::cli;
+using namespace pessoa::formats;
 using kind = place::kind;
 
 namespace {

@@ -1,4 +1,4 @@
-#include "services/common/program/files.hpp"
+#include "services/program/files.hpp"
 #include "tests/cli/run.hpp"
 #include "tools/dev/processes.hpp"
 
@@ -12,6 +12,7 @@
 
 using namespace pessoa;
 using namespace pessoa::cli;
+using namespace pessoa::dev;
 using Catch::Contains;
 using std::chrono::milliseconds;
 
@@ -112,8 +113,8 @@ TEST_CASE("processes: waiting for a line can be broken off", "[cli][dev]") {
 TEST_CASE("processes: waiting for a line ends with the line, the process or the time", "[cli][dev]") {
   scratch at;
   auto log = at.path + "/log";
-  write_file(log, "ready of an earlier life\n").value();
-  auto offset = read_file(log).value().size();
+  program::write_file(log, "ready of an earlier life\n").value();
+  auto offset = program::read_file(log).value().size();
   auto talks = start(at, "echo not yet; printf 'ready no'; echo ' newline was missing'; exec sleep 1000");
   CHECK(await_line(talks, log, offset, "ready ", patience).value() == "ready no newline was missing");
   auto late = await_line(talks, log, offset, "never", milliseconds{20});
@@ -133,7 +134,7 @@ TEST_CASE("processes: a child has a session of its own and none of our descripto
       at,
       "ls -l /proc/self/fd | wc -l; ps -o sid= -p $$ 2>/dev/null || cut -d' ' -f6 /proc/$$/stat; echo done");
   REQUIRE(await_line(p, at.path + "/log", 0, "done", patience).ok());
-  auto text = read_file(at.path + "/log").value();
+  auto text = program::read_file(at.path + "/log").value();
   CHECK_THAT(text, Contains(std::to_string(p.pid)));
   CHECK(await_end(p, patience));
 }

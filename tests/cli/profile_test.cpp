@@ -1,5 +1,5 @@
-#include "services/common/program/files.hpp"
-#include "services/common/program/profile.hpp"
+#include "services/program/files.hpp"
+#include "services/program/profile.hpp"
 #include "tests/cli/run.hpp"
 
 #include <cerrno>
@@ -7,6 +7,7 @@
 #include <sys/syscall.h>
 
 using namespace pessoa::cli;
+using namespace pessoa::program;
 using Catch::Contains;
 
 namespace {

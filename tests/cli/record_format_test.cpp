@@ -1,9 +1,9 @@
-#include "services/common/formats/record_format.hpp"
+#include "services/formats/record_format.hpp"
 
 #include <catch2/catch.hpp>
 
 using namespace pessoa;
-using namespace pessoa::cli;
+using namespace pessoa::formats;
 using Catch::Contains;
 
 namespace {

@@ -1,13 +1,13 @@
 #include "schema/limits.hpp"
-#include "services/common/formats/record_input.hpp"
+#include "services/formats/record_input.hpp"
 #include "tests/cli/input_fixture.hpp"
 
 #include <catch2/catch.hpp>
 
 using namespace pessoa;
-using namespace pessoa::cli;
+using namespace pessoa::formats;
 using Catch::Contains;
-using testing::text_source;
+using cli::testing::text_source;
 
 namespace {
 

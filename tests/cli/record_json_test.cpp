@@ -1,10 +1,10 @@
-#include "services/common/formats/json_input.hpp"
-#include "services/common/formats/record_json.hpp"
+#include "services/formats/json_input.hpp"
+#include "services/formats/record_json.hpp"
 
 #include <catch2/catch.hpp>
 
 using namespace pessoa;
-using namespace pessoa::cli;
+using namespace pessoa::formats;
 using Catch::Contains;
 
 namespace {

@@ -1,7 +1,7 @@
 // Runs the command in this process with descriptors and an environment of its own.
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "tools/cli/command/command.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -36,7 +36,7 @@ struct outcome {
   std::string err;
 };
 
-inline outcome run(const std::vector<std::string>& arguments, environment env = {}) {
+inline outcome run(const std::vector<std::string>& arguments, program::environment env = {}) {
   auto contents = [](std::FILE* file) {
     std::string out;
     char piece[4096];
@@ -52,7 +52,7 @@ inline outcome run(const std::vector<std::string>& arguments, environment env = 
   REQUIRE((in != nullptr && out != nullptr && err != nullptr));
   outcome result;
   {
-    console term{::fileno(in), ::fileno(out), ::fileno(err), std::move(env)};
+    program::console term{::fileno(in), ::fileno(out), ::fileno(err), std::move(env)};
     result.status = run_command(arguments, term);
   }
   std::fclose(in);

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-using namespace pessoa::cli;
+using namespace pessoa::status;
 using Catch::Contains;
 using pessoa::shell_word;
 

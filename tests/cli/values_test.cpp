@@ -1,9 +1,9 @@
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <catch2/catch.hpp>
 
 using namespace pessoa;
-using namespace pessoa::cli;
+using namespace pessoa::program;
 using std::chrono::milliseconds;
 
 TEST_CASE("values: durations say their unit", "[cli][values]") {

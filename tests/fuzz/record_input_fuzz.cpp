@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-using namespace pessoa::cli;
+using namespace pessoa::formats;
 using namespace pessoa::cli::testing;
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

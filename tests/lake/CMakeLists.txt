@@ -1,12 +1,12 @@
 # The rules of the commit, with the bugs of plants/ to switch on.
 pessoa_read_plants(${CMAKE_CURRENT_SOURCE_DIR}/plants)
-pessoa_plant_copy(../../services/connect/connectors/iceberg/table.cpp planted_table)
-pessoa_plant_copy(../../services/connect/connectors/iceberg/file_catalog.cpp planted_catalog)
+pessoa_plant_copy(../../services/lake/table.cpp planted_table)
+pessoa_plant_copy(../../services/lake/file_catalog.cpp planted_catalog)
 pessoa_test(lake
   SOURCES
     commit_rules_test.cpp
     scalars_test.cpp
-  LINK pessoa_iceberg_format)
+  LINK pessoa_lake_format)
 target_sources(test_lake PRIVATE ${planted_table} ${planted_catalog})
 
 # The program on real nodes, judged by pyiceberg and DuckDB. Spark, MinIO and a real catalog are in scripts/interop.

@@ -3,7 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/base/text.hpp"
-#include "services/connect/connectors/iceberg/table.hpp"
+#include "services/lake/table.hpp"
 #include "simulations/plants/plants.hpp"
 
 #include <catch2/catch.hpp>
@@ -14,7 +14,7 @@
 #include <random>
 #include <thread>
 
-namespace pessoa::connect::iceberg {
+namespace pessoa::lake {
 
 namespace {
 
@@ -49,7 +49,7 @@ private:
     result<bool> create(const std::string& name, std::string_view content) override {
       world_.pass_turn(writer_);
       const bool is_new = world_.files_.try_emplace(name, content).second;
-      return world_.happens(4) ? result<bool>{unavailable("the answer is lost")} : is_new;
+      return world_.happens(4) ? result<bool>{connect::unavailable("the answer is lost")} : is_new;
     }
     result<bool> replace(const std::string& name, std::string_view content,
                          const stored_file& before) override {
@@ -63,7 +63,7 @@ private:
       return world_.files_.contains(name) ? std::optional{stored_file{world_.files_.at(name)}} : std::nullopt;
     }
     result<void> read_range(const std::string&, int64_t, std::span<char>) override {
-      return unavailable("no ranges");
+      return connect::unavailable("no ranges");
     }
     result<std::vector<std::string>> list(const std::string& prefix) override {
       world_.pass_turn(writer_);
@@ -169,7 +169,7 @@ private:
     std::string lines;
     for (const auto& [path, file] : of.live_files()) {
       PESSOA_TRY(const auto content, of.store().read(of.name_of(path).value()));
-      if (!content) return unavailable("it has expired");
+      if (!content) return connect::unavailable("it has expired");
       lines += content->content;
       change.files.removed.insert(path);
     }
@@ -241,4 +241,4 @@ TEST_CASE("lake: each bug in the rules of the commit is found", "[lake]") {
   CHECK(find_violation("sweep_the_present_epoch") != "");
 }
 
-} // namespace pessoa::connect::iceberg
+} // namespace pessoa::lake

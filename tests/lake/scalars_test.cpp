@@ -1,13 +1,13 @@
-#include "services/connect/connectors/iceberg/scalars.hpp"
+#include "services/lake/scalars.hpp"
 
-#include "services/connect/connectors/iceberg/schema_evolution.hpp"
-#include "services/connect/connectors/iceberg/schema_json.hpp"
+#include "services/lake/schema_evolution.hpp"
+#include "services/lake/schema_json.hpp"
 
 #include <catch2/catch.hpp>
 
 #include <algorithm>
 
-namespace pessoa::connect::iceberg {
+namespace pessoa::lake {
 
 namespace {
 
@@ -98,4 +98,4 @@ TEST_CASE("lake: a type is inferred from most values, and holds all of their kin
   CHECK(inferred({"[]", "null"}) == "none");
 }
 
-} // namespace pessoa::connect::iceberg
+} // namespace pessoa::lake

@@ -39,10 +39,10 @@ schema_ptr json_schema(const std::string& text) { return parsed(schema_format::j
 strings columns(const schema_ptr& schema) {
   const auto described = describe_columns(*schema);
   REQUIRE(described);
-  CHECK(sql::decode_description(sql::encode_description(*described)));
+  CHECK(types::decode_description(types::encode_description(*described)));
   strings out;
   for (const auto& each : described->columns)
-    out.push_back(joined(each.name, ' ', sql::to_string(each.type), each.is_nullable ? "" : "!",
+    out.push_back(joined(each.name, ' ', types::to_string(each.type), each.is_nullable ? "" : "!",
                          each.default_json ? " = " + *each.default_json : ""));
   if (described->is_open) out.emplace_back("...");
   return out;
@@ -196,8 +196,8 @@ TEST_CASE("types that double at each level have a bounded description", "[column
         json_schema(joined("{'$defs':{", definitions, "},'properties':{'a':{'$ref':'#/$defs/", levels,
                            "'},'z':{'type':'integer'}}}"))}) {
     const auto described = describe_columns(*schema).value();
-    CHECK(sql::encode_description(described, true).size() < (size_t{8} << 20U));
-    CHECK(described.columns.back().type.kind == sql::data_kind::integer);
+    CHECK(types::encode_description(described, true).size() < (size_t{8} << 20U));
+    CHECK(described.columns.back().type.kind == types::data_kind::integer);
     if (schema->format() != schema_format::json) CHECK(described.columns.back().default_json);
   }
 }

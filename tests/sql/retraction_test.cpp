@@ -229,7 +229,7 @@ TEST_CASE("sql retraction: sortable bytes order numbers as their values do") {
   std::vector<value> numbers;
   for (const char* text : {"-1e999", "-10", "-9.99", "-9.9", "-1", "-1.0", "-1e-999", "0", "-0.00", "1e-1000",
                            "0.1", "0.10", "0.11", "1", "1.01", "10", "99999999999999999999", "1e999"})
-    numbers.emplace_back(decimal{split_number(text).value()});
+    numbers.emplace_back(decimal{types::split_number(text).value()});
   for (const auto& a : numbers)
     for (const auto& b : numbers) {
       std::string left, right;

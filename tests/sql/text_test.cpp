@@ -1,10 +1,10 @@
-#include "services/sql/text/number_text.hpp"
-#include "services/sql/text/time_text.hpp"
-#include "services/sql/text/time_zone.hpp"
+#include "services/types/number_text.hpp"
+#include "services/types/time_text.hpp"
+#include "services/types/time_zone.hpp"
 
 #include <catch2/catch.hpp>
 
-using namespace pessoa::sql;
+using namespace pessoa::types;
 
 namespace {
 

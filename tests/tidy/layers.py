@@ -1,13 +1,13 @@
 """Who may include whom: the table of docs/internals/architecture.md as a check, with the edge counts for people."""
 from __future__ import annotations
 
-import os
 from collections import Counter
 from collections.abc import Callable, Iterator
 from graphlib import CycleError, TopologicalSorter
 
 from tree import PUBLIC_INCLUDES, File, Include, Report, Tree, folder_of
 
+PROGRAM = {"schema", "client", "services/types", "services/program", "services/formats"}
 # Each folder may include itself and these. Folders that are not listed may include everything, but no listed one may include them.
 SEES: dict[str, set[str]] = {
     "schema": set(),
@@ -19,21 +19,28 @@ SEES: dict[str, set[str]] = {
     "node": {"schema", "protocol", "persistence", "actors", "api", "kafka"},
     "client": {"schema"},
     "services/streams": {"schema", "persistence", "client"},
-    "services/sql": {"schema", "client"},
-    "services/registry": {"schema", "client", "services/sql"},
-    "services/common": {"schema", "client", "services/streams", "services/sql", "services/registry", "node"},
-    "services/backup": {"schema", "client", "services/registry", "services/common"},
-    "services/mirror": {"schema", "client", "services/registry", "kafka", "services/common", "services/backup"},
-    "services/query": {"schema", "client", "services/streams", "services/sql", "services/registry", "services/common"},
-    "services/connect": {"schema", "client", "services/sql", "services/registry", "services/common"},
-    "tools/console": {"schema", "client", "services/streams", "services/sql", "services/registry", "node", "services/common",
-                      "services/connect", "services/query", "tools/status"},
-    "tools/status": {"schema", "client", "services/streams", "services/common", "services/connect"},
-    "tools/dev": {"schema", "client", "kafka", "node", "services/common"},
-    "tools/kubernetes": {"schema", "client", "services/common"},
-    "tools/cli": {"schema", "client", "services/streams", "services/sql", "services/registry", "kafka", "node",
-                  "services/common", "tools/dev", "tools/kubernetes", "tools/status", "services/backup", "services/mirror",
-                  "services/query", "services/connect"},
+    "services/types": {"schema"},
+    "services/sql": {"schema", "client", "services/types"},
+    "services/registry": {"schema", "client", "services/types"},
+    "services/program": {"schema", "client", "node", "services/types"},
+    "services/formats": {"schema", "services/types", "services/program"},
+    "services/reports": PROGRAM | {"services/streams"},
+    "services/schemas": PROGRAM | {"services/registry"},
+    "services/expressions": PROGRAM,
+    "services/backup": PROGRAM | {"services/registry", "services/reports"},
+    "services/mirror": PROGRAM | {"services/registry", "services/reports", "services/backup", "kafka"},
+    "services/query": PROGRAM | {"services/streams", "services/sql", "services/registry", "services/reports", "services/schemas"},
+    "services/connect": PROGRAM | {"services/sql", "services/registry", "services/reports", "services/schemas", "services/expressions"},
+    "services/lake": PROGRAM | {"services/registry", "services/connect"},
+    "tools/connect": {"services/connect", "services/lake"},
+    "tools/console": PROGRAM | {"node", "services/streams", "services/sql", "services/registry", "services/reports", "services/schemas",
+                                "services/connect", "services/query", "tools/status"},
+    "tools/status": PROGRAM | {"services/streams", "services/reports", "services/connect"},
+    "tools/dev": PROGRAM | {"kafka", "node"},
+    "tools/kubernetes": PROGRAM,
+    "tools/cli": PROGRAM | {"kafka", "node", "services/streams", "services/sql", "services/registry", "services/reports",
+                            "services/schemas", "services/expressions", "services/backup", "services/mirror", "services/query",
+                            "services/connect", "tools/dev", "tools/kubernetes", "tools/status"},
     "testkit": {"schema", "actors", "node", "client", "services/streams", "simulations"},
     "examples": {"client", "services/streams", "services/connect", "testkit", "schema"},
     "python": {"client"},
@@ -52,11 +59,11 @@ LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), 
 # Libraries that a single source wraps for each purpose; no other file includes them.
 WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "services/sql/evaluator/patterns.cpp",
                       "services/registry/json_schema/value_rules.cpp"),
-              "sqlite": ("services/common/worker/record_query.cpp",),
+              "sqlite": ("services/expressions/record_query.cpp",),
               "libpq": ("services/connect/connectors/postgres/pg_connection.cpp",),
               "curl": ("schema/http/http_transport_posix.cpp",), "pg_query": ("services/sql/parser/parser.cpp",),
               "boost": ("tools/console/http/request_parser.cpp", "services/sql/values/decimal.cpp"),
-              "cctz": ("services/sql/text/time_zone.cpp",), "arrow": ("services/connect/connectors/iceberg/parquet_module.cpp",)}
+              "cctz": ("services/types/time_zone.cpp",), "arrow": ("services/lake/parquet_module.cpp",)}
 
 # Libraries a folder's files do not include themselves.
 NOT_DIRECTLY = {
@@ -68,8 +75,10 @@ NOT_DIRECTLY = {
     "kafka": {"capnp", "leveldb"},
     "client": {"caf", "leveldb"},
     "services/streams": {"caf", "leveldb"},
-    **{f"tools/{tool}": {"caf", "leveldb"} for tool in ("console", "dev", "cli", "kubernetes", "status")},
-    **{f"services/{service}": {"caf", "leveldb"} for service in ("common", "connect", "backup", "mirror", "query")},
+    **{f"tools/{tool}": {"caf", "leveldb"} for tool in ("connect", "console", "dev", "cli", "kubernetes", "status")},
+    **{f"services/{service}": {"caf", "leveldb"} for service in (
+        "program", "formats", "reports", "schemas", "expressions", "connect", "lake", "backup", "mirror", "query")},
+    "services/types": {"caf", "capnp", "kj", "leveldb"},
     "services/sql": {"caf", "capnp", "kj", "leveldb"},
     "services/registry": {"caf", "capnp", "kj", "leveldb"},
 }
@@ -153,10 +162,10 @@ def layers(tree: Tree, report: Report) -> None:
 def cycles(tree: Tree, report: Report) -> None:
     """No folder includes itself through others, whatever the table allows.
 
-    That holds for the top-level folders, and for the layers. The parts of services/common count as layers.
+    That holds for the top-level folders, and for the layers.
     """
     report_cycle(tree, report, lambda path: path.split("/")[0])
-    report_cycle(tree, report, lambda path: os.path.dirname(path) if path.startswith("services/common/") else folder_of(path))
+    report_cycle(tree, report, folder_of)
 
 
 def report_cycle(tree: Tree, report: Report, part_of: Callable[[str], str]) -> None:

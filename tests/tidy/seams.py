@@ -9,7 +9,7 @@ import re
 from tree import File, Report, Rule, Tree
 
 FOLDERS = ("schema/", "protocol/", "persistence/", "actors/", "api/", "kafka/", "client/core/", "services/streams/core/",
-           "services/streams/worker/", "client/worker/", "services/connect/runtime/", "services/sql/")
+           "services/streams/worker/", "client/worker/", "services/connect/runtime/", "services/sql/", "services/types/")
 
 _POSIX = (r"(?<![\w>])::(?:open|openat|creat|read|write|pread|pwrite|preadv|pwritev|readv|writev|fsync|fdatasync|ftruncate|"
           r"truncate|fallocate|posix_fallocate|mmap|unlink|unlinkat|rename|renameat|mkdir|rmdir|stat|fstat|statvfs|flock|"

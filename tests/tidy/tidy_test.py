@@ -59,9 +59,9 @@ CLEAN = {
     "client/include/pessoa/client.hpp": '#include "schema/a.hpp"\n',
     "client/core/c.cpp": '#include "pessoa/client.hpp"\n',
     "tools/cli/main.cpp": '#include "node/n.hpp"\n#include <pessoa/client.hpp>\n',
-    "services/common/program/p.hpp": "",
-    "services/common/formats/f.hpp": '#include "services/common/program/p.hpp"\n',
-    "tools/dev/d.hpp": '#include "services/common/formats/f.hpp"\n',
+    "services/program/p.hpp": "",
+    "services/formats/f.hpp": '#include "services/program/p.hpp"\n',
+    "tools/dev/d.hpp": '#include "services/formats/f.hpp"\n',
     "node/n.hpp": "",
     "tests/t.cpp": '#include "actors/r.hpp"\nTEST_CASE("a: b, c", "[x]") { f(";"); }\n'
                    'TEST_CASE("a: in two "\n  "pieces") {}\nM_TEST("by a macro") {}\n',
@@ -82,9 +82,9 @@ PLANTS = {
         ("client/core/b.hpp", '#include "node/n.hpp"\n', "client/core/b.hpp:1"),
         ("client/core/b.hpp", '#include "protocol/p.hpp"\n', "client/core/b.hpp:1"),
         ("node/b.hpp", '#include "pessoa/client.hpp"\n', "node/b.hpp:1"),
-        ("node/b.hpp", '#include "services/common/program/p.hpp"\n', "node/b.hpp:1"),
+        ("node/b.hpp", '#include "services/program/p.hpp"\n', "node/b.hpp:1"),
         ("tools/cli/b.hpp", '#include "actors/r.hpp"\n', "tools/cli/b.hpp:1"),
-        ("services/common/b.hpp", '#include "tools/dev/d.hpp"\n', "services/common/b.hpp:1"),
+        ("services/program/b.hpp", '#include "tools/dev/d.hpp"\n', "services/program/b.hpp:1"),
         ("services/connect/b.hpp", '#include "tools/dev/d.hpp"\n', "services/connect/b.hpp:1"),
         ("node/b.hpp", '#include "tests/t.hpp"\n', "node/b.hpp:1"),
         ("schema/b.hpp", '#include "../node/n.hpp"\n', "schema/b.hpp:1"),
@@ -101,7 +101,7 @@ PLANTS = {
     ],
     "cycles": [
         ("services/query/b.hpp", '#include "tools/dev/d.hpp"\n', "services/query/b.hpp:1"),
-        ("services/common/program/b.hpp", '#include "services/common/formats/f.hpp"\n', "services/common/program/b.hpp:1"),
+        ("services/program/b.hpp", '#include "services/formats/f.hpp"\n', "services/program/b.hpp:1"),
         ("schema/b.hpp", '\n#include "protocol/p.hpp"\n', "schema/b.hpp:2"),
     ],
     "libraries": [

@@ -1,7 +1,7 @@
 # The `pessoa` command: everything that can be tested in libraries, and main(). The binary is build/PRESET/pessoa.
 pessoa_library(pessoa_cli_values PRECOMPILED pessoa_cli_headers
   SOURCES access/access_values.cpp schema/schema_file.cpp
-  LINK pessoa_cli_schemas)
+  LINK pessoa_schemas)
 pessoa_library(pessoa_cli_apply PRECOMPILED pessoa_cli_headers
   SOURCES
     apply/apply.cpp
@@ -111,8 +111,8 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     schema/schema_trust.cpp
     status.cpp
     top.cpp
-  LINK pessoa_cli_apply pessoa_cli_backup pessoa_cli_mirror pessoa_cli_reports pessoa_cli_schemas pessoa_cli_dev pessoa_cli_kubernetes
-       pessoa_cli_status pessoa_client_worker pessoa_connect_status pessoa_node)
+  LINK pessoa_cli_apply pessoa_backup pessoa_mirror pessoa_reports pessoa_schemas pessoa_dev pessoa_kubernetes
+       pessoa_status pessoa_client_worker pessoa_connect_status pessoa_node)
 
 add_executable(pessoa main.cpp)
 target_link_libraries(pessoa PRIVATE pessoa_cli_core)
@@ -133,7 +133,7 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
     streams/worker_setup.cpp
     streams/pipeline_text.cpp
     streams/status_text.cpp
-  LINK pessoa_cli_worker pessoa_cli_reports pessoa_cli_stream_reports pessoa_query_streams pessoa_connect_status)
+  LINK pessoa_expressions pessoa_program_metrics pessoa_reports pessoa_reports_streams pessoa_query_streams pessoa_connect_status)
 # `pessoa sql`, in the same program.
 pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers
   SOURCES
@@ -141,7 +141,7 @@ pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers
     sql/continuous.cpp
     sql/earlier_results.cpp
     sql/result_printer.cpp
-  LINK pessoa_cli_streams pessoa_cli_query)
+  LINK pessoa_cli_streams pessoa_query)
 add_executable(pessoa-streams streams/main.cpp)
 target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_sql)
 set_target_properties(pessoa-streams PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -2,9 +2,10 @@
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
 #include "services/backup/archive_check.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/bucket_json.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/bucket_json.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/operations.hpp"
 #include "tools/cli/topic/topic.hpp"
 
@@ -15,14 +16,15 @@ namespace pessoa::cli {
 namespace {
 
 struct bucket_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string topic, folder;
   std::optional<int32_t> partition;
   std::optional<int64_t> before;
   bool as_json = false, yes = false;
 };
 
-using bucket_step = int (*)(console&, const bucket_options&, const client::cluster&, client::bucket_status);
+using bucket_step = int (*)(program::console&, const bucket_options&, const client::cluster&,
+                            client::bucket_status);
 
 std::string bucket_size(uint64_t bytes) { return format_bytes(static_cast<double>(bytes)); }
 
@@ -38,7 +40,7 @@ std::string state_text(const std::string& state, const std::string& reason) {
 }
 
 std::string bucket_nodes_text(const client::bucket_status& status) {
-  table rows{{">node", "state", "may upload", "may evict", "may delete", ">memory"}};
+  program::table rows{{">node", "state", "may upload", "may evict", "may delete", ">memory"}};
   for (const auto& node : status.nodes) {
     const auto known = [&node](const std::string& text) { return node.error ? std::string{"?"} : text; };
     rows.row({std::to_string(node.id), node.state, known(node.may_upload ? "yes" : "no"),
@@ -50,14 +52,15 @@ std::string bucket_nodes_text(const client::bucket_status& status) {
 }
 
 std::string bucket_topics_text(const client::bucket_status& status) {
-  table rows{{"topic", ">partitions", ">objects", ">uploaded", ">evicted records", ">waiting", "state"}};
-  for (const auto& topic : bucket_topics(status)) {
+  program::table rows{
+      {"topic", ">partitions", ">objects", ">uploaded", ">evicted records", ">waiting", "state"}};
+  for (const auto& topic : reports::bucket_topics(status)) {
     const auto known = [&topic](const std::string& text) {
       return topic.unknown > 0 ? std::string{"?"} : text;
     };
-    rows.row({topic.name, std::to_string(topic.partitions), known(format_count(topic.objects)),
+    rows.row({topic.name, std::to_string(topic.partitions), known(program::format_count(topic.objects)),
               known(bucket_size(topic.bucket_bytes)),
-              known(format_count(static_cast<uint64_t>(topic.evicted_records))),
+              known(program::format_count(static_cast<uint64_t>(topic.evicted_records))),
               known(waiting_text(topic.waiting_bytes, topic.waiting_for)),
               state_text(topic.state, topic.reason)});
   }
@@ -65,8 +68,8 @@ std::string bucket_topics_text(const client::bucket_status& status) {
 }
 
 std::string bucket_partitions_text(const client::bucket_status& status) {
-  table rows{{">partition", ">leader", ">start", ">local start", ">uploaded end", ">objects", ">uploaded",
-              ">waiting", "state"}};
+  program::table rows{{">partition", ">leader", ">start", ">local start", ">uploaded end", ">objects",
+                       ">uploaded", ">waiting", "state"}};
   for (const auto& each : status.partitions) {
     const auto known = [&each](const std::string& text) {
       return each.state == "unknown" ? std::string{"?"} : text;
@@ -74,7 +77,7 @@ std::string bucket_partitions_text(const client::bucket_status& status) {
     const auto place = [&known](int64_t at) { return known(at < 0 ? "-" : std::to_string(at)); };
     rows.row({std::to_string(each.at.partition), each.leader < 0 ? "none" : std::to_string(each.leader),
               place(each.log_start), place(each.local_start), place(each.uploaded_end),
-              known(format_count(each.objects)), known(bucket_size(each.bucket_bytes)),
+              known(program::format_count(each.objects)), known(bucket_size(each.bucket_bytes)),
               known(waiting_text(each.waiting_bytes, each.waiting_for)),
               state_text(each.state, each.reason)});
   }
@@ -86,7 +89,7 @@ std::vector<std::string> bucket_notes(const client::bucket_status& status) {
   if (status.rehearsal)
     out.emplace_back("this cluster rehearses a restore: it only reads the archive, and what is written to it "
                      "stays on its disks");
-  for (const auto& topic : bucket_topics(status))
+  for (const auto& topic : reports::bucket_topics(status))
     if (topic.abandoned_objects > 0)
       out.push_back(joined(topic.name, " has ", topic.abandoned_objects,
                            topic.abandoned_objects == 1 ? " abandoned object" : " abandoned objects",
@@ -113,10 +116,10 @@ std::string lack_text(const client::bucket_lack& lack) {
   return subject + ": " + lack.reason;
 }
 
-void print_bucket(console& term, const client::bucket_status& status, bool by_partition) {
+void print_bucket(program::console& term, const client::bucket_status& status, bool by_partition) {
   term.line("bucket   " + status.bucket);
   term.line("archive  " + (status.archive.empty() ? "none yet" : status.archive));
-  for (const auto& problem : bucket_problems(status))
+  for (const auto& problem : reports::bucket_problems(status))
     term.line("problem  " + problem);
   for (const auto& lack : status.waiting)
     term.line("waiting  " + lack_text(lack));
@@ -131,31 +134,32 @@ void print_bucket(console& term, const client::bucket_status& status, bool by_pa
   term.write(by_partition ? bucket_partitions_text(status) : bucket_topics_text(status));
 }
 
-int show_bucket(console& term, const bucket_options& o, const client::cluster& cluster,
+int show_bucket(program::console& term, const bucket_options& o, const client::cluster& cluster,
                 client::bucket_status status) {
   if (!o.topic.empty()) {
-    if (const auto found = cluster.topic(o.topic); !found) return fail(term, found.error());
-    keep_bucket_topic(status, o.topic);
+    if (const auto found = cluster.topic(o.topic); !found) return program::fail(term, found.error());
+    reports::keep_bucket_topic(status, o.topic);
   }
   if (o.as_json)
-    term.line(print(bucket_as_json(status)));
+    term.line(program::print(reports::bucket_as_json(status)));
   else
     print_bucket(term, status, !o.topic.empty());
-  return bucket_problems(status).empty() ? exit_ok : exit_unhealthy;
+  return reports::bucket_problems(status).empty() ? program::exit_ok : program::exit_unhealthy;
 }
 
-int ask_for_yes(console& term, const std::string& effect) {
+int ask_for_yes(program::console& term, const std::string& effect) {
   term.say(effect);
   term.say("nothing was changed: confirm with --yes");
-  return exit_usage;
+  return program::exit_usage;
 }
 
-int report_decision(console& term, const client::result<client::decision>& decided, const std::string& done) {
-  if (!decided) return fail_at_runtime(term, decided.error());
+int report_decision(program::console& term, const client::result<client::decision>& decided,
+                    const std::string& done) {
+  if (!decided) return program::fail_at_runtime(term, decided.error());
   for (const auto& note : decided->notes)
     term.say("  " + note);
   term.say(done);
-  return exit_ok;
+  return program::exit_ok;
 }
 
 std::string effect_of_claim(const client::bucket_status& status) {
@@ -163,7 +167,7 @@ std::string effect_of_claim(const client::bucket_status& status) {
   for (const auto& node : status.nodes)
     if (!node.foreign_catalogs.empty())
       return "this would remove the catalogs that a copy of this cluster has written ("
-             + join(node.foreign_catalogs, ", ")
+             + program::join(node.foreign_catalogs, ", ")
              + "). This cluster then deletes objects again, also those that the copy needs: stop the copy "
                "for good first";
   if (std::ranges::count(status.nodes, "no_catalog", &client::bucket_node::state) > 0)
@@ -174,16 +178,16 @@ std::string effect_of_claim(const client::bucket_status& status) {
          + ", so there is nothing to claim now";
 }
 
-int claim_bucket(console& term, const bucket_options& o, const client::cluster& cluster,
+int claim_bucket(program::console& term, const bucket_options& o, const client::cluster& cluster,
                  client::bucket_status status) {
-  announce(term, cluster);
+  program::announce(term, cluster);
   if (!o.yes) return ask_for_yes(term, effect_of_claim(status));
   return report_decision(term, client::bucket_admin{cluster}.claim(), "the bucket is claimed");
 }
 
-int purge_folder(console& term, const bucket_options& o, const client::cluster& cluster,
+int purge_folder(program::console& term, const bucket_options& o, const client::cluster& cluster,
                  client::bucket_status status) {
-  announce(term, cluster);
+  program::announce(term, cluster);
   if (o.yes) {
     const auto purged = client::bucket_admin{cluster}.purge(o.folder);
     if (!purged && purged.error().code == ec::timed_out)
@@ -197,35 +201,38 @@ int purge_folder(console& term, const bucket_options& o, const client::cluster& 
     return ask_for_yes(term,
                        "this would delete folder " + o.folder + " from " + status.bucket
                            + " for ever. It has the records of a topic that this cluster does not know");
-  if (status.survey_error) return fail_at_runtime(term, *status.survey_error);
-  return term.refuse(exit_not_found, "the bucket has no folder " + o.folder + " that could be purged",
+  if (status.survey_error) return program::fail_at_runtime(term, *status.survey_error);
+  return term.refuse(program::exit_not_found,
+                     "the bucket has no folder " + o.folder + " that could be purged",
                      "'pessoa bucket' lists those that belong to no topic");
 }
 
-int give_up_records(console& term, const bucket_options& o, const client::cluster& cluster,
+int give_up_records(program::console& term, const bucket_options& o, const client::cluster& cluster,
                     client::bucket_status status) {
-  announce(term, cluster);
+  program::announce(term, cluster);
   const client::topic_partition at{o.topic, *o.partition};
   const auto name = joined(at.topic, "[", at.partition, "]");
   const auto found = std::ranges::find(status.partitions, at, &client::bucket_partition::at);
   if (found == status.partitions.end())
-    return term.refuse(exit_not_found, "there is no partition " + name, "'pessoa bucket' lists the topics");
+    return term.refuse(program::exit_not_found, "there is no partition " + name,
+                       "'pessoa bucket' lists the topics");
   if (found->state == "unknown")
-    return term.refuse(exit_unhealthy, name + ": " + found->reason, "try again when it has a leader");
+    return term.refuse(program::exit_unhealthy, name + ": " + found->reason,
+                       "try again when it has a leader");
   // In a wrong bucket every object seems to be missing.
   const auto leader = std::ranges::find(status.nodes, found->leader, &client::bucket_node::id);
   if (leader != status.nodes.end() && !leader->problem.empty() && leader->state != "shared")
-    return term.refuse(exit_unhealthy,
+    return term.refuse(program::exit_unhealthy,
                        joined("the leader of ", name, " cannot use the bucket: ", leader->problem),
                        "mend that first, because the objects may still exist");
   const bool is_stuck = found->state == "stuck";
   if (found->state == "failing" && found->damage.empty())
-    return term.refuse(exit_unhealthy, name + ": " + found->reason,
+    return term.refuse(program::exit_unhealthy, name + ": " + found->reason,
                        "mend that first, because the objects may still exist");
   // The leader knows only of damage that it has met.
-  if (!is_stuck && found->damage.empty() && o.before) found->damage = archive_problem_of(cluster, at);
+  if (!is_stuck && found->damage.empty() && o.before) found->damage = backup::archive_problem_of(cluster, at);
   if (!is_stuck && found->damage.empty())
-    return term.refuse(exit_failed,
+    return term.refuse(program::exit_failed,
                        name + " is not stuck, and has no damaged object: its state is " + found->state,
                        "'pessoa bucket' names the partitions that lack objects");
   if (!is_stuck && !o.before) return term.usage(name + ": " + found->damage, "pessoa bucket give-up");
@@ -240,20 +247,20 @@ int give_up_records(console& term, const bucket_options& o, const client::cluste
     return ask_for_yes(term, "this would delete " + records
                                  + " for ever, also those that can still be read: copy them first");
   if (const auto done = client::admin{cluster}.delete_records(at, end); !done)
-    return fail_at_runtime(term, done.error());
+    return program::fail_at_runtime(term, done.error());
   term.say(records + " are deleted");
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int run_with_bucket(console& term, const bucket_options& o, bucket_step step) {
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int run_with_bucket(program::console& term, const bucket_options& o, bucket_step step) {
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   auto status = client::bucket_admin{*cluster}.status(/*survey=*/!o.yes && o.topic.empty());
-  if (!status) return fail(term, status.error());
+  if (!status) return program::fail(term, status.error());
   if (!status->bucket.empty()) return step(term, o, *cluster, std::move(*status));
-  if (o.as_json) term.line(print(bucket_as_json(*status)));
+  if (o.as_json) term.line(program::print(reports::bucket_as_json(*status)));
   return term.refuse(
-      exit_not_found, "this cluster has no bucket, so all records stay on its disks",
+      program::exit_not_found, "this cluster has no bucket, so all records stay on its disks",
       "start each node with --bucket s3://NAME/PREFIX, or with a directory that all of them share");
 }
 
@@ -265,10 +272,10 @@ result<std::string> parse_bucket_folder(const std::string& text) {
 
 } // namespace
 
-void add_bucket(command root, invocation& inv) {
+void add_bucket(program::command root, program::invocation& inv) {
   const auto o = std::make_shared<bucket_options>();
-  const auto finish = [&inv, o](command app, bucket_step step) {
-    add_connection(app, o->connection);
+  const auto finish = [&inv, o](program::command app, bucket_step step) {
+    program::add_connection(app, o->connection);
     // The callback of `bucket` also runs after that of a subcommand.
     app.callback([&inv, o, step] {
       if (!inv.run) inv.run = [&term = inv.term, o, step] { return run_with_bucket(term, *o, step); };
@@ -278,7 +285,7 @@ void add_bucket(command root, invocation& inv) {
   app.footer("Exit 0 when all nodes and leaders have answered and nothing is wrong, 3 when not, 4 without a "
              "bucket.");
   app.add_text("--topic", o->topic, "Show the partitions of this topic");
-  add_output(app, o->as_json);
+  program::add_output(app, o->as_json);
   app.add_flag("--json", o->as_json, "The same as --output json");
   finish(app, show_bucket);
 
@@ -299,7 +306,7 @@ void add_bucket(command root, invocation& inv) {
   add_partition_index(give_up, o->partition, "The partition").required();
   give_up.add_parsed(
       "--before", o->before,
-      [](const std::string& text) { return parse_integer(text, 0, INT64_MAX, "an offset"); },
+      [](const std::string& text) { return program::parse_integer(text, 0, INT64_MAX, "an offset"); },
       "Only the records below this offset; needed for a damaged object");
   give_up.add_flag("--yes", o->yes, "Do it; without, the offsets are only printed");
   finish(give_up, give_up_records);

@@ -1,10 +1,11 @@
 // pessoa cluster info|health|acknowledge
-#include "services/common/program/connection.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/state_json.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/json.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/state_json.hpp"
+#include "tools/cli/command/command.hpp"
 
 #include <pessoa/admin.hpp>
 
@@ -13,28 +14,28 @@ namespace pessoa::cli {
 namespace {
 
 struct cluster_options {
-  connection_options connection;
+  program::connection_options connection;
   bool as_json = false;
   bool watch = false;
   bool exit_when_healthy = false;
   std::optional<std::chrono::milliseconds> timeout;
 };
 
-int info(console& term, const cluster_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int info(program::console& term, const cluster_options& o) {
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   auto found = cluster->info();
-  if (!found) return fail(term, found.error());
-  table text{{">node", "state", "rpc", "kafka", "rack", "voter", ">leaders", ">replicas"}};
+  if (!found) return program::fail(term, found.error());
+  program::table text{{">node", "state", "rpc", "kafka", "rack", "voter", ">leaders", ">replicas"}};
   for (auto& n : found->nodes) {
-    text.row({std::to_string(n.id), n.marks.empty() ? n.state : n.state + "," + join(n.marks, ","), n.rpc,
-              n.kafka.empty() ? "off" : n.kafka, n.rack, n.voter ? "yes" : "no", std::to_string(n.leaders),
-              std::to_string(n.replicas)});
+    text.row({std::to_string(n.id), n.marks.empty() ? n.state : n.state + "," + program::join(n.marks, ","),
+              n.rpc, n.kafka.empty() ? "off" : n.kafka, n.rack, n.voter ? "yes" : "no",
+              std::to_string(n.leaders), std::to_string(n.replicas)});
   }
   bool stale = found->controller < 0;
   if (o.as_json) {
-    term.line(print(cluster_as_json(*found)));
-    return exit_ok;
+    term.line(program::print(reports::cluster_as_json(*found)));
+    return program::exit_ok;
   }
   term.line("cluster     " + found->cluster_id);
   term.line("controller  " + (stale ? std::string{"none"} : "node " + std::to_string(found->controller)));
@@ -43,11 +44,11 @@ int info(console& term, const cluster_options& o) {
               "reach as down");
   term.line("");
   term.write(text.text());
-  return exit_ok;
+  return program::exit_ok;
 }
 
 std::string as_text(const client::cluster_health& h) {
-  auto down = join(h.nodes_down, ",");
+  auto down = program::join(h.nodes_down, ",");
   std::string out = std::string{"healthy           "} + (h.healthy ? "yes" : "no");
   const auto with_remedy = [&h](const std::string& line) {
     return h.remedies.contains(line) ? line + "\nremedy            " + h.remedies.at(line) : line;
@@ -68,7 +69,8 @@ std::string as_text(const client::cluster_health& h) {
 // unhealthy.
 class health_probe {
 public:
-  health_probe(const target& to, std::chrono::milliseconds patience) : settings_(settings_for(to)) {
+  health_probe(const program::target& to, std::chrono::milliseconds patience)
+      : settings_(program::settings_for(to)) {
     auto ms = std::to_string(std::max<int64_t>(1, std::min<int64_t>(patience.count(), 5000)));
     settings_.set("default.api.timeout.ms", ms).value();
     settings_.set("socket.connection.setup.timeout.ms", ms).value();
@@ -98,65 +100,66 @@ private:
   std::optional<client::cluster> cluster_;
 };
 
-int health(console& term, const cluster_options& o) {
+int health(program::console& term, const cluster_options& o) {
   using clock = std::chrono::steady_clock;
   constexpr std::chrono::milliseconds between_questions{250};
   if (o.timeout && !o.exit_when_healthy)
     return term.usage("--timeout needs -e, which waits for a healthy cluster", "pessoa cluster health");
-  auto to = resolve(o.connection, term);
+  auto to = program::resolve(o.connection, term);
   if (!to) return term.fail(to.error());
   auto timeout = o.timeout.value_or(std::chrono::seconds{60});
   bool waits = o.watch || o.exit_when_healthy;
-  interrupts signals;
+  program::interrupts signals;
   health_probe probe{*to, o.exit_when_healthy ? timeout : std::chrono::milliseconds{5000}};
   auto deadline = clock::now() + timeout;
   std::string shown;
   while (true) {
     auto now = probe.ask();
-    auto text = o.as_json ? print(health_as_json(now)) : as_text(now);
+    auto text = o.as_json ? program::print(reports::health_as_json(now)) : as_text(now);
     bool last = !waits || (o.exit_when_healthy && (now.healthy || clock::now() >= deadline));
     if ((o.watch || last) && text != shown) {
       if (!shown.empty() && !o.as_json) term.line("");
       term.line(text);
       shown = text;
-      if (!term.flush()) return exit_ok;
+      if (!term.flush()) return program::exit_ok;
     }
     if (last) {
       if (!now.healthy && waits) term.say("not healthy within " + std::to_string(timeout.count()) + " ms");
-      return now.healthy ? exit_ok : exit_unhealthy;
+      return now.healthy ? program::exit_ok : program::exit_unhealthy;
     }
     if (!signals.wait_for(between_questions) || term.reader_gone())
-      return o.exit_when_healthy ? exit_unhealthy : exit_ok;
+      return o.exit_when_healthy ? program::exit_unhealthy : program::exit_ok;
   }
 }
 
-int acknowledge(console& term, const cluster_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
-  if (auto done = client::admin{*cluster}.acknowledge_recovery(); !done) return fail(term, done.error());
+int acknowledge(program::console& term, const cluster_options& o) {
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
+  if (auto done = client::admin{*cluster}.acknowledge_recovery(); !done)
+    return program::fail(term, done.error());
   term.say("recoveries and losses are acknowledged");
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_cluster(command root, invocation& inv) {
+void add_cluster(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("cluster", "The nodes of a cluster, and whether it is healthy");
   app.require_subcommand();
   auto o = std::make_shared<cluster_options>();
 
   auto show = app.add_subcommand("info", "Cluster id, controller and nodes");
-  add_output(show, o->as_json);
-  add_connection(show, o->connection);
+  program::add_output(show, o->as_json);
+  program::add_connection(show, o->connection);
   show.callback([&inv, o] { inv.run = [&term = inv.term, o] { return info(term, *o); }; });
 
   auto check = app.add_subcommand("health", "Exit 0 when healthy, 3 when not");
   check.add_flag("-w,--watch", o->watch, "Keep running, and print every change");
   check.add_flag("-e,--exit-when-healthy", o->exit_when_healthy, "Wait until it is healthy");
-  check.add_parsed("--timeout", o->timeout, parse_duration, "How long -e waits (60s)");
-  add_output(check, o->as_json);
-  add_connection(check, o->connection);
+  check.add_parsed("--timeout", o->timeout, program::parse_duration, "How long -e waits (60s)");
+  program::add_output(check, o->as_json);
+  program::add_connection(check, o->connection);
   check.callback([&inv, o] { inv.run = [&term = inv.term, o] { return health(term, *o); }; });
 
   add_cluster_actors(app, inv);
@@ -166,7 +169,7 @@ void add_cluster(command root, invocation& inv) {
 
   auto seen =
       app.add_subcommand("acknowledge", "Clear the health warnings about lost records and 'pessoa recover'");
-  add_connection(seen, o->connection);
+  program::add_connection(seen, o->connection);
   seen.callback([&inv, o] { inv.run = [&term = inv.term, o] { return acknowledge(term, *o); }; });
 }
 

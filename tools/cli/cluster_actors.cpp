@@ -1,11 +1,12 @@
 // pessoa cluster actors [--node ID]
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/state_json.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/json.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/state_json.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/node_argument.hpp"
 
 #include <pessoa/admin.hpp>
@@ -15,7 +16,7 @@ namespace pessoa::cli {
 namespace {
 
 struct actors_options {
-  connection_options connection;
+  program::connection_options connection;
   std::optional<node_argument> node;
   bool as_json = false;
 };
@@ -46,36 +47,36 @@ client::result<std::vector<int32_t>> nodes_to_list(const client::cluster& cluste
   return out;
 }
 
-int print_actors(console& term, const actors_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int print_actors(program::console& term, const actors_options& o) {
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   const client::admin admin{*cluster};
   auto nodes = nodes_to_list(*cluster, o);
-  if (!nodes) return fail(term, nodes.error());
-  table rows{{">NODE", "ROLE", "PARTITION", ">EPOCH", "DETAIL"}};
-  auto list = json::array();
+  if (!nodes) return program::fail(term, nodes.error());
+  program::table rows{{">NODE", "ROLE", "PARTITION", ">EPOCH", "DETAIL"}};
+  auto list = program::json::array();
   for (auto node : *nodes) {
     auto actors = admin.actors(node);
-    if (!actors && o.node) return fail(term, actors.error());
+    if (!actors && o.node) return program::fail(term, actors.error());
     if (!actors) {
       term.say(joined("node ", node, " is left out: ", actors.error().message));
       continue;
     }
     for (const auto& actor : *actors)
-      o.as_json ? list.push_back(actor_as_json(node, actor)) : rows.row(actor_row(node, actor));
+      o.as_json ? list.push_back(reports::actor_as_json(node, actor)) : rows.row(actor_row(node, actor));
   }
-  term.write(o.as_json ? print({{"actors", list}}) + "\n" : rows.text());
-  return exit_ok;
+  term.write(o.as_json ? program::print({{"actors", list}}) + "\n" : rows.text());
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_cluster_actors(command parent, invocation& inv) {
+void add_cluster_actors(program::command parent, program::invocation& inv) {
   auto app = parent.add_subcommand("actors", "The live supervision tree of each node");
   auto o = std::make_shared<actors_options>();
   app.add_parsed("--node", o->node, parse_node_argument, "Only this node");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return print_actors(term, *o); }; });
 }
 

@@ -1,11 +1,12 @@
 // pessoa cluster events [-w] [--node ID]
 #include "schema/base/joined.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/event_order.hpp"
-#include "services/common/reports/state_json.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/event_order.hpp"
+#include "services/reports/state_json.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/node_argument.hpp"
 
 #include <future>
@@ -24,7 +25,7 @@ constexpr auto poll_wait = 800ms;
 constexpr auto print_interval = 100ms;
 
 struct events_options {
-  connection_options connection;
+  program::connection_options connection;
   std::optional<node_argument> node;
   bool watch = false;
   bool as_json = false;
@@ -47,7 +48,7 @@ public:
   [[nodiscard]] bool failed() const { return failed_; }
 
   // Waits for the answer, adds its events and reports gaps. Returns whether the node has more. Requires: request().
-  bool collect(console& term, std::vector<client::node_event>& events) {
+  bool collect(program::console& term, std::vector<client::node_event>& events) {
     auto page = answer_.get();
     if (!page || page->error) {
       if (!std::exchange(failed_, true))
@@ -83,17 +84,18 @@ void add_readers(node_readers& readers, const client::admin& admin, const client
     if (only < 0 || only == node.id) readers.try_emplace(node.id, admin, node.id);
 }
 
-void print_events(console& term, const std::vector<client::node_event>& events, bool as_json) {
+void print_events(program::console& term, const std::vector<client::node_event>& events, bool as_json) {
   for (auto& e : events)
-    term.line(!as_json ? format_time(timestamp{e.time_ms}) + "  " + e.text : print(event_as_json(e)));
+    term.line(!as_json ? program::format_time(timestamp{e.time_ms}) + "  " + e.text
+                       : program::print(reports::event_as_json(e)));
 }
 
-void watch(console& term, client::cluster& cluster, node_readers& readers, event_order& order,
-           const events_options& o) {
-  interrupts signals;
+void watch(program::console& term, client::cluster& cluster, node_readers& readers,
+           reports::event_order& order, const events_options& o) {
+  program::interrupts signals;
   {
     // Closing the connection ends every call that waits.
-    end_watch end{signals, term.output(), [&cluster] { cluster.close(); }};
+    program::end_watch end{signals, term.output(), [&cluster] { cluster.close(); }};
     while (term.flush() && signals.wait_for(print_interval) && !term.reader_gone()) {
       std::vector<client::node_event> events;
       for (auto& [id, reader] : readers) {
@@ -109,17 +111,17 @@ void watch(console& term, client::cluster& cluster, node_readers& readers, event
   cluster.close();
 }
 
-int show_events(console& term, const events_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int show_events(program::console& term, const events_options& o) {
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   auto info = cluster->info();
-  if (!info) return fail(term, info.error());
+  if (!info) return program::fail(term, info.error());
   node_readers readers;
   const auto only = resolve_node(*cluster, o.node.value_or(node_argument{}));
-  if (!only) return fail(term, only.error());
+  if (!only) return program::fail(term, only.error());
   add_readers(readers, client::admin{*cluster}, *info, *only);
   if (readers.empty())
-    return term.refuse(exit_failed, joined("there is no node ", *only), "pessoa cluster info");
+    return term.refuse(program::exit_failed, joined("there is no node ", *only), "pessoa cluster info");
   std::vector<client::node_event> events;
   for (auto& [id, reader] : readers)
     reader.request(0ms);
@@ -129,22 +131,22 @@ int show_events(console& term, const events_options& o) {
       reader.request(0ms);
     any_answered = any_answered || !reader.failed();
   }
-  event_order order;
+  reports::event_order order;
   print_events(term, order.merge(std::move(events)), o.as_json);
   if (o.watch) watch(term, *cluster, readers, order, o);
-  return o.watch || any_answered ? exit_ok : exit_failed;
+  return o.watch || any_answered ? program::exit_ok : program::exit_failed;
 }
 
 } // namespace
 
-void add_cluster_events(command parent, invocation& inv) {
+void add_cluster_events(program::command parent, program::invocation& inv) {
   auto app = parent.add_subcommand("events",
                                    "Recent failovers: lost links, fenced nodes, elections, in-sync changes");
   auto o = std::make_shared<events_options>();
   app.add_flag("-w,--watch", o->watch, "Go on, and print new events as they happen");
   app.add_parsed("--node", o->node, parse_node_argument, "Only the events that this node has recorded");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return show_events(term, *o); }; });
 }
 

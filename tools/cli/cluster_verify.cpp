@@ -1,8 +1,9 @@
 // pessoa cluster verify [TOPIC] [--bucket]
 #include "schema/base/joined.hpp"
 #include "services/backup/archive_check.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/program/json.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/json.hpp"
+#include "tools/cli/command/command.hpp"
 
 #include <pessoa/admin.hpp>
 
@@ -11,7 +12,7 @@ namespace pessoa::cli {
 namespace {
 
 struct verify_options {
-  connection_options connection;
+  program::connection_options connection;
   std::optional<std::string> topic;
   bool as_json = false, bucket = false;
 };
@@ -19,7 +20,7 @@ struct verify_options {
 struct totals {
   uint64_t partitions = 0, replicas = 0, bytes = 0;
   std::vector<std::string> problems;
-  std::optional<archive_findings> bucket; // its problems are among those
+  std::optional<backup::archive_findings> bucket; // its problems are among those
 };
 
 client::result<std::vector<client::topic_info>> topics_to_verify(const client::admin& admin,
@@ -30,30 +31,31 @@ client::result<std::vector<client::topic_info>> topics_to_verify(const client::a
   return std::vector{one->topic};
 }
 
-void print_totals(console& term, const totals& sum, bool as_json) {
+void print_totals(program::console& term, const totals& sum, bool as_json) {
   if (as_json)
-    return term.line(print({{"ok", sum.problems.empty()},
-                            {"partitions", sum.partitions},
-                            {"replicas", sum.replicas},
-                            {"bytes", sum.bytes},
-                            {"objects", sum.bucket ? json(sum.bucket->objects) : json{}},
-                            {"problems", sum.problems}}));
+    return term.line(
+        program::print({{"ok", sum.problems.empty()},
+                        {"partitions", sum.partitions},
+                        {"replicas", sum.replicas},
+                        {"bytes", sum.bytes},
+                        {"objects", sum.bucket ? program::json(sum.bucket->objects) : program::json{}},
+                        {"problems", sum.problems}}));
   term.line(joined(
       "read ", sum.bytes, " bytes in ", sum.replicas, " replicas of ", sum.partitions, " partitions",
       sum.bucket ? joined(", and the headers and lengths of ", sum.bucket->objects, " sound objects") : "",
       ": ", sum.problems.empty() ? "all are intact and equal" : joined("problems: ", sum.problems.size())));
 }
 
-int verify(console& term, const verify_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int verify(program::console& term, const verify_options& o) {
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   client::admin admin{*cluster};
   auto topics = topics_to_verify(admin, o);
-  if (!topics) return fail(term, topics.error());
+  if (!topics) return program::fail(term, topics.error());
   totals sum;
   if (o.bucket) {
-    const auto found = check_own_archive(*cluster, *topics);
-    if (!found) return fail(term, found.error());
+    const auto found = backup::check_own_archive(*cluster, *topics);
+    if (!found) return program::fail(term, found.error());
     sum.bucket = *found;
     sum.problems = found->problems;
     for (const auto& problem : sum.problems)
@@ -63,7 +65,7 @@ int verify(console& term, const verify_options& o) {
   for (auto& topic : *topics) {
     for (auto& partition : topic.partitions) {
       auto report = admin.verify({topic.name, partition.index});
-      if (!report) return fail(term, report.error());
+      if (!report) return program::fail(term, report.error());
       ++sum.partitions;
       sum.replicas += report->replicas;
       sum.bytes += report->bytes;
@@ -79,27 +81,27 @@ int verify(console& term, const verify_options& o) {
   if (sum.bucket && sum.bucket->objects > 0)
     term.say("the records inside the objects were not checked; 'pessoa consume " + o.topic.value_or("TOPIC")
              + " -o start -e > /dev/null' reads and checks those that only the bucket has");
-  if (sum.problems.empty()) return exit_ok;
-  if (in_bucket > 0) term.say(remedy_for(*sum.bucket));
+  if (sum.problems.empty()) return program::exit_ok;
+  if (in_bucket > 0) term.say(backup::remedy_for(*sum.bucket));
   if (sum.problems.size() > in_bucket)
     term.say(
         "a damaged replica is copied again by itself while another one is in sync; verify again when the "
         "cluster is healthy. If a partition has no other replica, 'pessoa topic accept-loss' continues it "
         "without the damaged records; "
         "'pessoa set-aside --data DIR FOLDER' prints the intact ones of a stopped node");
-  return exit_unhealthy;
+  return program::exit_unhealthy;
 }
 
 } // namespace
 
-void add_cluster_verify(command parent, invocation& inv) {
+void add_cluster_verify(program::command parent, program::invocation& inv) {
   auto app = parent.add_subcommand(
       "verify", "Read all replicas now and compare them; exit 3 on damage or a difference");
   auto o = std::make_shared<verify_options>();
   app.add_text("topic", o->topic, "Only this topic");
   app.add_flag("--bucket", o->bucket, "Also check that no object in the bucket is missing or cut short");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return verify(term, *o); }; });
 }
 

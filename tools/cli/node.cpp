@@ -1,8 +1,9 @@
 // pessoa node can-stop|drain|undrain|remove
 #include "schema/base/joined.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/node_argument.hpp"
 #include "tools/cli/operations.hpp"
 
@@ -13,7 +14,7 @@ namespace pessoa::cli {
 namespace {
 
 struct node_options {
-  connection_options connection;
+  program::connection_options connection;
   std::vector<node_argument> nodes, confirmed;
   node_argument node;
   std::optional<std::chrono::milliseconds> timeout, keep;
@@ -21,14 +22,14 @@ struct node_options {
 };
 
 std::string name_nodes(const std::vector<int32_t>& nodes) {
-  return (nodes.size() == 1 ? "node " : "nodes ") + join(nodes, ", ");
+  return (nodes.size() == 1 ? "node " : "nodes ") + program::join(nodes, ", ");
 }
 
-int print_verdict(console& term, const client::decision& verdict, const std::vector<int32_t>& nodes,
+int print_verdict(program::console& term, const client::decision& verdict, const std::vector<int32_t>& nodes,
                   const node_options& o) {
   const bool can = verdict.obstacles.empty();
   if (o.as_json) {
-    term.line(print({{"canStop", can}, {"reasons", verdict.obstacles}, {"notes", verdict.notes}}));
+    term.line(program::print({{"canStop", can}, {"reasons", verdict.obstacles}, {"notes", verdict.notes}}));
   } else {
     term.line(name_nodes(nodes) + (can ? " can stop" : " cannot stop"));
     for (const auto& obstacle : verdict.obstacles)
@@ -36,23 +37,23 @@ int print_verdict(console& term, const client::decision& verdict, const std::vec
     for (const auto& note : verdict.notes)
       term.line("note    " + note);
   }
-  return can ? exit_ok : exit_unhealthy;
+  return can ? program::exit_ok : program::exit_unhealthy;
 }
 
-int await_verdict(console& term, const client::cluster& cluster, const std::vector<int32_t>& nodes,
+int await_verdict(program::console& term, const client::cluster& cluster, const std::vector<int32_t>& nodes,
                   const node_options& o) {
-  const interrupts signals;
+  const program::interrupts signals;
   const auto deadline = std::chrono::steady_clock::now() + o.timeout.value_or(std::chrono::seconds{60});
   for (;;) {
     auto verdict = client::admin{cluster}.can_stop(nodes);
-    if (!verdict) return fail(term, verdict.error());
+    if (!verdict) return program::fail(term, verdict.error());
     if (verdict->obstacles.empty() || !o.wait || std::chrono::steady_clock::now() >= deadline
         || !signals.wait_for(std::chrono::milliseconds{250}))
       return print_verdict(term, *verdict, nodes, o);
   }
 }
 
-int run_can_stop(console& term, const node_options& o) {
+int run_can_stop(program::console& term, const node_options& o) {
   if (o.timeout && !o.wait) return term.usage("--timeout needs -e, which waits", "pessoa node can-stop");
   return with_nodes(term, o.connection, o.nodes, [&](const auto& cluster, const auto& ids) {
     return await_verdict(term, cluster, ids, o);
@@ -62,7 +63,7 @@ int run_can_stop(console& term, const node_options& o) {
 // Scripts stop the node next, so the command waits until it has handed over what it can.
 void await_hand_over(const client::admin& admin, int32_t node, client::decision& decided) {
   constexpr int unchanged_max = 30;
-  const interrupts signals;
+  const program::interrupts signals;
   uint32_t leaders = UINT32_MAX;
   bool controls = false;
   for (int unchanged = 0; unchanged < unchanged_max; ++unchanged) {
@@ -81,7 +82,7 @@ void await_hand_over(const client::admin& admin, int32_t node, client::decision&
   if (controls) decided.notes.emplace_back("it is still the controller, until another voter can be");
 }
 
-int run_drain(console& term, const node_options& o) {
+int run_drain(program::console& term, const node_options& o) {
   return with_nodes(term, o.connection, {o.node}, [&](const auto& cluster, const auto& ids) {
     const auto node = ids.front();
     auto drain = [&](const client::admin& admin) {
@@ -94,7 +95,7 @@ int run_drain(console& term, const node_options& o) {
   });
 }
 
-int run_undrain(console& term, const node_options& o) {
+int run_undrain(program::console& term, const node_options& o) {
   return with_nodes(term, o.connection, {o.node}, [&](const auto& cluster, const auto& ids) {
     return run_operation(
         term, cluster, [&](const client::admin& admin) { return admin.undrain(ids.front()); },
@@ -111,15 +112,15 @@ client::result<void> check_names_confirmed(const client::admin& admin, const std
     const auto node = std::ranges::find(info.nodes, ids[i], &client::node_info::id);
     const bool is_running = node != info.nodes.end() && node->state != "down";
     if (is_running || !o.confirmed.empty())
-      return client::error{ec::invalid_argument,
-                           joined(o.nodes[i].name, " is node ", ids[i],
-                                  is_running ? ", which is running" : "",
-                                  ": if you mean that node, confirm it with --confirm-id ", join(ids, ","))};
+      return client::error{
+          ec::invalid_argument,
+          joined(o.nodes[i].name, " is node ", ids[i], is_running ? ", which is running" : "",
+                 ": if you mean that node, confirm it with --confirm-id ", program::join(ids, ","))};
   }
   return {};
 }
 
-int run_removal(console& term, const node_options& o) {
+int run_removal(program::console& term, const node_options& o) {
   if (!o.cancel && !o.yes) {
     std::string named;
     for (const auto& node : o.nodes)
@@ -146,13 +147,13 @@ int run_removal(console& term, const node_options& o) {
 
 } // namespace
 
-void add_node(command root, invocation& inv) {
+void add_node(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("node", "Check whether a node can stop; drain and remove nodes");
   app.require_subcommand();
   auto o = std::make_shared<node_options>();
-  auto verb = [&](const char* name, const char* about, int (*run)(console&, const node_options&)) {
+  auto verb = [&](const char* name, const char* about, int (*run)(program::console&, const node_options&)) {
     auto sub = app.add_subcommand(name, about);
-    add_connection(sub, o->connection);
+    program::add_connection(sub, o->connection);
     sub.callback([&inv, o, run] { inv.run = [&term = inv.term, o, run] { return run(term, *o); }; });
     return sub;
   };
@@ -161,13 +162,13 @@ void add_node(command root, invocation& inv) {
   check.add_parsed("NODES", o->nodes, parse_node_arguments, "Node ids or host names, such as 2 or 2,5")
       .required();
   check.add_flag("-e,--exit-when-safe", o->wait, "Wait until they can");
-  check.add_parsed("--timeout", o->timeout, parse_duration, "How long -e waits (60s)");
-  add_output(check, o->as_json);
+  check.add_parsed("--timeout", o->timeout, program::parse_duration, "How long -e waits (60s)");
+  program::add_output(check, o->as_json);
 
   auto drain =
       verb("drain", "Move a node's leaderships away, if it can stop; it keeps its replicas", run_drain);
   drain.add_parsed("NODE", o->node, parse_node_argument, "The node's id or host name").required();
-  drain.add_parsed("--for", o->keep, parse_duration,
+  drain.add_parsed("--for", o->keep, program::parse_duration,
                    "For so long its replicas are not recreated on other nodes");
   drain.add_flag("--force", o->force, "Also if it cannot stop");
 

@@ -1,7 +1,7 @@
 #include "tools/cli/node_argument.hpp"
 
 #include "node/node_names.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
@@ -10,7 +10,7 @@ namespace pessoa::cli {
 result<node_argument> parse_node_argument(const std::string& text) {
   if (text.find(',') == std::string::npos && text.find_first_not_of("+- 0123456789") != std::string::npos)
     return node_argument{.name = text};
-  PESSOA_TRY(const auto id, parse_integer(text, 1, INT32_MAX, "a node id"));
+  PESSOA_TRY(const auto id, program::parse_integer(text, 1, INT32_MAX, "a node id"));
   return node_argument{.id = static_cast<int32_t>(id)};
 }
 
@@ -35,14 +35,14 @@ client::result<int32_t> resolve_node(const client::cluster& cluster, const node_
   return found.value();
 }
 
-int with_nodes(console& term, const connection_options& connection, const std::vector<node_argument>& nodes,
-               const nodes_function& run) {
-  const auto cluster = connect(connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int with_nodes(program::console& term, const program::connection_options& connection,
+               const std::vector<node_argument>& nodes, const nodes_function& run) {
+  const auto cluster = program::connect(connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   std::vector<int32_t> ids;
   for (const auto& node : nodes) {
     const auto id = resolve_node(*cluster, node);
-    if (!id) return fail(term, id.error());
+    if (!id) return program::fail(term, id.error());
     ids.push_back(*id);
   }
   return run(*cluster, ids);

@@ -1,7 +1,7 @@
 // A node on the command line: its id, or its host name.
 #pragma once
 
-#include "services/common/program/connection.hpp"
+#include "services/program/connection.hpp"
 
 #include <functional>
 
@@ -22,7 +22,7 @@ client::result<int32_t> resolve_node(const client::cluster& cluster, const node_
 
 using nodes_function = std::function<int(const client::cluster&, const std::vector<int32_t>& ids)>;
 // Connects, and calls `run` with the ids of the nodes, or prints the error. Returns the exit status.
-int with_nodes(console& term, const connection_options& connection, const std::vector<node_argument>& nodes,
-               const nodes_function& run);
+int with_nodes(program::console& term, const program::connection_options& connection,
+               const std::vector<node_argument>& nodes, const nodes_function& run);
 
 } // namespace pessoa::cli

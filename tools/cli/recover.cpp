@@ -2,8 +2,8 @@
 #include "node/recover.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/command.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/node_argument.hpp"
 
 namespace pessoa::cli {
@@ -20,7 +20,7 @@ result<void> parse_nodes(const std::string& text, node::recover_options& into) {
   return {};
 }
 
-int run_recover(console& term, const node::recover_options& o) {
+int run_recover(program::console& term, const node::recover_options& o) {
   auto report = node::recover(o);
   if (!report) return term.fail(report.error());
   auto& plan = report->plan;
@@ -44,12 +44,12 @@ int run_recover(console& term, const node::recover_options& o) {
                       "pessoa recover");
   term.say("this node is now the only voter: start it, then the other survivors, and restart the clients. "
            "Never start the nodes that were given up");
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_recover(command root, invocation& inv) {
+void add_recover(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand(
       "recover", "Recover from the permanent loss of a majority of the voters; may lose records");
   auto o = std::make_shared<node::recover_options>();

@@ -2,11 +2,11 @@
 // pessoa set-aside OBJECT
 #include "node/set_aside_reader.hpp"
 #include "schema/base/joined.hpp"
-#include "services/common/formats/record_json.hpp"
-#include "services/common/program/command.hpp"
-#include "services/common/program/files.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/table.hpp"
+#include "services/formats/record_json.hpp"
+#include "services/program/files.hpp"
+#include "services/program/json.hpp"
+#include "services/program/table.hpp"
+#include "tools/cli/command/command.hpp"
 
 namespace pessoa::cli {
 
@@ -17,12 +17,12 @@ struct set_aside_options {
   bool as_json = false;
 };
 
-int list(console& term, const set_aside_options& o) {
+int list(program::console& term, const set_aside_options& o) {
   auto entries = node::list_set_aside(*o.data);
   if (!entries) return term.fail(entries.error());
-  json all = json::array();
-  table text{{"file", "topic", ">partition", ">first", ">end", ">records", ">bytes", ">damaged", ">aborted",
-              ">undecided"}};
+  program::json all = program::json::array();
+  program::table text{{"file", "topic", ">partition", ">first", ">end", ">records", ">bytes", ">damaged",
+                       ">aborted", ">undecided"}};
   for (auto& e : *entries) {
     all.push_back({{"file", e.file},
                    {"topic", e.topic},
@@ -39,33 +39,33 @@ int list(console& term, const set_aside_options& o) {
               joined(e.undecided_records)});
   }
   if (o.as_json)
-    term.line(print(all));
+    term.line(program::print(all));
   else if (entries->empty())
     term.say("nothing is set aside in " + *o.data);
   else
     term.write(text.text());
-  return exit_ok;
+  return program::exit_ok;
 }
 
 result<node::set_aside_summary> read_set_aside_file(const set_aside_options& o,
                                                     const node::set_aside_visitor& visit) {
   if (o.data) return node::read_set_aside(*o.data, *o.file, visit);
-  PESSOA_TRY(const auto content, read_file(*o.file));
+  PESSOA_TRY(const auto content, program::read_file(*o.file));
   return node::read_downloaded_object(*o.file, bytes::copy(as_bytes(content)), visit);
 }
 
-int print_records(console& term, const set_aside_options& o) {
+int print_records(program::console& term, const set_aside_options& o) {
   std::string line;
   auto read =
       read_set_aside_file(o, [&](const node::set_aside_summary& of, offset at, const record_view& record) {
         line.clear();
-        append_json_record(line, {of.topic, of.partition, at, &record});
+        formats::append_json_record(line, {of.topic, of.partition, at, &record});
         term.write(line);
       });
   term.flush();
   if (!read && !o.data)
     return term.refuse(
-        exit_failed, read.error().message,
+        program::exit_failed, read.error().message,
         "name an object that was downloaded from the bucket, or give --data for a file of a node");
   if (!read) return term.fail(read.error());
   if (read->damaged_bytes > 0)
@@ -82,10 +82,10 @@ int print_records(console& term, const set_aside_options& o) {
         joined("records of transactions whose outcome is not in this file: ", read->undecided_records,
                "; they have the header pessoa.transaction=undecided, so check them before you produce them"));
   const bool has_loss = read->damaged_bytes > 0 || read->journal_is_damaged || read->lost_offsets > 0;
-  return has_loss && (!o.data || read->is_folder) ? exit_failed : exit_ok;
+  return has_loss && (!o.data || read->is_folder) ? program::exit_failed : program::exit_ok;
 }
 
-int run_set_aside(console& term, const set_aside_options& o) {
+int run_set_aside(program::console& term, const set_aside_options& o) {
   if (o.file) return print_records(term, o);
   if (o.data) return list(term, o);
   return term.usage("--data is required, or the file of an object from the bucket", "pessoa set-aside");
@@ -93,7 +93,7 @@ int run_set_aside(console& term, const set_aside_options& o) {
 
 } // namespace
 
-void add_set_aside(command root, invocation& inv) {
+void add_set_aside(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("set-aside", "List or print records that a node has taken out of its logs");
   auto o = std::make_shared<set_aside_options>();
   app.add_text("--data", o->data,
@@ -102,7 +102,7 @@ void add_set_aside(command root, invocation& inv) {
       "file", o->file,
       "A file of the list, or a folder of topics/ of a stopped node. Print its intact records as JSON lines, "
       "as 'pessoa produce -f json' reads them");
-  add_output(app, o->as_json);
+  program::add_output(app, o->as_json);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_set_aside(term, *o); }; });
 }
 

@@ -1,6 +1,6 @@
 // pessoa start: a node in the foreground.
 #include "node/node.hpp"
-#include "services/common/program/command.hpp"
+#include "tools/cli/command/command.hpp"
 
 namespace pessoa::cli {
 
@@ -22,7 +22,7 @@ std::string help_of(const node::setting_info& info) {
   return out + ")";
 }
 
-int start(console& term, start_flags& o) {
+int start(program::console& term, start_flags& o) {
   if (o.begin_new) o.values["new"] = "on";
   for (auto& address : o.join)
     o.values["join"] += (o.values["join"].empty() ? "" : ",") + address;
@@ -32,14 +32,14 @@ int start(console& term, start_flags& o) {
     term.warn(warning);
   if (o.print_config) {
     term.write(node::write_settings_file(loaded->given));
-    return exit_ok;
+    return program::exit_ok;
   }
-  return status_of(node::run_node(loaded->settings));
+  return program::status_of(node::run_node(loaded->settings));
 }
 
 } // namespace
 
-void add_start(command root, invocation& inv) {
+void add_start(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("start", "Run a node in the foreground");
   app.footer(
       "An empty data directory needs --new (create a cluster) or --join HOST:PORT (join one). With both, "

@@ -1,10 +1,10 @@
 // pessoa status
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 
 namespace pessoa::cli {
 
-void add_status(command root, invocation& inv);
+void add_status(program::command root, program::invocation& inv);
 
 } // namespace pessoa::cli

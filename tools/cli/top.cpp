@@ -1,11 +1,11 @@
 #include "tools/cli/top.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/state_json.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/json.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/state_json.hpp"
 #include "tools/cli/operations.hpp"
 
 #include <unistd.h>
@@ -18,7 +18,7 @@ namespace pessoa::cli {
 namespace {
 
 struct top_options {
-  connection_options connection;
+  program::connection_options connection;
   bool as_json = false, watch = false, all = false, by_size = false;
 };
 
@@ -33,7 +33,7 @@ std::string size_cell(uint64_t bytes) { return format_bytes(static_cast<double>(
 std::string rate_cell(uint64_t rate) { return size_cell(rate) + "/s"; }
 
 std::string nodes_text(const std::vector<client::node_load>& nodes) {
-  table rows{{"node", ">produced", ">consumed", ">replicated", ">total", ">stored", ">free"}};
+  program::table rows{{"node", ">produced", ">consumed", ">replicated", ">total", ">stored", ">free"}};
   for (const auto& [node, load, free_bytes] : nodes)
     rows.row(load ? row_cells{joined(node), rate_cell(load->produced), rate_cell(load->consumed),
                               rate_cell(load->replicated), rate_cell(total_traffic(*load)),
@@ -52,7 +52,7 @@ std::string heaviest_text(std::vector<Entry> entries, row_cells columns, NameCel
     return std::pair{o.by_size ? 0 : total_traffic(each.load), each.load.stored_bytes};
   });
   columns.insert(columns.end(), {">produced", ">consumed", ">stored"});
-  table rows{std::move(columns)};
+  program::table rows{std::move(columns)};
   const auto shown = o.all ? entries.size() : std::min(entries.size(), rows_max);
   for (const auto& each : std::span{entries}.first(shown)) {
     auto cells = name_cells(each);
@@ -82,7 +82,8 @@ std::vector<int32_t> unreported_nodes(const client::cluster_load& load) {
 }
 
 // A node's first report comes a second after its start.
-client::result<client::cluster_load> read_load(const client::admin& admin, const interrupts& signals) {
+client::result<client::cluster_load> read_load(const client::admin& admin,
+                                               const program::interrupts& signals) {
   for (int tries = 8;; --tries) {
     auto load = admin.load();
     if (!load || tries == 0 || unreported_nodes(*load).empty()
@@ -91,36 +92,39 @@ client::result<client::cluster_load> read_load(const client::admin& admin, const
   }
 }
 
-int run_top(console& term, const top_options& o) {
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int run_top(program::console& term, const top_options& o) {
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   const client::admin admin{*cluster};
   const bool redraws = o.watch && !o.as_json && ::isatty(term.output()) == 1;
-  const interrupts signals;
-  const auto watch = exit_soon_after_signal(signals);
+  const program::interrupts signals;
+  const auto watch = program::exit_soon_after_signal(signals);
   for (std::string shown;;) {
     const auto load = read_load(admin, signals);
-    if (!load) return fail(term, load.error());
+    if (!load) return program::fail(term, load.error());
     const auto missing = unreported_nodes(*load);
-    if (const auto text = o.as_json ? print(load_as_json(*load)) + "\n" : top_text(*load, o); text != shown) {
+    if (const auto text =
+            o.as_json ? program::print(reports::load_as_json(*load)) + "\n" : top_text(*load, o);
+        text != shown) {
       if (redraws)
         term.write("\x1b[H\x1b[2J");
       else if (!shown.empty() && !o.as_json)
         term.line("");
       term.write(shown = text);
-      if (!term.flush()) return exit_ok;
+      if (!term.flush()) return program::exit_ok;
       if (!missing.empty())
-        term.warn(joined("the sums lack ", missing.size() == 1 ? "node " : "nodes ", join(missing, ", "),
+        term.warn(joined("the sums lack ", missing.size() == 1 ? "node " : "nodes ",
+                         program::join(missing, ", "),
                          ", without a recent report; 'pessoa cluster info' shows which nodes are up"));
     }
-    if (!o.watch) return missing.empty() ? exit_ok : exit_unhealthy;
-    if (term.reader_gone() || !signals.wait_for(std::chrono::seconds{1})) return exit_ok;
+    if (!o.watch) return missing.empty() ? program::exit_ok : program::exit_unhealthy;
+    if (term.reader_gone() || !signals.wait_for(std::chrono::seconds{1})) return program::exit_ok;
   }
 }
 
 } // namespace
 
-void add_top(command root, invocation& inv) {
+void add_top(program::command root, program::invocation& inv) {
   const auto app = root.add_subcommand(
       "top", "The traffic and sizes of the nodes, and of the heaviest topics and partitions");
   app.footer("The figures are those of the nodes' last reports, which usually cover 10 s.\n"
@@ -129,8 +133,8 @@ void add_top(command root, invocation& inv) {
   app.add_flag("-w,--watch", o->watch, "Show each new report, until interrupted");
   app.add_flag("--by-size", o->by_size, "Show the largest topics and partitions, not the busiest");
   app.add_flag("--all", o->all, "Show up to 400 topics and 200 partitions, not eight of each");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_top(term, *o); }; });
 }
 

@@ -1,10 +1,10 @@
 // pessoa top: the traffic and sizes of nodes, topics and partitions.
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 
 namespace pessoa::cli {
 
-void add_top(command root, invocation& inv);
+void add_top(program::command root, program::invocation& inv);
 
 } // namespace pessoa::cli

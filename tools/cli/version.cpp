@@ -1,21 +1,21 @@
 // pessoa version
-#include "services/common/program/command.hpp"
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
+#include "tools/cli/command/command.hpp"
 
 namespace pessoa::cli {
 
-void add_version(command root, invocation& inv) {
+void add_version(program::command root, program::invocation& inv) {
   root.version_flag("--version", "pessoa " PESSOA_VERSION);
   auto app = root.add_subcommand("version", "Print the version");
   auto json_output = std::make_shared<bool>(false);
-  add_output(app, *json_output);
+  program::add_output(app, *json_output);
   app.callback([&inv, json_output] {
     inv.run = [&term = inv.term, json_output] {
       if (*json_output)
-        term.line(print(json{{"version", PESSOA_VERSION}}));
+        term.line(program::print(program::json{{"version", PESSOA_VERSION}}));
       else
         term.line("pessoa " PESSOA_VERSION);
-      return exit_ok;
+      return program::exit_ok;
     };
   });
 }

@@ -18,15 +18,16 @@ client::result<bool> await_controller(const client::cluster& cluster) {
 
 } // namespace
 
-int show_checked_view(console& term, const client::cluster& cluster, const std::function<int()>& show) {
+int show_checked_view(program::console& term, const client::cluster& cluster,
+                      const std::function<int()>& show) {
   const auto has_controller = await_controller(cluster);
-  if (!has_controller) return fail(term, has_controller.error());
+  if (!has_controller) return program::fail(term, has_controller.error());
   const int status = show();
   if (*has_controller) return status;
   client::error stale{ec::timed_out,
                       "the node that answered has no controller, so its answer may be outdated"};
   stale.hint = "ask another node with -b; 'pessoa cluster health' says why";
-  return fail(term, stale);
+  return program::fail(term, stale);
 }
 
 } // namespace pessoa::cli

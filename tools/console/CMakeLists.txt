@@ -4,7 +4,7 @@ find_file(PESSOA_CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js REQU
 
 include(embed.cmake)
 file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/pages/*)
-pessoa_embed_files(embedded pessoa::cli::web ${pages} ${CMAKE_CURRENT_SOURCE_DIR}/openapi.json ${PESSOA_CHART_JS})
+pessoa_embed_files(embedded pessoa::console ${pages} ${CMAKE_CURRENT_SOURCE_DIR}/openapi.json ${PESSOA_CHART_JS})
 pessoa_library(pessoa_console_pages SOURCES ${embedded})
 
 pessoa_library(pessoa_console_http
@@ -16,7 +16,7 @@ pessoa_library(pessoa_console_http
     http/probes.cpp
     http/request_parser.cpp
     http/workers.cpp
-  LINK pessoa_node_http pessoa_cli_words pessoa_client
+  LINK pessoa_node_http pessoa_formats pessoa_client
   PRIVATE_LINK Boost::headers)
 
 pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
@@ -48,7 +48,7 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/topic_routes.cpp
     api/usage_routes.cpp
     api/status_routes.cpp
-  LINK pessoa_console_http pessoa_console_pages pessoa_cli_query pessoa_cli_schemas pessoa_cli_stream_reports pessoa_cli_status pessoa_connect_status pessoa_registry)
+  LINK pessoa_console_http pessoa_console_pages pessoa_query pessoa_schemas pessoa_reports_streams pessoa_status pessoa_connect_status pessoa_registry)
 
 pessoa_library(pessoa_console_registry PRECOMPILED pessoa_cli_headers
   SOURCES

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 std::optional<std::string_view> embedded_file(std::string_view name);
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

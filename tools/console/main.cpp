@@ -1,7 +1,7 @@
 // The program behind `pessoa console` and `pessoa registry`. docs/console.md, docs/reference/registry.md
 #include "schema/tls/tls_endpoint.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/schemas/schema_options.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/schemas/schema_options.hpp"
 #include "tools/console/api/dev_commands.hpp"
 #include "tools/console/api/router.hpp"
 #include "tools/console/http/connection.hpp"
@@ -14,7 +14,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -45,10 +45,10 @@ constexpr service_description registry_service{service::registry,
 
 struct console_options {
   service_description served;
-  connection_options connection;
+  program::connection_options connection;
   host_port listen;
   console_settings settings;
-  registry_options other_registry;
+  schemas::registry_options other_registry;
   std::string certificate_file, key_file;
   bool insecure = false;
 };
@@ -85,7 +85,7 @@ std::string why_unsafe(const console_options& o, const session_store& sessions) 
   return encrypted ? "" : "passwords would cross the network without TLS";
 }
 
-request_handlers make_handlers(console& term, const console_options& o, session_store& sessions,
+request_handlers make_handlers(program::console& term, const console_options& o, session_store& sessions,
                                bool is_local) {
   if (o.served.kind == service::registry)
     return rest::make_handlers(sessions, o.settings.names, o.settings.read_only);
@@ -106,15 +106,16 @@ void read_ahead(session_store& sessions, service served) {
 }
 
 // The answer to a probe has no reason, so the log gets it, once for each change.
-bool reaches_cluster(console& term, session_store& sessions, io_loop& loop, std::string& last_cause) {
+bool reaches_cluster(program::console& term, session_store& sessions, io_loop& loop,
+                     std::string& last_cause) {
   const auto checked = rest::check_cluster(sessions, loop);
   const auto cause = checked ? "" : checked.error().message;
   if (std::exchange(last_cause, cause) != cause && !checked) term.warn("not ready: " + cause);
   return checked.ok();
 }
 
-result<int> serve(console& term, const console_options& o) {
-  PESSOA_TRY(const auto to, resolve(o.connection, term));
+result<int> serve(program::console& term, const console_options& o) {
+  PESSOA_TRY(const auto to, program::resolve(o.connection, term));
   PESSOA_TRY(const auto sessions, session_store::make(to, o.served.kind));
   PESSOA_TRY(const auto tls, make_tls(o));
   const auto system_network = make_system_network();
@@ -122,14 +123,14 @@ result<int> serve(console& term, const console_options& o) {
   const bool is_local = is_loopback_address(socket->address()) && o.settings.names.empty();
   if (const auto danger = is_local ? "" : why_unsafe(o, *sessions); !danger.empty()) {
     if (!o.insecure)
-      return term.refuse(exit_usage,
+      return term.refuse(program::exit_usage,
                          "the " + std::string{o.served.name} + " is not served beyond loopback: " + danger,
                          "use a secured cluster, with --tls-cert and --tls-key or an https --public-url; or "
                          "accept the risk with --insecure");
     term.warn(danger);
   }
 
-  const interrupts signals;
+  const program::interrupts signals;
   const auto loop = system_network->make_loop("pessoa-console");
   std::string last_cause;
   readiness_probe probe{[&] { return reaches_cluster(term, *sessions, *loop, last_cause); }};
@@ -154,10 +155,10 @@ result<int> serve(console& term, const console_options& o) {
   }
   listener->stop();
   sessions->close();
-  return is_ready ? exit_ok : fail(term, is_ready.error());
+  return is_ready ? program::exit_ok : program::fail(term, is_ready.error());
 }
 
-void add_options(command app, invocation& inv, const service_description& served) {
+void add_options(program::command app, program::invocation& inv, const service_description& served) {
   auto o = std::make_shared<console_options>();
   o->served = served;
   o->listen = {"127.0.0.1", served.port};
@@ -172,16 +173,16 @@ void add_options(command app, invocation& inv, const service_description& served
   app.add_text("--tls-cert", o->certificate_file, "Serve https with this certificate chain, in PEM");
   app.add_text("--tls-key", o->key_file, "Its private key");
   app.add_flag("--insecure", o->insecure, "Serve beyond loopback without login or without TLS");
-  if (served.kind == service::console) add_registry_options(app, o->other_registry);
-  add_connection(app, o->connection);
+  if (served.kind == service::console) schemas::add_registry_options(app, o->other_registry);
+  program::add_connection(app, o->connection);
   app.footer("On a secured cluster everyone logs in as one of its users. The secret or the client settings "
              "only supply the "
              "certificate authority.\nExample: "
              + std::string{served.example});
   inv.run = [&term = inv.term, o] {
     if (o->served.kind == service::console) {
-      const auto other = open_other_registry(o->other_registry, term);
-      if (!other) return fail(term, other.error());
+      const auto other = schemas::open_other_registry(o->other_registry, term);
+      if (!other) return program::fail(term, other.error());
       o->settings.other_registry = *other;
     }
     const auto status = serve(term, *o);
@@ -191,21 +192,21 @@ void add_options(command app, invocation& inv, const service_description& served
 
 } // namespace
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console
 
 int main(int argc, char** argv) {
-  using namespace pessoa::cli;
+  using namespace pessoa::program;
   std::signal(SIGPIPE, SIG_IGN);
   // Otherwise each of the many threads keeps the largest buffers that it has ever used.
   ::mallopt(M_ARENA_MAX, 1);
   ::mallopt(M_MMAP_THRESHOLD, 2 << 20);
-  web::give_threads_full_stacks();
+  pessoa::console::give_threads_full_stacks();
   console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, process_environment()};
   // The command passes its subcommand as the program's name.
-  const auto& served =
-      std::string_view{argv[0]} == "pessoa registry" ? web::registry_service : web::console_service;
+  const auto& served = std::string_view{argv[0]} == "pessoa registry" ? pessoa::console::registry_service
+                                                                      : pessoa::console::console_service;
   return run_program(
       "pessoa " + std::string{served.name}, served.about,
-      [&served](command app, invocation& inv) { web::add_options(app, inv, served); },
+      [&served](command app, invocation& inv) { pessoa::console::add_options(app, inv, served); },
       {argv + 1, argv + argc}, term);
 }

@@ -7,7 +7,7 @@ target_link_options(pessoa_faults PRIVATE -fno-sanitize=all)
 set_target_properties(pessoa_faults PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 # `pessoa dev`: local clusters, their guardian and their faults.
-pessoa_library(pessoa_cli_dev PRECOMPILED pessoa_cli_headers
+pessoa_library(pessoa_dev PRECOMPILED pessoa_cli_headers
   SOURCES
     console.cpp
     dev.cpp
@@ -32,5 +32,5 @@ pessoa_library(pessoa_cli_dev PRECOMPILED pessoa_cli_headers
     guardian/proxy.cpp
     processes.cpp
     temporary_cluster.cpp
-  LINK pessoa_cli_base
+  LINK pessoa_program
   PRIVATE_LINK pessoa_kafka_codec pessoa_node_settings pessoa_wire)

@@ -1,15 +1,15 @@
 #include "tools/dev/console.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/console.hpp"
-#include "services/common/program/files.hpp"
+#include "services/program/console.hpp"
+#include "services/program/files.hpp"
 #include "tools/dev/processes.hpp"
 
 #include <array>
 #include <csignal>
 #include <filesystem>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -26,7 +26,7 @@ std::string service_file(const std::string& directory, std::string_view name, st
 }
 
 std::optional<service_process> find_service(const std::string& directory, const std::string& name) {
-  const auto text = read_file(service_file(directory, name, ".pid"));
+  const auto text = program::read_file(service_file(directory, name, ".pid"));
   if (!text) return std::nullopt;
   service_process found;
   std::istringstream{*text} >> found.runs.pid >> found.runs.start_time >> found.url;
@@ -37,11 +37,11 @@ std::optional<service_process> find_service(const std::string& directory, const 
 result<service_process> spawn_service(const std::string& name, const std::string& profile,
                                       const std::string& log, std::optional<int64_t> port) {
   constexpr std::string_view ready = "ready url=";
-  auto variables = process_environment();
+  auto variables = program::process_environment();
   variables.erase("PESSOA_BOOTSTRAP"); // it would win over the profile
   std::vector<std::string> arguments{own_path(), name, "--profile", profile};
   if (port) arguments.insert(arguments.end(), {"--listen", joined("127.0.0.1:", *port)});
-  PESSOA_CHECK(write_file(log, ""));
+  PESSOA_CHECK(program::write_file(log, ""));
   PESSOA_TRY(const auto runs, spawn({.arguments = std::move(arguments), .log = log, .variables = variables}));
   const auto line = await_line(runs, log, 0, ready, service_timeout);
   if (line) return service_process{runs, line->substr(ready.size())};
@@ -57,8 +57,9 @@ result<void> start_service(const std::string& name, const std::string& profile, 
   auto started = spawn_service(name, profile, log, port);
   if (!started && !port) started = spawn_service(name, profile, log, 0); // the default port may be taken
   if (!started) return started.error();
-  return write_file(service_file(directory, name, ".pid"),
-                    joined(started->runs.pid, ' ', started->runs.start_time, ' ', started->url, '\n'));
+  return program::write_file(
+      service_file(directory, name, ".pid"),
+      joined(started->runs.pid, ' ', started->runs.start_time, ' ', started->url, '\n'));
 }
 
 } // namespace
@@ -88,4 +89,4 @@ void stop_dev_services(const std::string& directory) {
   }
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

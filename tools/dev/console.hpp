@@ -1,9 +1,9 @@
 // The web console and the schema registry of a development cluster: processes that outlive `pessoa dev up`, as the nodes do.
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 struct dev_service {
   std::string name, url; // "console" or "registry"
@@ -16,4 +16,4 @@ result<void> start_dev_services(const std::string& profile, const std::string& d
 std::vector<dev_service> running_dev_services(const std::string& directory);
 void stop_dev_services(const std::string& directory);
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -1,11 +1,11 @@
 // pessoa dev: a development cluster on this machine.
 #include "tools/dev/dev.hpp"
 
-#include "services/common/program/connection.hpp"
-#include "services/common/program/files.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/files.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
 #include "tools/dev/cluster_lock.hpp"
 #include "tools/dev/console.hpp"
 #include "tools/dev/dev_bucket.hpp"
@@ -19,7 +19,7 @@
 #include <filesystem>
 #include <unistd.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -39,31 +39,31 @@ struct dev_options {
   bool as_json = false;
 };
 
-std::string default_directory(console& term, const std::string& name) {
-  return base_directory(term.env(), "XDG_DATA_HOME", ".local/share") + "/pessoa/" + name;
+std::string default_directory(program::console& term, const std::string& name) {
+  return program::base_directory(term.env(), "XDG_DATA_HOME", ".local/share") + "/pessoa/" + name;
 }
 
-void show_sites(console& term, const dev_cluster& cluster) {
+void show_sites(program::console& term, const dev_cluster& cluster) {
   for (const auto& site : cluster.sites) {
     std::vector<int> ids;
     for (const auto& node : cluster.nodes)
       if (cluster.site_of(node) == site) ids.push_back(node.id);
     if (!ids.empty())
-      term.line("site " + site + (ids.size() == 1 ? ": node " : ": nodes ") + join(ids, ", "));
+      term.line("site " + site + (ids.size() == 1 ? ": node " : ": nodes ") + program::join(ids, ", "));
   }
 }
 
-void show(console& term, const dev_cluster& cluster, bool as_json) {
+void show(program::console& term, const dev_cluster& cluster, bool as_json) {
   auto guarded = ask_guardian(cluster.control_socket(), {{"command", "status"}});
   if (as_json) {
     auto out = to_json(cluster);
     if (guarded) out["faults"] = (*guarded)["faults"];
     for (const auto& service : running_dev_services(cluster.directory))
       out[service.name] = service.url;
-    term.line(print(out));
+    term.line(program::print(out));
     return;
   }
-  table text{{">node", "state", ">pid", "rpc", "kafka", "http", "data"}};
+  program::table text{{">node", "state", ">pid", "rpc", "kafka", "http", "data"}};
   for (auto& node : cluster.nodes) {
     auto state = state_name(node);
     text.row({std::to_string(node.id), std::string{state},
@@ -74,7 +74,7 @@ void show(console& term, const dev_cluster& cluster, bool as_json) {
   show_sites(term, cluster);
   if (guarded)
     for (auto& each : (*guarded)["faults"])
-      term.line("fault " + print(each["id"]) + ": " + summary_of(each));
+      term.line("fault " + program::print(each["id"]) + ": " + summary_of(each));
 }
 
 // Whether a node answers, and the id of its cluster.
@@ -87,7 +87,7 @@ result<std::string> ask_for_id(const dev_cluster& cluster, const std::string& bo
 }
 
 // Saves the nodes and the id of their cluster. If no node answers, the known id stays.
-result<void> remember(console& term, dev_cluster& cluster) {
+result<void> remember(program::console& term, dev_cluster& cluster) {
   std::string running;
   for (auto& node : cluster.nodes)
     if (state_of(node.runs) == process_state::up) running += (running.empty() ? "" : ",") + node.at.rpc;
@@ -97,8 +97,8 @@ result<void> remember(console& term, dev_cluster& cluster) {
 }
 
 // Two that begin at once may choose the same ports: the one that comes second chooses again.
-result<void> start_on_free_ports(console& term, dev_cluster& cluster, const std::vector<dev_node*>& nodes,
-                                 const start_options& options) {
+result<void> start_on_free_ports(program::console& term, dev_cluster& cluster,
+                                 const std::vector<dev_node*>& nodes, const start_options& options) {
   constexpr unsigned attempts = 8;
   auto turn = static_cast<unsigned>(::getpid()) * 31;
   if (cluster.is_guarded()) PESSOA_CHECK(ensure_guardian(cluster));
@@ -117,7 +117,7 @@ result<void> start_on_free_ports(console& term, dev_cluster& cluster, const std:
 }
 
 // One more node, which enters the cluster or, as the first one, begins it.
-result<void> add_node(console& term, dev_cluster& cluster, const interrupts& signals) {
+result<void> add_node(program::console& term, dev_cluster& cluster, const program::interrupts& signals) {
   dev_node fresh;
   for (auto& node : cluster.nodes)
     fresh.id = std::max({fresh.id, node.id, node.place()});
@@ -128,7 +128,7 @@ result<void> add_node(console& term, dev_cluster& cluster, const interrupts& sig
   return started;
 }
 
-void next_steps(console& term, const dev_cluster& cluster) {
+void next_steps(program::console& term, const dev_cluster& cluster) {
   std::string kafka;
   for (auto& node : cluster.nodes)
     if (node.at.kafka) kafka += (kafka.empty() ? "" : ",") + *node.at.kafka;
@@ -165,7 +165,7 @@ public:
     for (auto& node : ours)
       if (!stop_node(node)) (void)kill_node(node);
   }
-  [[nodiscard]] const interrupts& signals() const { return signals_; }
+  [[nodiscard]] const program::interrupts& signals() const { return signals_; }
   // When all is done and remembered. Error: shutting_down.
   result<void> keep() {
     if (signals_.raised())
@@ -176,13 +176,14 @@ public:
   void keep_even_if_interrupted() { kept_ = true; }
 
 private:
-  interrupts signals_;
+  program::interrupts signals_;
   const dev_cluster& cluster_;
   std::vector<process> before_;
   bool kept_ = false;
 };
 
-result<void> start_all(console& term, dev_cluster& cluster, int64_t count, const interrupts& signals) {
+result<void> start_all(program::console& term, dev_cluster& cluster, int64_t count,
+                       const program::interrupts& signals) {
   std::vector<dev_node*> stopped;
   for (auto& node : cluster.nodes) {
     auto state = state_of(node.runs);
@@ -210,8 +211,8 @@ bool any_node_runs(const dev_cluster& cluster) {
                              [](auto& node) { return state_of(node.runs) != process_state::gone; });
 }
 
-result<void> start_and_select(console& term, const profile_store& store, dev_cluster& cluster,
-                              int64_t count) {
+result<void> start_and_select(program::console& term, const program::profile_store& store,
+                              dev_cluster& cluster, int64_t count) {
   started_here started{cluster};
   PESSOA_CHECK(start_all(term, cluster, count, started.signals()));
   PESSOA_CHECK(remember(term, cluster));
@@ -232,9 +233,9 @@ result<void> choose_sites(const site_options& options, dev_cluster& cluster) {
                                    : "'pessoa dev down', then this command again; the data stays")};
 }
 
-int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
+int up(program::console& term, const dev_options& o, const chosen_cluster& chosen) {
   if (o.registry_port && !o.with_console)
-    return term.refuse(exit_usage, "--registry-port needs a registry", "add --console");
+    return term.refuse(program::exit_usage, "--registry-port needs a registry", "add --console");
   auto& [name, store] = chosen;
   auto found = chosen.load();
   if (!found && found.error().code != ec::not_found) return term.fail(found.error());
@@ -263,7 +264,7 @@ int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
   if (cluster.nodes.empty()) cluster.with_bucket = takes_own_bucket(cluster, term.env());
   if (auto spread = choose_sites(o.spread, cluster); !spread) return term.fail(spread.error());
   if (o.with_faults && !cluster.with_faults && (any_node_runs(cluster) || cluster.temporary))
-    return term.refuse(exit_usage, "cluster " + name + " runs without --faults",
+    return term.refuse(program::exit_usage, "cluster " + name + " runs without --faults",
                        cluster.temporary ? "pessoa dev run --faults"
                                          : "pessoa dev down, then this command again; the data stays");
   cluster.with_faults = cluster.with_faults || o.with_faults;
@@ -288,17 +289,17 @@ int up(console& term, const dev_options& o, const chosen_cluster& chosen) {
   if (o.with_console)
     for (const auto& service : running_dev_services(cluster.directory))
       term.say("the " + service.name + " is at " + service.url);
-  return served ? exit_ok : term.fail(served.error());
+  return served ? program::exit_ok : term.fail(served.error());
 }
 
-int status(console& term, const dev_options& o, const chosen_cluster& chosen) {
+int status(program::console& term, const dev_options& o, const chosen_cluster& chosen) {
   auto cluster = chosen.load();
   if (!cluster) return term.fail(cluster.error());
   show(term, *cluster, o.as_json);
   if (!o.as_json)
     for (const auto& service : running_dev_services(cluster->directory))
       term.line(service.name + ": " + service.url);
-  return exit_ok;
+  return program::exit_ok;
 }
 
 // The cluster that `dev up --dir` has put there.
@@ -318,7 +319,7 @@ result<chosen_cluster> cluster_in(const std::string& directory, const dev_option
                    + ": leave --dir out, and choose the cluster with --name"};
 }
 
-int down(console& term, const dev_options& o, const chosen_cluster& by_name) {
+int down(program::console& term, const dev_options& o, const chosen_cluster& by_name) {
   const auto found = o.directory ? cluster_in(*o.directory, o, by_name) : by_name;
   if (!found) return term.fail(found.error());
   const auto& chosen = *found;
@@ -326,7 +327,7 @@ int down(console& term, const dev_options& o, const chosen_cluster& by_name) {
   auto cluster = chosen.load();
   if (!cluster) return term.fail(cluster.error());
   if (o.purge && cluster->temporary)
-    return term.refuse(exit_usage,
+    return term.refuse(program::exit_usage,
                        "the cluster of 'dev run' or 'dev serve' is deleted when that command ends",
                        "pessoa dev down, or --name NAME for another cluster");
   announce_dev(term, *cluster);
@@ -360,21 +361,21 @@ int down(console& term, const dev_options& o, const chosen_cluster& by_name) {
     cluster->nodes.clear();
   }
   if (o.as_json) show(term, *cluster, true);
-  return exit_ok;
+  return program::exit_ok;
 }
 
-using node_verb = result<void> (*)(console&, dev_cluster&, dev_node&);
+using node_verb = result<void> (*)(program::console&, dev_cluster&, dev_node&);
 
-result<void> do_kill(console&, dev_cluster&, dev_node& node) { return kill_node(node); }
+result<void> do_kill(program::console&, dev_cluster&, dev_node& node) { return kill_node(node); }
 
-result<void> do_pause(console&, dev_cluster&, dev_node& node) {
+result<void> do_pause(program::console&, dev_cluster&, dev_node& node) {
   if (!send_signal(node.runs, SIGSTOP))
     return error{ec::disconnected, "node " + std::to_string(node.id) + " is down and cannot be paused"};
   if (await_paused(node.runs, true, std::chrono::seconds{10})) return {};
   return error{ec::timed_out, "node " + std::to_string(node.id) + " is not paused 10 s after SIGSTOP"};
 }
 
-result<void> do_resume(console&, dev_cluster& cluster, dev_node& node) {
+result<void> do_resume(program::console&, dev_cluster& cluster, dev_node& node) {
   if (!send_signal(node.runs, SIGCONT))
     return error{ec::disconnected, "node " + std::to_string(node.id) + " is down: 'pessoa dev start "
                                        + std::to_string(node.id) + "'"};
@@ -402,16 +403,16 @@ std::optional<std::chrono::milliseconds> wait_without_majority(const dev_cluster
   return std::chrono::seconds{of_voters || of_all ? 10 : 1};
 }
 
-void report_missing_majority(console& term, const dev_cluster& cluster, const dev_node& node) {
+void report_missing_majority(program::console& term, const dev_cluster& cluster, const dev_node& node) {
   std::vector<std::string> missing;
   for (auto& other : cluster.nodes)
     if (state_of(other.runs) != process_state::up)
       missing.push_back("node " + std::to_string(other.id) + " is " + std::string{state_name(other)});
   term.say("node " + std::to_string(node.id) + " is running, and waits for a majority of the nodes: "
-           + join(missing, ", ") + "\n  'pessoa dev start N' starts one, 'pessoa dev up' all");
+           + program::join(missing, ", ") + "\n  'pessoa dev start N' starts one, 'pessoa dev up' all");
 }
 
-result<void> do_start(console& term, dev_cluster& cluster, dev_node& node) {
+result<void> do_start(program::console& term, dev_cluster& cluster, dev_node& node) {
   auto state = state_of(node.runs);
   if (state == process_state::paused) return do_resume(term, cluster, node);
   if (state == process_state::up) {
@@ -431,23 +432,23 @@ result<void> do_start(console& term, dev_cluster& cluster, dev_node& node) {
   return started.keep();
 }
 
-result<void> do_stop(console&, dev_cluster&, dev_node& node) { return stop_node(node); }
+result<void> do_stop(program::console&, dev_cluster&, dev_node& node) { return stop_node(node); }
 
-result<void> do_add(console& term, dev_cluster& cluster) {
+result<void> do_add(program::console& term, dev_cluster& cluster) {
   started_here started{cluster};
   PESSOA_CHECK(add_node(term, cluster, started.signals()));
   PESSOA_CHECK(remember(term, cluster));
   return started.keep();
 }
 
-result<void> do_restart(console& term, dev_cluster& cluster, dev_node& node) {
+result<void> do_restart(program::console& term, dev_cluster& cluster, dev_node& node) {
   PESSOA_CHECK(stop_node(node));
   return do_start(term, cluster, node);
 }
 
 // Changes the cluster under its lock.
 template <class Change>
-int change(console& term, const dev_options& o, const chosen_cluster& chosen, Change&& change_it) {
+int change(program::console& term, const dev_options& o, const chosen_cluster& chosen, Change&& change_it) {
   auto cluster = chosen.load();
   if (!cluster) return term.fail(cluster.error());
   cluster_lock lock{cluster->directory};
@@ -455,10 +456,10 @@ int change(console& term, const dev_options& o, const chosen_cluster& chosen, Ch
   if (!cluster) return term.fail(cluster.error());
   if (auto done = change_it(*cluster); !done) return term.fail(done.error());
   show(term, *cluster, o.as_json);
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int on_node(console& term, const dev_options& o, const chosen_cluster& chosen, node_verb verb) {
+int on_node(program::console& term, const dev_options& o, const chosen_cluster& chosen, node_verb verb) {
   return change(term, o, chosen, [&](dev_cluster& cluster) -> result<void> {
     auto* node = cluster.find(static_cast<int>(o.id));
     if (node == nullptr) return no_such_node(cluster, o.id);
@@ -467,20 +468,20 @@ int on_node(console& term, const dev_options& o, const chosen_cluster& chosen, n
   });
 }
 
-int add(console& term, const dev_options& o, const chosen_cluster& chosen) {
+int add(program::console& term, const dev_options& o, const chosen_cluster& chosen) {
   return change(term, o, chosen, [&](dev_cluster& cluster) -> result<void> {
     announce_dev(term, cluster);
     return do_add(term, cluster);
   });
 }
 
-using cluster_verb = std::function<int(console&, const dev_options&, const chosen_cluster&)>;
+using cluster_verb = std::function<int(program::console&, const dev_options&, const chosen_cluster&)>;
 
 // Declares the options that all verbs have, and what runs when it is chosen.
-void complete_verb(command app, invocation& inv, const std::shared_ptr<dev_options>& o,
+void complete_verb(program::command app, program::invocation& inv, const std::shared_ptr<dev_options>& o,
                    const cluster_verb& run) {
   add_dev_name(app, o->name);
-  add_output(app, o->as_json);
+  program::add_output(app, o->as_json);
   app.callback([&inv, o, run] {
     inv.run = [&term = inv.term, o, run] {
       auto chosen = choose_cluster(term, o->name);
@@ -489,29 +490,32 @@ void complete_verb(command app, invocation& inv, const std::shared_ptr<dev_optio
   });
 }
 
-void add_node_verb(command dev, invocation& inv, const char* name, const char* about, node_verb verb) {
+void add_node_verb(program::command dev, program::invocation& inv, const char* name, const char* about,
+                   node_verb verb) {
   auto app = dev.add_subcommand(name, about);
   auto o = std::make_shared<dev_options>();
   app.add_parsed(
-         "N", o->id, [](const std::string& t) { return parse_integer(t, 1, 10'000, "a node's number"); },
+         "N", o->id,
+         [](const std::string& t) { return program::parse_integer(t, 1, 10'000, "a node's number"); },
          "The node")
       .required();
-  complete_verb(app, inv, o, [verb](console& term, const dev_options& options, const chosen_cluster& chosen) {
-    return on_node(term, options, chosen, verb);
-  });
+  complete_verb(app, inv, o,
+                [verb](program::console& term, const dev_options& options, const chosen_cluster& chosen) {
+                  return on_node(term, options, chosen, verb);
+                });
 }
 
 } // namespace
 
-void add_dev_name(command verb, std::optional<std::string>& name) {
+void add_dev_name(program::command verb, std::optional<std::string>& name) {
   verb.add_parsed(
-      "--name", name, [](const std::string& t) { return check_profile_name(t); },
+      "--name", name, [](const std::string& t) { return program::check_profile_name(t); },
       "The cluster's name and profile (dev; inside 'dev run', its cluster)");
 }
 
-result<chosen_cluster> choose_cluster(const console& term, const std::optional<std::string>& name) {
+result<chosen_cluster> choose_cluster(const program::console& term, const std::optional<std::string>& name) {
   const auto socket = term.variable("PESSOA_DEV");
-  if (name || socket.empty()) return chosen_cluster{name.value_or("dev"), profile_store{term.env()}};
+  if (name || socket.empty()) return chosen_cluster{name.value_or("dev"), program::profile_store{term.env()}};
   auto self = ask_guardian(socket, {{"command", "identify"}});
   if (!self)
     return error{ec::not_found, "PESSOA_DEV names a cluster that has ended (" + self.error().message
@@ -521,12 +525,12 @@ result<chosen_cluster> choose_cluster(const console& term, const std::optional<s
   return chosen_cluster{identity.name, store_of(term.env(), identity)};
 }
 
-void announce_dev(console& term, const dev_cluster& cluster) {
+void announce_dev(program::console& term, const dev_cluster& cluster) {
   const auto rpc = cluster.nodes.empty() ? "" : cluster.nodes.front().at.rpc;
   term.say("cluster " + cluster.name + " (" + (rpc.empty() ? "not started" : rpc) + ")");
 }
 
-void add_dev(command root, invocation& inv) {
+void add_dev(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("dev", "A development cluster on this machine");
   app.require_subcommand();
   auto o = std::make_shared<dev_options>();
@@ -538,7 +542,7 @@ void add_dev(command root, invocation& inv) {
   auto start = verb("up", "Start the cluster, and select its profile", up);
   start.add_parsed(
       "-n,--nodes", o->count,
-      [](const std::string& t) { return parse_integer(t, 1, 100, "a number of nodes"); },
+      [](const std::string& t) { return program::parse_integer(t, 1, 100, "a number of nodes"); },
       "Minimum number of nodes (1; existing nodes are kept)");
   start.add_text("--dir", o->directory, "Directory for its data (~/.local/share/pessoa/NAME)");
   start.add_flag("--secure", o->secure, "With TLS, login and access rules; its profile is an administrator");
@@ -546,7 +550,7 @@ void add_dev(command root, invocation& inv) {
                  "Also start the web console and the schema registry, until 'dev down'");
   start.add_parsed(
       "--registry-port", o->registry_port,
-      [](const std::string& t) { return parse_integer(t, 0, UINT16_MAX, "a port"); },
+      [](const std::string& t) { return program::parse_integer(t, 0, UINT16_MAX, "a port"); },
       "The registry's port; 0 takes any (8081 if it is free)");
   start.add_flag("--faults", o->with_faults, "Allow faults of links and disks too ('pessoa dev fault')");
   add_site_flags(start, o->spread);
@@ -567,4 +571,4 @@ void add_dev(command root, invocation& inv) {
   add_dev_serve(app, inv);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

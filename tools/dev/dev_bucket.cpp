@@ -1,18 +1,18 @@
 #include "tools/dev/dev_bucket.hpp"
 
 #include "schema/bucket_address.hpp"
-#include "services/common/program/files.hpp"
+#include "services/program/files.hpp"
 
 #include <filesystem>
 #include <fstream>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
-bool takes_own_bucket(const dev_cluster& cluster, const environment& env) {
+bool takes_own_bucket(const dev_cluster& cluster, const program::environment& env) {
   return !cluster.settings.contains("bucket") && !env.contains("PESSOA_BUCKET");
 }
 
-void add_bucket_arguments(const dev_cluster& cluster, const environment& variables,
+void add_bucket_arguments(const dev_cluster& cluster, const program::environment& variables,
                           std::vector<std::string>& arguments) {
   if (!cluster.with_bucket) return;
   arguments.push_back("--bucket=" + cluster.bucket());
@@ -24,7 +24,7 @@ void add_bucket_arguments(const dev_cluster& cluster, const environment& variabl
 result<void> take_bucket_down(const std::string& bucket) {
   constexpr int attempts_max = 100;
   const auto folder = std::filesystem::path{bucket} / bucket_work_folder;
-  PESSOA_CHECK(make_directories(bucket));
+  PESSOA_CHECK(program::make_directories(bucket));
   std::error_code ignored;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     if (std::filesystem::is_regular_file(folder, ignored)) return {};
@@ -42,4 +42,4 @@ void bring_bucket_up(const std::string& bucket) {
   std::filesystem::create_directory(folder, ignored);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

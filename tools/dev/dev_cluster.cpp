@@ -2,8 +2,8 @@
 
 #include "node/supervision.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/files.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/files.hpp"
+#include "services/program/values.hpp"
 #include "tools/dev/dev_bucket.hpp"
 #include "tools/dev/guardian/control_socket.hpp"
 
@@ -12,7 +12,7 @@
 #include <csignal>
 #include <filesystem>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -20,16 +20,18 @@ constexpr std::chrono::seconds ready_patience{60};
 constexpr std::chrono::seconds stop_patience{60};
 constexpr std::chrono::seconds kill_patience{30};
 
-json address_json(const std::optional<std::string>& address) { return address ? json(*address) : json{}; }
+program::json address_json(const std::optional<std::string>& address) {
+  return address ? program::json(*address) : program::json{};
+}
 
-std::optional<std::string> read_address(const json& node, const char* key) {
+std::optional<std::string> read_address(const program::json& node, const char* key) {
   auto found = node.find(key);
   if (found == node.end() || !found->is_string()) return std::nullopt;
   return found->get<std::string>();
 }
 
-json dev_state(const dev_cluster& cluster) {
-  json nodes = json::array();
+program::json dev_state(const dev_cluster& cluster) {
+  program::json nodes = program::json::array();
   for (auto& node : cluster.nodes) {
     nodes.push_back({{"id", node.id},
                      {"pid", node.runs.pid},
@@ -40,7 +42,7 @@ json dev_state(const dev_cluster& cluster) {
                      {"http", address_json(node.at.http)}});
     if (node.place() != node.id) nodes.back()["folder"] = node.folder;
   }
-  json out{{"directory", cluster.directory}, {"former", cluster.former}, {"nodes", nodes}};
+  program::json out{{"directory", cluster.directory}, {"former", cluster.former}, {"nodes", nodes}};
   if (cluster.with_faults) out["faults"] = true;
   if (cluster.with_bucket) out["bucket"] = true;
   if (cluster.temporary) out["temporary"] = true;
@@ -61,7 +63,8 @@ error no_such_node(const dev_cluster& cluster, int64_t id) {
   std::vector<int> ids;
   for (auto& node : cluster.nodes)
     ids.push_back(node.id);
-  return {ec::not_found, "there is no node " + std::to_string(id) + ": the nodes are " + join(ids, ", ")};
+  return {ec::not_found,
+          "there is no node " + std::to_string(id) + ": the nodes are " + program::join(ids, ", ")};
 }
 
 client::settings dev_client_settings(const dev_cluster& cluster, const std::string& bootstrap,
@@ -73,9 +76,9 @@ client::settings dev_client_settings(const dev_cluster& cluster, const std::stri
   return out;
 }
 
-profile_store store_of(const environment& env, const dev_cluster& cluster) {
-  return profile_store{cluster.temporary ? environment{{"XDG_CONFIG_HOME", cluster.directory + "/config"}}
-                                         : env};
+program::profile_store store_of(const program::environment& env, const dev_cluster& cluster) {
+  return program::profile_store{
+      cluster.temporary ? program::environment{{"XDG_CONFIG_HOME", cluster.directory + "/config"}} : env};
 }
 
 dev_node* dev_cluster::find(int id) {
@@ -115,7 +118,7 @@ result<ready_line> parse_ready_line(std::string_view line) {
   return out;
 }
 
-result<dev_cluster> load_dev_cluster(const profile_store& store, const std::string& name) {
+result<dev_cluster> load_dev_cluster(const program::profile_store& store, const std::string& name) {
   auto found = store.load(name);
   if (!found && found.error().code == ec::not_found)
     return error{ec::not_found,
@@ -127,7 +130,7 @@ result<dev_cluster> load_dev_cluster(const profile_store& store, const std::stri
   return out;
 }
 
-result<dev_cluster> read_dev_state(const std::string& name, const json& dev) {
+result<dev_cluster> read_dev_state(const std::string& name, const program::json& dev) {
   if (!dev.is_object() || !dev.contains("directory") || !dev["directory"].is_string()
       || !dev.contains("nodes") || !dev["nodes"].is_array())
     return error{ec::invalid_argument, "the profile " + name + " names no development cluster"};
@@ -135,13 +138,13 @@ result<dev_cluster> read_dev_state(const std::string& name, const json& dev) {
   out.name = name;
   out.directory = dev["directory"].get<std::string>();
   out.former = read_address(dev, "former").value_or("");
-  out.with_faults = dev.value("faults", json{}) == true;
-  out.with_bucket = dev.value("bucket", json{}) == true;
-  out.temporary = dev.value("temporary", json{}) == true;
+  out.with_faults = dev.value("faults", program::json{}) == true;
+  out.with_bucket = dev.value("bucket", program::json{}) == true;
+  out.temporary = dev.value("temporary", program::json{}) == true;
   if (auto settings = dev.find("settings"); settings != dev.end() && settings->is_object())
     for (auto& entry : settings->items())
       if (entry.value().is_string()) out.settings[entry.key()] = entry.value().get<std::string>();
-  for (const auto& site : dev.value("sites", json::array()))
+  for (const auto& site : dev.value("sites", program::json::array()))
     if (site.is_string()) out.sites.push_back(site.get<std::string>());
   for (auto& entry : dev["nodes"]) {
     auto number = [&](const char* key) {
@@ -159,8 +162,8 @@ result<dev_cluster> read_dev_state(const std::string& name, const json& dev) {
   return out;
 }
 
-result<void> save_dev_cluster(const profile_store& store, const dev_cluster& cluster) {
-  profile p;
+result<void> save_dev_cluster(const program::profile_store& store, const dev_cluster& cluster) {
+  program::profile p;
   p.name = cluster.name;
   p.cluster_id = cluster.id;
   p.secret_file = cluster.secret_file;
@@ -182,13 +185,13 @@ std::string_view state_name(const dev_node& node) {
   return "down";
 }
 
-json to_json(const dev_cluster& cluster) {
-  json nodes = json::array();
+program::json to_json(const dev_cluster& cluster) {
+  program::json nodes = program::json::array();
   for (auto& node : cluster.nodes) {
     auto state = state_name(node);
     nodes.push_back({{"id", node.id},
                      {"state", state},
-                     {"pid", state == "down" ? json{} : json(node.runs.pid)},
+                     {"pid", state == "down" ? program::json{} : program::json(node.runs.pid)},
                      {"rpc", node.at.rpc},
                      {"peer", address_json(node.at.peer)},
                      {"kafka", address_json(node.at.kafka)},
@@ -228,7 +231,7 @@ std::vector<std::string> peers_of(const dev_cluster& cluster, const dev_node& no
 // Without its process yet.
 result<launched_node> prepare_log(const dev_cluster& cluster, const dev_node& node) {
   launched_node out{{}, cluster.log_of(node)};
-  PESSOA_CHECK(make_directories(cluster.folder_of(node)));
+  PESSOA_CHECK(program::make_directories(cluster.folder_of(node)));
   std::error_code trouble;
   out.log_before =
       std::filesystem::exists(out.log, trouble) ? std::filesystem::file_size(out.log, trouble) : 0;
@@ -248,7 +251,7 @@ result<launched_node> launch_by_guardian(const dev_cluster& cluster, const dev_n
 } // namespace
 
 result<launched_node> launch_node(const dev_cluster& cluster, const dev_node& node,
-                                  const environment& variables) {
+                                  const program::environment& variables) {
   PESSOA_TRY(auto out, prepare_log(cluster, node));
   auto join = peers_of(cluster, node);
   if (join.empty() && cluster.nodes.size() > 1)
@@ -300,8 +303,9 @@ result<void> start_nodes(dev_cluster& cluster, const std::vector<dev_node*>& nod
   std::vector<launched_node> all;
   auto start = [&]() -> result<void> {
     for (auto* node : nodes) {
-      PESSOA_TRY(auto one, cluster.is_guarded() ? launch_by_guardian(cluster, *node)
-                                                : launch_node(cluster, *node, process_environment()));
+      PESSOA_TRY(auto one, cluster.is_guarded()
+                               ? launch_by_guardian(cluster, *node)
+                               : launch_node(cluster, *node, program::process_environment()));
       all.push_back(std::move(one));
     }
     for (size_t i = 0; i < nodes.size(); ++i)
@@ -339,4 +343,4 @@ result<void> kill_node(const dev_node& node) {
                                   + ") is still there 30 s after SIGKILL: it hangs in the kernel"};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -5,7 +5,7 @@
 // with a guardian also control, guardian.log and node-N/faults.
 #pragma once
 
-#include "services/common/program/profile.hpp"
+#include "services/program/profile.hpp"
 #include "tools/dev/processes.hpp"
 
 #include <pessoa/settings.hpp>
@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 inline constexpr const char* any_loopback_port = "127.0.0.1:0";
 // With --faults a node listens here, and a proxy on the same ports of 127.0.0.1.
@@ -81,15 +81,15 @@ client::settings dev_client_settings(const dev_cluster& cluster, const std::stri
                                      std::chrono::milliseconds timeout);
 
 // The store that has its profile.
-profile_store store_of(const environment& env, const dev_cluster& cluster);
+program::profile_store store_of(const program::environment& env, const dev_cluster& cluster);
 // From the `dev` part of a profile. Error: invalid_argument.
-result<dev_cluster> read_dev_state(const std::string& name, const json& dev);
+result<dev_cluster> read_dev_state(const std::string& name, const program::json& dev);
 // Errors: not_found (there is none of this name), invalid_argument (the profile is no development cluster, or damaged).
-result<dev_cluster> load_dev_cluster(const profile_store& store, const std::string& name);
-result<void> save_dev_cluster(const profile_store& store, const dev_cluster& cluster);
+result<dev_cluster> load_dev_cluster(const program::profile_store& store, const std::string& name);
+result<void> save_dev_cluster(const program::profile_store& store, const dev_cluster& cluster);
 
 // {"nodes":[{"id","state","pid","rpc","peer","kafka","http","data"}]}; with sites, each also has "rack"
-json to_json(const dev_cluster& cluster);
+program::json to_json(const dev_cluster& cluster);
 std::string_view state_name(const dev_node& node); // "up", "down", "paused"
 
 // -- operations on nodes ---
@@ -106,7 +106,7 @@ struct launched_node {
 };
 // Starts the process as a child of this one, and does not wait. Errors: those of spawn() and make_directories().
 result<launched_node> launch_node(const dev_cluster& cluster, const dev_node& node,
-                                  const environment& variables);
+                                  const program::environment& variables);
 
 struct start_options {
   int broken_off = -1; // readable when the wait is to be cancelled
@@ -128,4 +128,4 @@ result<void> stop_node(const dev_node& node);
 // SIGKILL; returns when it is gone or a zombie. Error: timed_out.
 result<void> kill_node(const dev_node& node);
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

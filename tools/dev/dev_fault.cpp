@@ -1,23 +1,23 @@
 // pessoa dev fault|heal, and the unlisted verb that runs the guardian of `dev up`.
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/dev/cluster_lock.hpp"
 #include "tools/dev/dev.hpp"
 #include "tools/dev/guardian/control_socket.hpp"
 #include "tools/dev/guardian/guardian.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
 struct fault_options {
   std::optional<std::string> name;
-  json request = json::object();
+  program::json request = program::json::object();
   bool one_way = false;
   bool as_json = false;
   std::string directory; // of the guardian
 };
 
-result<json> send_to_guardian(console& term, const fault_options& o, const char* command) {
+result<program::json> send_to_guardian(program::console& term, const fault_options& o, const char* command) {
   PESSOA_TRY(const auto chosen, choose_cluster(term, o.name));
   PESSOA_TRY(const auto cluster, chosen.load());
   announce_dev(term, cluster);
@@ -31,34 +31,35 @@ result<json> send_to_guardian(console& term, const fault_options& o, const char*
   return ask_guardian(cluster.control_socket(), request);
 }
 
-int strike_fault(console& term, fault_options o) {
+int strike_fault(program::console& term, fault_options o) {
   if (o.one_way) o.request["one_way"] = true;
   if (auto valid = read_fault(o.request); !valid)
     return term.usage(valid.error().message, "pessoa dev fault");
   auto answer = send_to_guardian(term, o, "fault");
   if (!answer) return term.fail(answer.error());
   const auto& struck = (*answer)["fault"];
-  term.line(o.as_json ? print(struck) : "fault " + print(struck["id"]) + ": " + summary_of(struck));
+  term.line(o.as_json ? program::print(struck)
+                      : "fault " + program::print(struck["id"]) + ": " + summary_of(struck));
   if (const auto kind = read_fault(o.request)->kind; is_signal(kind) && struck["struck"] == false)
     term.warn("no signal was sent: " + scalar_text(struck["who"]) + " is down already");
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int heal_faults(console& term, const fault_options& o) {
+int heal_faults(program::console& term, const fault_options& o) {
   auto answer = send_to_guardian(term, o, "heal");
   if (!answer) return term.fail(answer.error());
   if (o.as_json) {
-    term.line(print(*answer));
-    return exit_ok;
+    term.line(program::print(*answer));
+    return program::exit_ok;
   }
   for (auto& ended : (*answer)["faults"])
-    term.line("fault " + print(ended["id"]) + " has ended: " + scalar_text(ended["do"]) + " "
+    term.line("fault " + program::print(ended["id"]) + " has ended: " + scalar_text(ended["do"]) + " "
               + scalar_text(ended["who"]) + (ended["struck"] == true ? "" : ", which never struck"));
   if ((*answer)["faults"].empty()) term.say("no fault was in force");
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int run_guardian(console& term, const fault_options& o) {
+int run_guardian(program::console& term, const fault_options& o) {
   dev_cluster identity{o.name.value_or("dev"), o.directory};
   auto listener = listen_for_control(identity.control_socket());
   if (!listener) return term.fail(listener.error());
@@ -66,14 +67,14 @@ int run_guardian(console& term, const fault_options& o) {
   term.line("ready");
   term.flush();
   serving->serve(-1);
-  ::_exit(exit_ok); // threads of connections may still run
+  ::_exit(program::exit_ok); // threads of connections may still run
 }
 
 } // namespace
 
-void add_dev_faults(command dev, invocation& inv) {
+void add_dev_faults(program::command dev, program::invocation& inv) {
   auto o = std::make_shared<fault_options>();
-  const auto add_key = [o](command to, const char* flag, const char* key, const char* about) {
+  const auto add_key = [o](program::command to, const char* flag, const char* key, const char* about) {
     const auto take = [o, key](const std::string& text) {
       o->request[key] = text;
       return result<void>{};
@@ -111,7 +112,7 @@ void add_dev_faults(command dev, invocation& inv) {
 
   for (auto verb : {strike, heal}) {
     add_dev_name(verb, o->name);
-    add_output(verb, o->as_json);
+    program::add_output(verb, o->as_json);
   }
 
   auto guard = add_verb("guardian", "", run_guardian);
@@ -119,4 +120,4 @@ void add_dev_faults(command dev, invocation& inv) {
   guard.add_text("--dir", o->directory, "The cluster's directory").required();
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

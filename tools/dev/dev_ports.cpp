@@ -1,6 +1,6 @@
 #include "tools/dev/dev_ports.hpp"
 
-#include "services/common/program/files.hpp"
+#include "services/program/files.hpp"
 
 #include <arpa/inet.h>
 #include <charconv>
@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -48,7 +48,7 @@ void add_ports(const dev_node& node, std::set<uint16_t>& out) {
 
 uint16_t outgoing_ports_begin() {
   uint16_t first = 0;
-  if (auto text = read_file("/proc/sys/net/ipv4/ip_local_port_range"))
+  if (auto text = program::read_file("/proc/sys/net/ipv4/ip_local_port_range"))
     std::from_chars(text->data(), text->data() + text->size(), first);
   return first > 1024 ? first : 32768;
 }
@@ -69,7 +69,7 @@ uint16_t choose_port(uint16_t wanted, const std::set<uint16_t>& spoken_for, unsi
   return 0;
 }
 
-std::set<uint16_t> ports_of_others(const profile_store& store, const dev_cluster& cluster,
+std::set<uint16_t> ports_of_others(const program::profile_store& store, const dev_cluster& cluster,
                                    const dev_node& node) {
   std::set<uint16_t> out;
   for (auto& other : cluster.nodes)
@@ -85,17 +85,18 @@ std::set<uint16_t> ports_of_others(const profile_store& store, const dev_cluster
   return out;
 }
 
-void choose_ports(console& term, const dev_cluster& cluster, dev_node& node, unsigned turn) {
-  auto taken = ports_of_others(profile_store{term.env()}, cluster, node);
+void choose_ports(program::console& term, const dev_cluster& cluster, dev_node& node, unsigned turn) {
+  auto taken = ports_of_others(program::profile_store{term.env()}, cluster, node);
   auto choose = [&](std::string& address, uint16_t first, std::string_view what) {
     auto had = port_of(address);
     auto wanted = static_cast<uint16_t>(first + ports_per_node * (node.place() - 1));
     auto port = had != 0 && is_free(had) ? had : choose_port(wanted, taken, turn);
     if (port != wanted && port != had)
-      term.say(term.paint(colour::yellow, "port " + std::to_string(had != 0 ? had : wanted)
-                                              + " is taken: node " + std::to_string(node.id) + " gets "
-                                              + (port == 0 ? std::string{"another"} : std::to_string(port))
-                                              + " for " + std::string{what}));
+      term.say(term.paint(program::colour::yellow,
+                          "port " + std::to_string(had != 0 ? had : wanted) + " is taken: node "
+                              + std::to_string(node.id) + " gets "
+                              + (port == 0 ? std::string{"another"} : std::to_string(port)) + " for "
+                              + std::string{what}));
     taken.insert(port);
     address = "127.0.0.1:" + std::to_string(port);
   };
@@ -109,4 +110,4 @@ void choose_ports(console& term, const dev_cluster& cluster, dev_node& node, uns
   choose_also(node.at.http, http_port, "HTTP");
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -8,7 +8,7 @@
 
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 // The first port that the kernel gives to outgoing connections.
 uint16_t outgoing_ports_begin();
@@ -23,11 +23,11 @@ inline node_addresses random_ports() {
 }
 
 // The ports of other clusters' nodes, and of the other nodes of this one, running or stopped.
-std::set<uint16_t> ports_of_others(const profile_store& store, const dev_cluster& cluster,
+std::set<uint16_t> ports_of_others(const program::profile_store& store, const dev_cluster& cluster,
                                    const dev_node& node);
 
 // Gives the node an address for each listener: the one it had if that is free, else the default of its place,
 // else another one. Reports each that is neither.
-void choose_ports(console& term, const dev_cluster& cluster, dev_node& node, unsigned turn);
+void choose_ports(program::console& term, const dev_cluster& cluster, dev_node& node, unsigned turn);
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -1,5 +1,5 @@
 // pessoa dev run -- CMD: a temporary cluster for one command, whose status this process passes on.
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/dev/dev.hpp"
 #include "tools/dev/dev_bucket.hpp"
 #include "tools/dev/dev_sites.hpp"
@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -37,8 +37,8 @@ void pass_on(int number) {
 }
 
 // Runs CMD in a process group of its own, in the foreground if we were; calls `started` once it runs. Returns its wait status.
-int run_child(console& term, const std::vector<std::string>& command, const environment& variables,
-              const std::function<void(pid_t)>& started) {
+int run_child(program::console& term, const std::vector<std::string>& command,
+              const program::environment& variables, const std::function<void(pid_t)>& started) {
   const exec_list arguments{command}, assigned{variables};
   bool foreground = term.input_is_terminal() && ::tcgetpgrp(term.input()) == ::getpgrp();
   for (int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT})
@@ -62,7 +62,7 @@ int run_child(console& term, const std::vector<std::string>& command, const envi
     ::execvpe(command[0].c_str(), arguments.data(), assigned.data());
     const int number = errno;
     auto why = "error: cannot run " + command[0] + ": " + std::strerror(number) + "\n";
-    (void)write_all(STDERR_FILENO, why);
+    (void)program::write_all(STDERR_FILENO, why);
     ::_exit(number == ENOENT ? 127 : 126);
   }
   ::setpgid(child, child); // parent and child both do it, whichever comes first
@@ -80,7 +80,8 @@ int run_child(console& term, const std::vector<std::string>& command, const envi
   return status;
 }
 
-timeline_player::step_source steps_of(console& term, const run_options& o, const dev_scenario& plan) {
+timeline_player::step_source steps_of(program::console& term, const run_options& o,
+                                      const dev_scenario& plan) {
   if (!o.chaos)
     return [&steps = plan.steps, next = size_t{0}]() mutable {
       return next < steps.size() ? std::optional{steps[next++]} : std::nullopt;
@@ -93,7 +94,7 @@ timeline_player::step_source steps_of(console& term, const run_options& o, const
 }
 
 // Returns the exit status.
-int run_under_faults(console& term, const run_options& o, const temporary_cluster& running,
+int run_under_faults(program::console& term, const run_options& o, const temporary_cluster& running,
                      const dev_scenario& plan) {
   auto steps = steps_of(term, o, plan);
   std::optional<timeline_player> player;
@@ -111,7 +112,7 @@ int run_under_faults(console& term, const run_options& o, const temporary_cluste
   return WIFSIGNALED(waited) ? 128 + WTERMSIG(waited) : WEXITSTATUS(waited);
 }
 
-result<dev_scenario> plan_of(console& term, const run_options& o) {
+result<dev_scenario> plan_of(program::console& term, const run_options& o) {
   dev_scenario plan;
   if (o.scenario) {
     PESSOA_TRY(plan, read_scenario(*o.scenario));
@@ -124,16 +125,17 @@ result<dev_scenario> plan_of(console& term, const run_options& o) {
                    fmt::format("scenario {}: {} needs other nodes: cluster = {{ nodes = 3 }}", *o.scenario,
                                name_of(step.what.kind))};
   if (!plan.ignored.empty())
-    term.say("only the simulator follows these keys of the scenario: " + join(plan.ignored, ", "));
+    term.say("only the simulator follows these keys of the scenario: " + program::join(plan.ignored, ", "));
   return plan;
 }
 
 // An interrupted command has not failed.
 bool is_failure(int status) {
-  return status != exit_ok && status != 128 + SIGINT && status != 128 + SIGTERM && status != 128 + SIGHUP;
+  return status != program::exit_ok && status != 128 + SIGINT && status != 128 + SIGTERM
+         && status != 128 + SIGHUP;
 }
 
-int dev_run(console& term, const run_options& o) {
+int dev_run(program::console& term, const run_options& o) {
   if (o.chaos && o.scenario) return term.usage("give --chaos or --scenario, not both", "pessoa dev run");
   if (o.seed && !o.chaos) return term.usage("--seed needs --chaos", "pessoa dev run");
   const auto plan = plan_of(term, o);
@@ -153,7 +155,7 @@ int dev_run(console& term, const run_options& o) {
 
 } // namespace
 
-void add_dev_run(command dev, invocation& inv) {
+void add_dev_run(program::command dev, program::invocation& inv) {
   auto app = dev.add_subcommand("run", "Run a command with a fresh cluster: pessoa dev run -- CMD...");
   app.footer("CMD finds the cluster in PESSOA_BOOTSTRAP, KAFKA_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS and "
              "PESSOA_HTTP, and starts when it is healthy. 'pessoa dev' verbs inside CMD act on it "
@@ -161,13 +163,14 @@ void add_dev_run(command dev, invocation& inv) {
   auto o = std::make_shared<run_options>();
   app.add_parsed(
       "-n,--nodes", o->count,
-      [](const std::string& t) { return parse_integer(t, 1, 100, "a number of nodes"); },
+      [](const std::string& t) { return program::parse_integer(t, 1, 100, "a number of nodes"); },
       "Number of nodes (1; with --chaos 3)");
   app.add_flag("--faults", o->with_faults, "Allow faults of links and disks too ('pessoa dev fault')");
   add_site_flags(app, o->spread);
   app.add_flag("--chaos", o->chaos, "Strike one fault after another until CMD ends");
   app.add_parsed(
-      "--seed", o->seed, [](const std::string& t) { return parse_integer(t, 0, INT64_MAX, "a seed"); },
+      "--seed", o->seed,
+      [](const std::string& t) { return program::parse_integer(t, 0, INT64_MAX, "a seed"); },
       "The choices of --chaos (drawn, and printed)");
   app.add_text("--scenario", o->scenario,
                "Strike the faults of this file's timeline, as the simulator would");
@@ -175,4 +178,4 @@ void add_dev_run(command dev, invocation& inv) {
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return dev_run(term, *o); }; });
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -1,11 +1,11 @@
 #include "tools/dev/dev_sites.hpp"
 
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 result<std::vector<std::string>> parse_site_names(const std::string& text) {
   constexpr size_t sites_max = 9;
@@ -26,13 +26,13 @@ result<std::vector<std::string>> parse_site_names(const std::string& text) {
 }
 
 result<std::chrono::milliseconds> parse_round_trip(const std::string& text) {
-  PESSOA_TRY(const auto length, parse_duration(text));
+  PESSOA_TRY(const auto length, program::parse_duration(text));
   if (length > std::chrono::milliseconds{250})
     return error{ec::invalid_argument, "a round trip is at most 250ms"};
   return length;
 }
 
-void add_site_flags(command verb, site_options& into) {
+void add_site_flags(program::command verb, site_options& into) {
   verb.add_parsed("--sites", into.sites, parse_site_names,
                   "Spread the nodes over these racks in turn, such as east,west,north; implies --faults");
   verb.add_parsed("--round-trip", into.round_trip, parse_round_trip,
@@ -55,7 +55,7 @@ result<void> spread_over_sites(const site_options& options, dev_cluster& cluster
   if (leading == cluster.settings.end() || std::ranges::count(cluster.sites, leading->second) > 0) return {};
   return {ec::invalid_argument, "the leader rack " + pessoa::quoted(leading->second)
                                     + " is no site: give --leader-rack with one of "
-                                    + join(cluster.sites, ", ")};
+                                    + program::join(cluster.sites, ", ")};
 }
 
 std::chrono::milliseconds round_trip_of(const dev_cluster& cluster) {
@@ -65,4 +65,4 @@ std::chrono::milliseconds round_trip_of(const dev_cluster& cluster) {
   return length ? *length : std::chrono::milliseconds{}; // the node refuses it
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -1,10 +1,10 @@
 // The flags of `dev up` and `dev run` that spread a cluster over sites.
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 #include "tools/dev/dev_cluster.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 struct site_options {
   std::vector<std::string> sites; // empty: not said
@@ -16,7 +16,7 @@ struct site_options {
 result<std::vector<std::string>> parse_site_names(const std::string& text);
 result<std::chrono::milliseconds> parse_round_trip(const std::string& text);
 
-void add_site_flags(command verb, site_options& into);
+void add_site_flags(program::command verb, site_options& into);
 
 // A cluster keeps what the options do not say. Error: invalid_argument.
 result<void> spread_over_sites(const site_options& options, dev_cluster& cluster);
@@ -24,4 +24,4 @@ result<void> spread_over_sites(const site_options& options, dev_cluster& cluster
 // Between two of its sites; 0 if it has none.
 std::chrono::milliseconds round_trip_of(const dev_cluster& cluster);
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -2,7 +2,7 @@
 
 #include "node/supervision.hpp"
 #include "schema/base/assert.hpp"
-#include "services/common/program/files.hpp"
+#include "services/program/files.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -19,7 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -33,7 +33,7 @@ struct stat_line {
 
 // Fields 3, 20 and 22 of /proc/PID/stat. The name in field 2 may contain anything, so counting begins after its last ')'.
 std::optional<stat_line> read_stat(pid_t pid) {
-  auto text = read_file("/proc/" + std::to_string(pid) + "/stat");
+  auto text = program::read_file("/proc/" + std::to_string(pid) + "/stat");
   if (!text) return std::nullopt;
   auto at = text->rfind(')');
   if (at == std::string::npos || at + 2 >= text->size()) return std::nullopt;
@@ -110,7 +110,7 @@ int milliseconds_until(steady::time_point deadline) {
   ::_exit(127);
 }
 
-std::vector<std::string> assignments(const environment& variables) {
+std::vector<std::string> assignments(const program::environment& variables) {
   std::vector<std::string> out;
   for (auto& entry : variables)
     out.push_back(entry.first + "=" + entry.second);
@@ -194,7 +194,7 @@ result<process> spawn(const spawn_request& request) {
     return e;
   }
   const exec_list arguments{request.arguments};
-  const exec_list variables{request.variables.value_or(process_environment())};
+  const exec_list variables{request.variables.value_or(program::process_environment())};
   pid_t self = ::getpid();
   pid_t child = ::fork();
   if (child == 0) become(request, arguments.data(), variables.data(), null_file, log_file, self);
@@ -218,7 +218,7 @@ result<std::string> await_line(const process& p, const std::string& log, size_t 
   auto outcome = [&]() -> result<std::string> {
     while (true) {
       bool gone = end.has_come(); // before reading: what it wrote last is seen
-      auto text = read_file(log, offset);
+      auto text = program::read_file(log, offset);
       std::string_view fresh = text ? std::string_view{*text} : std::string_view{};
       for (auto rest = fresh; !rest.empty();) {
         auto newline = rest.find('\n');
@@ -252,4 +252,4 @@ std::string own_path() {
   return std::string{found};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

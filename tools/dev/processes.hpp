@@ -14,7 +14,7 @@
 #include <sys/types.h>
 #include <vector>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 struct process {
   pid_t pid = 0;
@@ -69,4 +69,4 @@ result<std::string> await_line(const process& p, const std::string& log, size_t 
 // Of this binary.
 std::string own_path();
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -1,8 +1,8 @@
 #include "tools/dev/temporary_cluster.hpp"
 
 #include "schema/base/json_io.hpp"
-#include "services/common/program/files.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/files.hpp"
+#include "services/program/values.hpp"
 #include "tools/dev/dev_ports.hpp"
 #include "tools/dev/guardian/control_socket.hpp"
 #include "tools/dev/guardian/guardian.hpp"
@@ -21,7 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -58,10 +58,10 @@ void strip_to_logs(const std::filesystem::path& directory, const std::string& ti
          is_node ? std::vector{entry.path() / "data", entry.path() / "faults"} : std::vector{entry.path()})
       std::filesystem::remove_all(unwanted, ignored);
   }
-  (void)write_file(directory / "timeline.toml", timeline);
+  (void)program::write_file(directory / "timeline.toml", timeline);
 }
 
-[[noreturn]] void guard(const environment& env, dev_cluster cluster, int alive, int report) {
+[[noreturn]] void guard(const program::environment& env, dev_cluster cluster, int alive, int report) {
   // A session of its own: Ctrl-C reaches the owner and its command, and the guardian cleans up after them.
   ::setsid();
   for (int number : {SIGINT, SIGTERM, SIGHUP, SIGPIPE})
@@ -74,7 +74,7 @@ void strip_to_logs(const std::filesystem::path& directory, const std::string& ti
   auto tmp = env.find("TMPDIR");
   auto pattern =
       (tmp == env.end() || tmp->second.empty() ? std::string{"/tmp"} : tmp->second) + "/pessoa-run-XXXXXX";
-  auto say = [&](const json& what) { (void)write_all(report, print(what)); };
+  auto say = [&](const program::json& what) { (void)program::write_all(report, program::print(what)); };
   if (::mkdtemp(pattern.data()) == nullptr) {
     say({{"error", "cannot make a directory " + pattern + ": " + std::strerror(errno)}});
     ::_exit(1);
@@ -82,7 +82,8 @@ void strip_to_logs(const std::filesystem::path& directory, const std::string& ti
   std::error_code ignored;
   cluster.directory = std::filesystem::absolute(pattern, ignored);
   auto listener = listen_for_control(cluster.control_socket());
-  say(listener ? json{{"directory", cluster.directory}} : json{{"error", listener.error().message}});
+  say(listener ? program::json{{"directory", cluster.directory}}
+               : program::json{{"error", listener.error().message}});
   ::close(report);
 
   // The pipe brings the command's process group, perhaps keep_logs_word, and its end.
@@ -115,8 +116,9 @@ result<void> await_health(const dev_cluster& cluster) {
     if (!connected) return error{connected.error().code, connected.error().message, connected.error().reason};
     for (auto health = connected->health(); !health || !health->healthy; health = connected->health()) {
       if (std::chrono::steady_clock::now() >= deadline)
-        return error{ec::timed_out, "it was not healthy within 60 s: "
-                                        + (health ? join(health->reasons, "; ") : health.error().message)};
+        return error{ec::timed_out,
+                     "it was not healthy within 60 s: "
+                         + (health ? program::join(health->reasons, "; ") : health.error().message)};
       std::this_thread::sleep_for(std::chrono::milliseconds{20});
     }
   }
@@ -151,7 +153,7 @@ node_addresses restartable_ports(std::set<uint16_t>& chosen) {
   return {next(), next(), next(), next()};
 }
 
-result<void> start_cluster(const environment& env, dev_cluster& cluster, const dev_scenario& plan,
+result<void> start_cluster(const program::environment& env, dev_cluster& cluster, const dev_scenario& plan,
                            int broken_off) {
   std::set<uint16_t> ports;
   for (int id = 1; id <= plan.nodes; ++id) {
@@ -167,7 +169,7 @@ result<void> start_cluster(const environment& env, dev_cluster& cluster, const d
 
 } // namespace
 
-temporary_cluster::temporary_cluster(console& term, dev_cluster wanted)
+temporary_cluster::temporary_cluster(program::console& term, dev_cluster wanted)
     : term_(term), state_(std::move(wanted)) {
   state_.name = "run";
   state_.temporary = true;
@@ -185,7 +187,7 @@ temporary_cluster::temporary_cluster(console& term, dev_cluster wanted)
   alive_ = alive.writing();
   ::close(alive.reading());
   ::close(report.writing());
-  auto told = json_io::try_parse<json>(read_all(report.reading()));
+  auto told = json_io::try_parse<program::json>(read_all(report.reading()));
   ::close(report.reading());
   if (!told.is_object()) told = {{"error", "the process that supervises the cluster died"}};
   state_.directory = told.value("directory", "");
@@ -193,7 +195,7 @@ temporary_cluster::temporary_cluster(console& term, dev_cluster wanted)
 }
 
 temporary_cluster::~temporary_cluster() {
-  if (keeps_logs_) (void)write_all(alive_, keep_logs_word);
+  if (keeps_logs_) (void)program::write_all(alive_, keep_logs_word);
   ::close(alive_);
   int ended = 0;
   while (::waitpid(guardian_.pid, &ended, 0) < 0 && errno == EINTR) {
@@ -214,19 +216,21 @@ result<void> temporary_cluster::start(const dev_scenario& plan, int broken_off) 
                started.error().reason};
 }
 
-environment temporary_cluster::variables() const {
+program::environment temporary_cluster::variables() const {
   std::vector<std::string> rpc, kafka;
   for (const auto& node : state_.nodes) {
     rpc.push_back(node.at.rpc);
     kafka.push_back(node.at.kafka.value_or(""));
   }
-  return {{"PESSOA_BOOTSTRAP", join(rpc, ",")},
-          {"KAFKA_BOOTSTRAP", join(kafka, ",")},
-          {"KAFKA_BOOTSTRAP_SERVERS", join(kafka, ",")},
+  return {{"PESSOA_BOOTSTRAP", program::join(rpc, ",")},
+          {"KAFKA_BOOTSTRAP", program::join(kafka, ",")},
+          {"KAFKA_BOOTSTRAP_SERVERS", program::join(kafka, ",")},
           {"PESSOA_HTTP", "http://" + state_.nodes.front().at.http.value_or("")},
           {"PESSOA_DEV", state_.control_socket()}};
 }
 
-void temporary_cluster::kill_at_end(pid_t group) const { (void)write_all(alive_, std::to_string(group)); }
+void temporary_cluster::kill_at_end(pid_t group) const {
+  (void)program::write_all(alive_, std::to_string(group));
+}
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

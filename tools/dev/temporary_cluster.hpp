@@ -8,12 +8,12 @@
 #include "tools/dev/dev_cluster.hpp"
 #include "tools/dev/faults/scenario.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 class temporary_cluster {
 public:
   // Forks, so the process must have no other thread. Of `wanted` the faults, settings, sites and bucket count.
-  temporary_cluster(console& term, dev_cluster wanted);
+  temporary_cluster(program::console& term, dev_cluster wanted);
   temporary_cluster(const temporary_cluster&) = delete;
   temporary_cluster& operator=(const temporary_cluster&) = delete;
   // Returns when the nodes and the directory are gone.
@@ -24,7 +24,7 @@ public:
 
   [[nodiscard]] const dev_cluster& state() const { return state_; }
   // By which programs and `pessoa dev` find the cluster. Requires: it has started.
-  [[nodiscard]] environment variables() const;
+  [[nodiscard]] program::environment variables() const;
   // False if the guardian was killed, and the nodes with it.
   [[nodiscard]] bool is_alive() const { return state_of(guardian_) != process_state::gone; }
 
@@ -34,7 +34,7 @@ public:
   void keep_logs() { keeps_logs_ = true; }
 
 private:
-  console& term_;
+  program::console& term_;
   dev_cluster state_;
   process guardian_;
   std::string guardian_error_; // empty if it serves
@@ -42,4 +42,4 @@ private:
   bool keeps_logs_ = false;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

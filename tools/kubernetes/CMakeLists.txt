@@ -1,5 +1,5 @@
 # `pessoa kubernetes`, which the Helm chart's pods run.
-pessoa_library(pessoa_cli_kubernetes PRECOMPILED pessoa_cli_headers
+pessoa_library(pessoa_kubernetes PRECOMPILED pessoa_cli_headers
   SOURCES
     adoption.cpp
     api_server.cpp
@@ -8,5 +8,5 @@ pessoa_library(pessoa_cli_kubernetes PRECOMPILED pessoa_cli_headers
     release.cpp
     roll.cpp
     rules.cpp
-  LINK pessoa_cli_base
+  LINK pessoa_program
   PRIVATE_LINK pessoa_http)

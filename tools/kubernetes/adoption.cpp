@@ -1,7 +1,7 @@
 #include "tools/kubernetes/adoption.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/kubernetes/rules.hpp"
 
 #include <map>
@@ -9,14 +9,14 @@
 #include <string>
 #include <vector>
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 namespace {
 
 // Helm keeps the labels of a selector that the chart does not name, and its pods lack them.
 client::result<void> check_selector(release& of, const std::string& kind, const std::string& path) {
   PESSOA_TRY(const auto object, of.api().get(of.api().path_of(kind, of.name())));
-  const json::json_pointer place{path};
+  const program::json::json_pointer place{path};
   if (!object.contains(place) || object.at(place).size() <= 1) return {};
   // As YAML, because Helm escapes double quotes when it prints a log.
   const auto patch = joined("[{op: replace, path: ", path, ", value: {", name_label, ": ", of.name(), "}}]");
@@ -26,7 +26,7 @@ client::result<void> check_selector(release& of, const std::string& kind, const 
                             " --type=json -p '", patch, "'"));
 }
 
-client::result<void> check_settings(const json& stateful_set, const wanted_shape& wanted) {
+client::result<void> check_settings(const program::json& stateful_set, const wanted_shape& wanted) {
   for (const auto& container : field_at(stateful_set, {"spec", "template", "spec", "containers"})) {
     if (text_at(container, {"name"}) != "pessoa") continue;
     std::map<std::string, std::string> variables;
@@ -38,7 +38,7 @@ client::result<void> check_settings(const json& stateful_set, const wanted_shape
     if (const auto dropped = find_dropped_settings(variables, arguments, wanted.settings); !dropped.empty())
       return with_remedy(ec::invalid_argument,
                          "the nodes would lose their settings "
-                             + join(std::vector(dropped.begin(), dropped.end()), ", "),
+                             + program::join(std::vector(dropped.begin(), dropped.end()), ", "),
                          "give them in the value settings, or take them out of the StatefulSet first");
   }
   return {};
@@ -46,10 +46,11 @@ client::result<void> check_settings(const json& stateful_set, const wanted_shape
 
 } // namespace
 
-client::result<void> check_adoption(release& of, const json& stateful_set, const wanted_shape& wanted) {
+client::result<void> check_adoption(release& of, const program::json& stateful_set,
+                                    const wanted_shape& wanted) {
   PESSOA_CHECK(check_selector(of, "services", "/spec/selector"));
   PESSOA_CHECK(check_selector(of, "poddisruptionbudgets", "/spec/selector/matchLabels"));
   return check_settings(stateful_set, wanted);
 }
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes

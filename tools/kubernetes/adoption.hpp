@@ -3,9 +3,10 @@
 
 #include "tools/kubernetes/steps.hpp"
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 // Changes nothing. Error: invalid_argument, if the new pods would lose a setting, or their Service or disruption budget.
-client::result<void> check_adoption(release& of, const json& stateful_set, const wanted_shape& wanted);
+client::result<void> check_adoption(release& of, const program::json& stateful_set,
+                                    const wanted_shape& wanted);
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes

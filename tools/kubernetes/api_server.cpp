@@ -1,12 +1,12 @@
 #include "tools/kubernetes/api_server.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/files.hpp"
+#include "services/program/files.hpp"
 
 #include <algorithm>
 #include <thread>
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 namespace {
 
@@ -15,19 +15,19 @@ constexpr long http_not_found = 404, http_conflict = 409, http_too_many_requests
 constexpr int attempts_max = 15;
 
 result<std::string> read_account_file(std::string_view name) {
-  PESSOA_TRY(auto text, read_file(joined(account_folder, name)));
+  PESSOA_TRY(auto text, program::read_file(joined(account_folder, name)));
   text.erase(text.find_last_not_of(" \r\n") + 1);
   return text;
 }
 
-json only_this_one(const json& object) {
-  auto options = json::object();
+program::json only_this_one(const program::json& object) {
+  auto options = program::json::object();
   options["preconditions"]["uid"] = text_at(object, {"metadata", "uid"});
   return options;
 }
 
 client::error refusal_of(const std::string& request, const http_response& response) {
-  const auto message = text_at(json_io::try_parse<json>(response.body), {"message"});
+  const auto message = text_at(json_io::try_parse<program::json>(response.body), {"message"});
   const bool is_denied = response.status == 401 || response.status == 403;
   client::error refusal{is_denied ? ec::denied : ec::invalid_argument,
                         joined("Kubernetes answered ", response.status, " to ", request, ": ", message)};
@@ -37,9 +37,9 @@ client::error refusal_of(const std::string& request, const http_response& respon
 
 } // namespace
 
-const json& field_at(const json& object, field_path path) {
-  static const json missing;
-  const json* at = &object;
+const program::json& field_at(const program::json& object, field_path path) {
+  static const program::json missing;
+  const program::json* at = &object;
   for (const auto* name : path) {
     const auto found = at->find(name);
     if (found == at->end()) return missing;
@@ -48,21 +48,21 @@ const json& field_at(const json& object, field_path path) {
   return *at;
 }
 
-std::string text_at(const json& object, field_path path) {
+std::string text_at(const program::json& object, field_path path) {
   const auto& field = field_at(object, path);
   return field.is_string() ? field.get<std::string>() : std::string{};
 }
 
-int32_t number_at(const json& object, field_path path) {
+int32_t number_at(const program::json& object, field_path path) {
   const auto& field = field_at(object, path);
   return field.is_number_integer() ? field.get<int32_t>() : 0;
 }
 
-std::string name_of(const json& object) { return text_at(object, {"metadata", "name"}); }
+std::string name_of(const program::json& object) { return text_at(object, {"metadata", "name"}); }
 
-bool has_condition(const json& object, std::string_view type) {
+bool has_condition(const program::json& object, std::string_view type) {
   const auto& conditions = field_at(object, {"status", "conditions"});
-  return std::any_of(conditions.begin(), conditions.end(), [type](const json& condition) {
+  return std::any_of(conditions.begin(), conditions.end(), [type](const program::json& condition) {
     return text_at(condition, {"type"}) == type && text_at(condition, {"status"}) == "True";
   });
 }
@@ -75,7 +75,7 @@ api_server::api_server(std::string url, std::string namespace_name)
                   .response_bytes_max = size_t{64} << 20U,
                   .request_time_max = std::chrono::seconds{30}}) {}
 
-client::result<api_server> api_server::in_pod(const console& term) {
+client::result<api_server> api_server::in_pod(const program::console& term) {
   const auto host = term.variable("KUBERNETES_SERVICE_HOST"), port = term.variable("KUBERNETES_SERVICE_PORT");
   if (host.empty() || port.empty())
     return {
@@ -95,8 +95,8 @@ std::string api_server::path_of(std::string_view kind, const std::string& name) 
 }
 
 client::result<http_response> api_server::send(const std::string& method, const std::string& path,
-                                               const json& body, const std::set<long>& tolerated) {
-  const auto text = print(body);
+                                               const program::json& body, const std::set<long>& tolerated) {
+  const auto text = program::print(body);
   for (int attempt = 1;; ++attempt) {
     PESSOA_TRY(const auto token, read_account_file("token")); // the kubelet renews it
     http_request request{.method = method, .url = url_ + path, .avoids_proxy = true};
@@ -113,32 +113,33 @@ client::result<http_response> api_server::send(const std::string& method, const 
   }
 }
 
-client::result<json> api_server::get(const std::string& path) {
+client::result<program::json> api_server::get(const std::string& path) {
   PESSOA_TRY(const auto response, send("GET", path, nullptr, {http_not_found}));
-  if (response.status == http_not_found) return json(nullptr);
-  auto object = json_io::try_parse<json>(response.body);
+  if (response.status == http_not_found) return program::json(nullptr);
+  auto object = json_io::try_parse<program::json>(response.body);
   if (!object.is_object())
     return {ec::disconnected, "Kubernetes answered GET " + path + " without a JSON object"};
   return object;
 }
 
-client::result<json> api_server::list(std::string_view kind, const std::string& label,
-                                      const std::string& value) {
+client::result<program::json> api_server::list(std::string_view kind, const std::string& label,
+                                               const std::string& value) {
   PESSOA_TRY(const auto found, get(joined(path_of(kind), "?labelSelector=", label, "%3D", value)));
-  return json(field_at(found, {"items"}));
+  return program::json(field_at(found, {"items"}));
 }
 
-client::result<void> api_server::create(std::string_view kind, const json& object) {
+client::result<void> api_server::create(std::string_view kind, const program::json& object) {
   PESSOA_CHECK(send("POST", path_of(kind), object));
   return {};
 }
 
-client::result<void> api_server::merge(std::string_view kind, const std::string& name, const json& patch) {
+client::result<void> api_server::merge(std::string_view kind, const std::string& name,
+                                       const program::json& patch) {
   PESSOA_CHECK(send("PATCH", path_of(kind, name), patch));
   return {};
 }
 
-client::result<void> api_server::remove(std::string_view kind, const json& object,
+client::result<void> api_server::remove(std::string_view kind, const program::json& object,
                                         std::string_view propagation) {
   auto options = only_this_one(object);
   options["propagationPolicy"] = propagation;
@@ -146,8 +147,8 @@ client::result<void> api_server::remove(std::string_view kind, const json& objec
   return {};
 }
 
-client::result<bool> api_server::evict(const json& pod) {
-  json eviction{{"apiVersion", "policy/v1"}, {"kind", "Eviction"}};
+client::result<bool> api_server::evict(const program::json& pod) {
+  program::json eviction{{"apiVersion", "policy/v1"}, {"kind", "Eviction"}};
   eviction["metadata"]["name"] = name_of(pod);
   eviction["deleteOptions"] = only_this_one(pod);
   PESSOA_TRY(const auto response, send("POST", path_of("pods", name_of(pod)) + "/eviction", eviction,
@@ -155,4 +156,4 @@ client::result<bool> api_server::evict(const json& pod) {
   return response.status != http_too_many_requests;
 }
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes

@@ -2,11 +2,11 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/kubernetes/rules.hpp"
 #include "tools/kubernetes/steps.hpp"
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 namespace {
 
@@ -32,7 +32,7 @@ result<std::string> parse_storage_size(const std::string& text) {
 }
 
 result<int32_t> parse_node_count(const std::string& text) {
-  PESSOA_TRY(const auto count, parse_integer(text, 1, INT32_MAX, "a count of nodes"));
+  PESSOA_TRY(const auto count, program::parse_integer(text, 1, INT32_MAX, "a count of nodes"));
   return static_cast<int32_t>(count);
 }
 
@@ -64,21 +64,22 @@ client::result<void> print_rack(release& of) {
 
 using step_function = std::function<client::result<void>(release&, const step_options&)>;
 
-int run_step(console& term, const step_options& options, const step_function& step) {
+int run_step(program::console& term, const step_options& options, const step_function& step) {
   auto api = api_server::in_pod(term);
-  if (!api) return fail(term, api.error());
+  if (!api) return program::fail(term, api.error());
   release of{term, std::move(*api), options.name, options.timeout};
   const auto done = step(of, options);
-  return done ? exit_ok : fail_at_runtime(term, done.error());
+  return done ? program::exit_ok : program::fail_at_runtime(term, done.error());
 }
 
-void add_steps(command parent, invocation& inv) {
+void add_steps(program::command parent, program::invocation& inv) {
   const auto o = std::make_shared<step_options>();
   const auto add = [&](const char* verb, const char* about, const char* about_name,
                        const step_function& step) {
     auto app = parent.add_subcommand(verb, about);
     app.add_parsed("NAME", o->name, parse_object_name, about_name).required();
-    app.add_parsed("--timeout", o->timeout, parse_duration, "How long each wait may take (no limit)");
+    app.add_parsed("--timeout", o->timeout, program::parse_duration,
+                   "How long each wait may take (no limit)");
     app.callback(
         [&inv, o, step] { inv.run = [&term = inv.term, o, step] { return run_step(term, *o, step); }; });
     return app;
@@ -124,14 +125,14 @@ void add_steps(command parent, invocation& inv) {
 
 } // namespace
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes
 
-namespace pessoa::cli {
+namespace pessoa::kubernetes {
 
-void add_kubernetes(command root, invocation& inv) {
+void add_kubernetes(program::command root, program::invocation& inv) {
   const auto app = root.add_subcommand("kubernetes", "The steps that the Helm chart runs in its pods");
   app.require_subcommand();
   kubernetes::add_steps(app, inv);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::kubernetes

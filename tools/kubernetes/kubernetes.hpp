@@ -1,10 +1,10 @@
 // pessoa kubernetes: the steps that the Helm chart's pods run. Each can be repeated after an interruption.
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::kubernetes {
 
-void add_kubernetes(command root, invocation& inv);
+void add_kubernetes(program::command root, program::invocation& inv);
 
-} // namespace pessoa::cli
+} // namespace pessoa::kubernetes

@@ -1,7 +1,7 @@
 // The hook before an upgrade: refuses what cannot work, removes the nodes beyond the count, and grows the volumes.
 #include "client/access_control.hpp"
 #include "schema/base/joined.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/kubernetes/adoption.hpp"
 #include "tools/kubernetes/rules.hpp"
 #include "tools/kubernetes/steps.hpp"
@@ -10,11 +10,11 @@
 
 #include <algorithm>
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 namespace {
 
-std::string requested_size(const json& claim) {
+std::string requested_size(const program::json& claim) {
   return text_at(claim, {"spec", "resources", "requests", "storage"});
 }
 
@@ -89,7 +89,7 @@ client::result<void> forget_rollback(release& of) {
 }
 
 client::result<void> store_count(release& of, int32_t count) {
-  auto patch = json::object();
+  auto patch = program::json::object();
   patch["data"]["replicas"] = std::to_string(count);
   return of.api().merge("configmaps", of.state_name(), patch);
 }
@@ -112,12 +112,12 @@ client::result<std::string> await_removals(const release& of, const client::admi
   // A pod that started before the count fell may have joined meanwhile.
   if (const auto late = ids_of_nodes(of, info, wanted.replicas, INT32_MAX, false); !late.empty()) {
     PESSOA_CHECK(admin.remove_nodes(late, wanted.lowers_replication));
-    return "the removal of node " + join(late, ", ");
+    return "the removal of node " + program::join(late, ", ");
   }
   const auto leaving = ids_of_nodes(of, info, wanted.replicas, INT32_MAX, true);
   if (leaving.empty()) return std::string{};
   PESSOA_TRY(const auto moves, admin.moves());
-  auto awaited = "the removal of node " + join(leaving, ", ");
+  auto awaited = "the removal of node " + program::join(leaving, ", ");
   for (const auto& removal : moves.removals)
     awaited += joined("; node ", removal.node, " has ", removal.replicas, " replicas",
                       removal.waits_for.empty() ? "" : ": ", removal.waits_for);
@@ -131,7 +131,7 @@ client::result<void> resize_cluster(release& of, const client::cluster& cluster,
   PESSOA_TRY(const auto info, admin.info());
   if (const auto kept = ids_of_nodes(of, info, stored, wanted.replicas, true); !kept.empty()) {
     PESSOA_CHECK(admin.cancel_removal(kept));
-    of.term().say("cancelled the removal of node " + join(kept, ", "));
+    of.term().say("cancelled the removal of node " + program::join(kept, ", "));
   }
   PESSOA_CHECK(store_count(of, wanted.replicas));
   auto surplus = ids_of_nodes(of, info, wanted.replicas, INT32_MAX, false);
@@ -155,7 +155,7 @@ client::result<void> resize_cluster(release& of, const client::cluster& cluster,
 }
 
 // Kubernetes changes neither the claim templates of a StatefulSet nor its owner. Helm creates a new one, which adopts the pods.
-client::result<void> orphan_pods(release& of, const json& stateful_set) {
+client::result<void> orphan_pods(release& of, const program::json& stateful_set) {
   PESSOA_CHECK(of.api().remove("statefulsets", stateful_set, "Orphan"));
   return of.wait_until([&]() -> client::result<std::string> {
     PESSOA_TRY(const auto left, of.api().get(of.api().path_of("statefulsets", of.name())));
@@ -164,9 +164,9 @@ client::result<void> orphan_pods(release& of, const json& stateful_set) {
 }
 
 // A request may also fall, to end an expansion that the storage driver cannot make.
-client::result<void> resize_claims(release& of, const std::vector<json>& claims, const std::string& size,
-                                   bool may_lower) {
-  auto patch = json::object();
+client::result<void> resize_claims(release& of, const std::vector<program::json>& claims,
+                                   const std::string& size, bool may_lower) {
+  auto patch = program::json::object();
   patch["spec"]["resources"]["requests"]["storage"] = size;
   for (const auto& claim : claims) {
     const auto requested = parse_quantity(requested_size(claim)), wanted = parse_quantity(size);
@@ -181,7 +181,7 @@ client::result<void> resize_claims(release& of, const std::vector<json>& claims,
   return {};
 }
 
-client::result<void> check_not_smaller(const std::vector<json>& claims, const std::string& size) {
+client::result<void> check_not_smaller(const std::vector<program::json>& claims, const std::string& size) {
   for (const auto& claim : claims)
     if (const auto capacity = text_at(claim, {"status", "capacity", "storage"});
         parse_quantity(size) < parse_quantity(capacity))
@@ -191,7 +191,8 @@ client::result<void> check_not_smaller(const std::vector<json>& claims, const st
 }
 
 // An installation on kept volumes would leave nodes with replicas behind.
-client::result<void> check_kept_claims(const release& of, const std::vector<json>& claims, int32_t count) {
+client::result<void> check_kept_claims(const release& of, const std::vector<program::json>& claims,
+                                       int32_t count) {
   for (const auto& claim : claims)
     if (ordinal_in(name_of(claim), "data-" + of.name()) >= count)
       return with_remedy(ec::invalid_argument,
@@ -203,9 +204,10 @@ client::result<void> check_kept_claims(const release& of, const std::vector<json
 }
 
 // An adoption creates the StatefulSet again, so it may name the class that the claims have by default.
-client::result<void> check_same_class(const json& claim_template, const std::vector<json>& claims,
-                                      const wanted_shape& wanted, bool adopts) {
-  const auto is_wanted = [&wanted](const json& claim) {
+client::result<void> check_same_class(const program::json& claim_template,
+                                      const std::vector<program::json>& claims, const wanted_shape& wanted,
+                                      bool adopts) {
+  const auto is_wanted = [&wanted](const program::json& claim) {
     return text_at(claim, {"spec", "storageClassName"}) == wanted.storage_class;
   };
   if (is_wanted(claim_template) || (adopts && std::ranges::all_of(claims, is_wanted))) return {};
@@ -214,11 +216,11 @@ client::result<void> check_same_class(const json& claim_template, const std::vec
       joined("set storage.class to \"", text_at(claim_template, {"spec", "storageClassName"}), '"'));
 }
 
-client::result<void> prepare_objects(release& of, const wanted_shape& wanted, const json& stateful_set,
-                                     const json& state) {
+client::result<void> prepare_objects(release& of, const wanted_shape& wanted,
+                                     const program::json& stateful_set, const program::json& state) {
   PESSOA_TRY(const auto claims, of.claims());
   const auto pods = number_at(stateful_set, {"spec", "replicas"});
-  const auto stored = parse_integer(text_at(state, {"data", "replicas"}), 1, INT32_MAX, "a count");
+  const auto stored = program::parse_integer(text_at(state, {"data", "replicas"}), 1, INT32_MAX, "a count");
   const bool is_installed = stored.ok();
   const auto count = std::max(pods, is_installed ? static_cast<int32_t>(*stored) : 0);
 
@@ -275,4 +277,4 @@ client::result<void> prepare(release& of, const wanted_shape& wanted) {
   return refusal;
 }
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes

@@ -3,7 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "tools/kubernetes/rules.hpp"
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 client::error with_remedy(ec code, std::string message, std::string remedy) {
   client::error failure{code, std::move(message)};
@@ -11,7 +11,7 @@ client::error with_remedy(ec code, std::string message, std::string remedy) {
   return failure;
 }
 
-release::release(console& term, api_server api, std::string name,
+release::release(program::console& term, api_server api, std::string name,
                  std::optional<std::chrono::milliseconds> timeout)
     : term_(term), api_(std::move(api)), name_(std::move(name)), timeout_(timeout) {}
 
@@ -25,9 +25,9 @@ std::optional<int32_t> release::ordinal_of(const client::node_info& node) const 
   return ordinal;
 }
 
-client::result<std::vector<json>> release::claims() {
+client::result<std::vector<program::json>> release::claims() {
   PESSOA_TRY(const auto all, api_.list("persistentvolumeclaims", name_label, name_));
-  std::vector<json> own;
+  std::vector<program::json> own;
   for (const auto& claim : all)
     if (ordinal_in(name_of(claim), "data-" + name_)) own.push_back(claim);
   return own;
@@ -42,11 +42,11 @@ client::result<client::cluster> release::connect_to_pods(int32_t count) const {
 }
 
 client::result<client::cluster> release::connect_to(const std::string& addresses) const {
-  connection_options options;
+  program::connection_options options;
   options.bootstrap = addresses;
-  PESSOA_TRY(auto to, resolve(options, term_));
+  PESSOA_TRY(auto to, program::resolve(options, term_));
   const auto attempt = [&to] {
-    auto settings = settings_for(to);
+    auto settings = program::settings_for(to);
     settings.set("socket.connection.setup.timeout.ms", "3000").value();
     settings.set("default.api.timeout.ms", "10000").value();
     return client::cluster::connect(settings);
@@ -74,7 +74,7 @@ client::result<void> release::wait_until(const std::function<client::result<std:
   }
 }
 
-std::string trouble_of_pod(const json& pod) {
+std::string trouble_of_pod(const program::json& pod) {
   for (const auto* list : {"initContainerStatuses", "containerStatuses"})
     for (const auto& container : field_at(pod, {"status", list})) {
       const auto name = text_at(container, {"name"});
@@ -92,4 +92,4 @@ std::string trouble_of_pod(const json& pod) {
   return {};
 }
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes

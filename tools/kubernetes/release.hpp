@@ -1,13 +1,13 @@
 // One installation of the Helm chart, as its Jobs see it: the objects in Kubernetes, and the cluster of its nodes.
 #pragma once
 
-#include "services/common/program/connection.hpp"
-#include "services/common/program/interrupt.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/interrupt.hpp"
 #include "tools/kubernetes/api_server.hpp"
 
 #include "pessoa/admin.hpp"
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 inline constexpr const char* name_label = "app.kubernetes.io/name";
 
@@ -16,9 +16,10 @@ client::error with_remedy(ec code, std::string message, std::string remedy);
 class release {
 public:
   // `name` is that of the StatefulSet and of its Service.
-  release(console& term, api_server api, std::string name, std::optional<std::chrono::milliseconds> timeout);
+  release(program::console& term, api_server api, std::string name,
+          std::optional<std::chrono::milliseconds> timeout);
 
-  [[nodiscard]] console& term() const { return term_; }
+  [[nodiscard]] program::console& term() const { return term_; }
   [[nodiscard]] api_server& api() { return api_; }
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] std::string state_name() const { return name_ + "-state"; }
@@ -26,7 +27,7 @@ public:
   // None for a node that runs elsewhere.
   [[nodiscard]] std::optional<int32_t> ordinal_of(const client::node_info& node) const;
   // The claims of the nodes' volumes, also of pods that are gone.
-  client::result<std::vector<json>> claims();
+  client::result<std::vector<program::json>> claims();
 
   // A new connection through one of these pods.
   [[nodiscard]] client::result<client::cluster> connect_to_pods(int32_t count) const;
@@ -36,14 +37,14 @@ public:
   client::result<void> wait_until(const std::function<client::result<std::string>()>& check);
 
 private:
-  console& term_;
+  program::console& term_;
   api_server api_;
   std::string name_;
   std::optional<std::chrono::milliseconds> timeout_; // of one wait
-  interrupts signals_;
+  program::interrupts signals_;
 };
 
 // ": REASON" for a container that waits or has failed; else empty.
-std::string trouble_of_pod(const json& pod);
+std::string trouble_of_pod(const program::json& pod);
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes

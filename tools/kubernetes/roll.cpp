@@ -1,12 +1,12 @@
 // The Job after an upgrade: replaces the nodes' pods, and then starts the Deployments.
 #include "schema/base/joined.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/kubernetes/rules.hpp"
 #include "tools/kubernetes/steps.hpp"
 
 #include <algorithm>
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 namespace {
 
@@ -14,7 +14,7 @@ namespace {
 constexpr std::chrono::seconds ready_time_min{10};
 constexpr int replacements_per_pod_max = 2;
 
-const json& node_container(const json& pod) {
+const program::json& node_container(const program::json& pod) {
   for (const auto& container : field_at(pod, {"status", "containerStatuses"}))
     if (text_at(container, {"name"}) == "pessoa") return container;
   return pod;
@@ -29,16 +29,16 @@ public:
   client::result<std::string> advance();
 
 private:
-  client::result<std::vector<pod_state>> read_pods(const json& stateful_set);
+  client::result<std::vector<pod_state>> read_pods(const program::json& stateful_set);
   void ask_cluster(int32_t count);
   client::result<std::string> replace_if_safe(int32_t ordinal, bool may_pause);
-  void announce_pause(const json& pod, const std::string& text);
+  void announce_pause(const program::json& pod, const std::string& text);
   client::result<std::string> count_replacement(int32_t ordinal);
 
   release& of_;
   const bool allows_pause_;
   bool is_finished_ = false;
-  std::map<int32_t, json> pods_;
+  std::map<int32_t, program::json> pods_;
   // The uids of pods that were in a crash loop at the start. Their cause may be mended, and their backoff lasts minutes.
   std::optional<std::set<std::string>> crashing_;
   std::optional<client::cluster> cluster_;
@@ -48,7 +48,7 @@ private:
   std::chrono::steady_clock::time_point settled_at_ = {};
 };
 
-client::result<std::vector<pod_state>> pod_replacer::read_pods(const json& stateful_set) {
+client::result<std::vector<pod_state>> pod_replacer::read_pods(const program::json& stateful_set) {
   PESSOA_TRY(const auto listed, of_.api().list("pods", name_label, of_.name()));
   const bool is_first = !crashing_;
   if (is_first) crashing_.emplace();
@@ -88,9 +88,9 @@ void pod_replacer::ask_cluster(int32_t count) {
       ids_up_[*ordinal] = node.id;
 }
 
-void pod_replacer::announce_pause(const json& pod, const std::string& text) {
+void pod_replacer::announce_pause(const program::json& pod, const std::string& text) {
   of_.term().warn(text);
-  json event{{"type", "Warning"}, {"reason", "WritesPause"}, {"message", text}};
+  program::json event{{"type", "Warning"}, {"reason", "WritesPause"}, {"message", text}};
   event["metadata"]["generateName"] = name_of(pod) + '.';
   event["involvedObject"] = {{"apiVersion", "v1"},
                              {"kind", "Pod"},
@@ -117,7 +117,7 @@ client::result<std::string> pod_replacer::replace_if_safe(int32_t ordinal, bool 
   if (!verdict) return "the cluster to answer: " + verdict.error().message;
   if (!verdict->obstacles.empty() && !may_pause)
     return joined(name_of(pod), " to be able to stop (the value upgrade.allowPause stops it anyway): ",
-                  join(verdict->obstacles, "; "));
+                  program::join(verdict->obstacles, "; "));
   // An eviction also counts the pods that a drain is stopping at this moment.
   if (has_condition(pod, "Ready")) {
     PESSOA_TRY(const bool is_evicted, of_.api().evict(pod));
@@ -128,7 +128,8 @@ client::result<std::string> pod_replacer::replace_if_safe(int32_t ordinal, bool 
   auto effects = verdict->obstacles;
   effects.insert(effects.end(), verdict->notes.begin(), verdict->notes.end());
   if (!effects.empty())
-    announce_pause(pod, joined("writes pause while ", name_of(pod), " restarts: ", join(effects, "; ")));
+    announce_pause(pod,
+                   joined("writes pause while ", name_of(pod), " restarts: ", program::join(effects, "; ")));
   return count_replacement(ordinal);
 }
 
@@ -186,8 +187,9 @@ client::result<std::string> await_volumes(release& of) {
   PESSOA_TRY(const auto claims, of.claims());
   for (const auto& claim : claims) {
     // A file system grows only while it is mounted.
-    const bool is_used = std::any_of(
-        pods.begin(), pods.end(), [&](const json& pod) { return "data-" + name_of(pod) == name_of(claim); });
+    const bool is_used = std::any_of(pods.begin(), pods.end(), [&](const program::json& pod) {
+      return "data-" + name_of(pod) == name_of(claim);
+    });
     const auto has = parse_quantity(text_at(claim, {"status", "capacity", "storage"}));
     if (is_used && has && has < parse_quantity(text_at(claim, {"spec", "resources", "requests", "storage"})))
       return name_of(claim) + " to grow; some storage drivers need the pod to be evicted";
@@ -231,7 +233,7 @@ client::result<void> roll(release& of, bool allows_pause) {
 client::result<void> start_deployments(release& of, const std::vector<std::string>& names) {
   constexpr std::string_view key_prefix = "start.";
   PESSOA_TRY(const auto state, of.api().get(of.api().path_of("configmaps", of.state_name())));
-  auto patch = json::object();
+  auto patch = program::json::object();
   const auto& stored = field_at(state, {"data"});
   for (auto entry = stored.begin(); entry != stored.end(); ++entry) {
     if (!entry.key().starts_with(key_prefix)) continue;
@@ -247,4 +249,4 @@ client::result<void> start_deployments(release& of, const std::vector<std::strin
   return {};
 }
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes

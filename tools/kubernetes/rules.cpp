@@ -7,7 +7,7 @@
 #include <cmath>
 #include <sstream>
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 namespace {
 
@@ -92,4 +92,4 @@ rollout_step next_rollout_step(std::vector<pod_state> pods, int32_t count,
   return {};
 }
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 // N, if `name` is "PREFIX-N", alone or as the first label of an address.
 std::optional<int32_t> ordinal_in(std::string_view name, std::string_view prefix);
@@ -48,4 +48,4 @@ struct rollout_step {
 rollout_step next_rollout_step(std::vector<pod_state> pods, int32_t count,
                                const std::optional<std::set<int32_t>>& nodes_up);
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes

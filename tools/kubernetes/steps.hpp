@@ -3,7 +3,7 @@
 
 #include "tools/kubernetes/release.hpp"
 
-namespace pessoa::cli::kubernetes {
+namespace pessoa::kubernetes {
 
 struct wanted_shape {
   int32_t replicas = 0;
@@ -20,4 +20,4 @@ client::result<void> roll(release& of, bool allows_pause);
 // Lets their containers start, and returns when they are available.
 client::result<void> start_deployments(release& of, const std::vector<std::string>& names);
 
-} // namespace pessoa::cli::kubernetes
+} // namespace pessoa::kubernetes

@@ -1,5 +1,5 @@
 # The report of `pessoa status`, which the console shows too.
-pessoa_library(pessoa_cli_status PRECOMPILED pessoa_cli_headers
+pessoa_library(pessoa_status PRECOMPILED pessoa_cli_headers
   SOURCES
     cluster_findings.cpp
     connection_race.cpp
@@ -10,5 +10,5 @@ pessoa_library(pessoa_cli_status PRECOMPILED pessoa_cli_headers
     status_report.cpp
     status_screen.cpp
     worker_findings.cpp
-  LINK pessoa_cli_base
-  PRIVATE_LINK pessoa_cli_reports pessoa_connect_status)
+  LINK pessoa_program
+  PRIVATE_LINK pessoa_reports pessoa_connect_status)

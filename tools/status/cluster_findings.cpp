@@ -2,7 +2,7 @@
 #include "pessoa/admin.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/units.hpp"
-#include "services/common/reports/bucket_json.hpp"
+#include "services/reports/bucket_json.hpp"
 #include "tools/status/connection_race.hpp"
 #include "tools/status/examination.hpp"
 
@@ -11,7 +11,7 @@
 #include <optional>
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 namespace {
 
@@ -126,7 +126,7 @@ part_findings examine_bucket(const examination& exam) {
         return each.leader == node.id && each.state == "failing" && each.damage.empty();
       });
   part_findings out;
-  for (const auto& problem : bucket_problems(*status))
+  for (const auto& problem : reports::bucket_problems(*status))
     out.findings.push_back(exam.finding(status_severity::failed, status_part::bucket, problem, {"bucket"}));
   if (nodes + partitions > 0)
     out.findings.push_back(exam.finding(status_severity::unknown, status_part::bucket,
@@ -137,4 +137,4 @@ part_findings examine_bucket(const examination& exam) {
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

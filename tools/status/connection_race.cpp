@@ -1,13 +1,13 @@
 #include "tools/status/connection_race.hpp"
 
 #include "schema/base/text.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 #include <cstdint>
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 bool is_silence(const client::error& why) {
   return why.code == ec::disconnected || why.code == ec::timed_out || why.code == ec::shutting_down;
@@ -53,7 +53,7 @@ client::result<client::cluster> connection_race::run() {
     if (!is_silence(failure)) return failure;
     causes.push_back(failure.message);
   }
-  return client::error{ec::disconnected, join(causes, "; ")};
+  return client::error{ec::disconnected, program::join(causes, "; ")};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 // The node or the cluster has not answered, or not before the connection was closed.
 bool is_silence(const client::error& why);
@@ -41,4 +41,4 @@ private:
   std::vector<std::future<void>> attempts_; // ends first: they use the other members
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

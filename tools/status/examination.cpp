@@ -3,9 +3,9 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/units.hpp"
 #include "schema/base/utf8.hpp"
-#include "services/common/formats/printable_text.hpp"
-#include "services/common/program/status.hpp"
-#include "services/common/program/values.hpp"
+#include "services/formats/printable_text.hpp"
+#include "services/program/status.hpp"
+#include "services/program/values.hpp"
 #include "tools/status/next_command.hpp"
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 #include <iterator>
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 namespace {
 
@@ -80,17 +80,17 @@ void unexamined_subjects::add(const status_subject& subject, const client::error
 void unexamined_subjects::report(const examination& exam, const command_words& list,
                                  part_findings& into) const {
   for (const auto& [key, each] : causes_) {
-    const auto others = each.count > 1 ? joined(" and ", format_count(each.count - 1), " more") : "";
+    const auto others = each.count > 1 ? joined(" and ", program::format_count(each.count - 1), " more") : "";
     into.findings.push_back(
         exam.unexamined(each.first.part, subject_text(each.first) + others, each.why, list));
   }
 }
 
-bool is_denial(const client::error& why) { return status_of(why.code) == exit_denied; }
+bool is_denial(const client::error& why) { return program::status_of(why.code) == program::exit_denied; }
 
 std::string as_one_line(std::string_view text) {
   std::string out;
-  for (const char c : printable_text(text)) {
+  for (const char c : formats::printable_text(text)) {
     const bool is_space = c == ' ' || c == '\t' || c == '\n';
     if (!is_space || !out.ends_with(' ')) out += is_space ? ' ' : c;
   }
@@ -98,7 +98,7 @@ std::string as_one_line(std::string_view text) {
 }
 
 std::string counted_things(int64_t count, std::string_view thing) {
-  return joined(format_count(static_cast<uint64_t>(count)), " ", thing, count == 1 ? "" : "s");
+  return joined(program::format_count(static_cast<uint64_t>(count)), " ", thing, count == 1 ? "" : "s");
 }
 
 void for_each_in_parallel(size_t count, const std::function<void(size_t)>& task) {
@@ -114,4 +114,4 @@ void for_each_in_parallel(size_t count, const std::function<void(size_t)>& task)
     thread.get();
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

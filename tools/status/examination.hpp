@@ -1,7 +1,7 @@
 // The examination of each part of a cluster, and what the parts share. They run side by side, and end when the connection is closed.
 #pragma once
 
-#include "services/common/reports/group_list.hpp"
+#include "services/reports/group_list.hpp"
 #include "tools/status/status_report.hpp"
 
 #include <chrono>
@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 using command_words = std::vector<std::string>; // behind "pessoa"
 
@@ -80,8 +80,9 @@ part_findings examine_mirrors(const examination& exam, const std::vector<client:
 part_findings examine_connectors(const examination& exam, const std::vector<client::topic_info>& topics);
 part_findings examine_queries(const examination& exam, const std::vector<client::topic_info>& topics);
 // Two steps, because the lag of a connector or a query belongs to its own part. `others` has the findings of those parts.
-client::result<group_list> list_groups_and_queues(const examination& exam);
-part_findings judge_groups_and_queues(const examination& exam, const client::result<group_list>& list,
+client::result<reports::group_list> list_groups_and_queues(const examination& exam);
+part_findings judge_groups_and_queues(const examination& exam,
+                                      const client::result<reports::group_list>& list,
                                       const part_findings& others);
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

@@ -2,7 +2,7 @@
 #include "pessoa/dead_jobs.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/records/missed_deletions.hpp"
-#include "services/common/reports/group_progress.hpp"
+#include "services/reports/group_progress.hpp"
 #include "tools/status/examination.hpp"
 
 #include <algorithm>
@@ -10,18 +10,18 @@
 #include <set>
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 namespace {
 
-bool lags_without_members(const group_row& row) { return row.members == 0 && row.lag > 0; }
+bool lags_without_members(const reports::group_row& row) { return row.members == 0 && row.lag > 0; }
 
-std::string lag_in(const group_row& row, std::string_view thing) {
+std::string lag_in(const reports::group_row& row, std::string_view thing) {
   return (row.is_lag_exact ? "" : "up to ") + counted_things(*row.lag, thing);
 }
 
 // Follows "has no members". Empty: the group has nothing to read, and has lost nothing.
-std::string backlog_text(const group_row& row) {
+std::string backlog_text(const reports::group_row& row) {
   std::string out;
   if (row.lag > 0) out = ", and is " + lag_in(row, "record") + " behind";
   // Transaction markers have offsets too.
@@ -38,7 +38,7 @@ bool has_lost_all_letters(const client::cluster& cluster, const std::string& que
   return page->jobs.empty() && page->dead > 0 && page->hidden_topics == 0;
 }
 
-void judge_queue(const examination& exam, const group_row& row, part_findings& into) {
+void judge_queue(const examination& exam, const reports::group_row& row, part_findings& into) {
   const auto& id = row.group.id;
   const status_subject queue{status_part::queues, "queue", id, {"queue", "describe"}};
   const auto dead = row.counts ? row.counts->dead : 0;
@@ -81,7 +81,7 @@ std::string first_partition_and_others(const std::vector<client::topic_partition
 }
 
 // A topic that cannot be described has left its group's lag unknown, which is a finding already.
-void find_missed_deletions(const client::cluster& cluster, std::vector<group_row>& rows) {
+void find_missed_deletions(const client::cluster& cluster, std::vector<reports::group_row>& rows) {
   std::set<std::string> distinct;
   for (const auto& row : rows)
     if (row.lag > 0 && !row.offsets.empty()) distinct.insert(row.topics.begin(), row.topics.end());
@@ -97,7 +97,8 @@ void find_missed_deletions(const client::cluster& cluster, std::vector<group_row
   for (auto& row : rows)
     for (const auto& each : row.offsets) {
       const auto name = std::ranges::lower_bound(names, each.at.topic);
-      if (name == names.end() || *name != each.at.topic || proves_only_ownership(row.group.id, *name))
+      if (name == names.end() || *name != each.at.topic
+          || reports::proves_only_ownership(row.group.id, *name))
         continue;
       const auto& partitions = logs[static_cast<size_t>(name - names.begin())];
       if (each.at.partition >= std::ssize(partitions)) continue;
@@ -107,7 +108,7 @@ void find_missed_deletions(const client::cluster& cluster, std::vector<group_row
     }
 }
 
-void judge_reading(const examination& exam, const group_row& row, const status_subject& group,
+void judge_reading(const examination& exam, const reports::group_row& row, const status_subject& group,
                    part_findings& into) {
   const auto warn = [&](const std::string& predicate, const std::vector<client::topic_partition>& where,
                         std::string remedy) {
@@ -133,18 +134,19 @@ status_finding about_all_groups(status_finding finding) {
 
 } // namespace
 
-client::result<group_list> list_groups_and_queues(const examination& exam) {
+client::result<reports::group_list> list_groups_and_queues(const examination& exam) {
   // A small lag may consist of transaction markers alone. Reading a large one would only make its number exact.
   static constexpr int64_t counted_lag_max = 1000;
   const auto patience = exam.patience();
-  auto list = gather_groups(
-      exam.cluster,
-      {.patience = patience, .counting_time = patience / 2, .is_worth_counting = [](const group_row& row) {
-         return lags_without_members(row) && row.lag <= counted_lag_max;
-       }});
+  auto list =
+      reports::gather_groups(exam.cluster, {.patience = patience,
+                                            .counting_time = patience / 2,
+                                            .is_worth_counting = [](const reports::group_row& row) {
+                                              return lags_without_members(row) && row.lag <= counted_lag_max;
+                                            }});
   if (!list) return list;
   find_missed_deletions(exam.cluster, list->rows);
-  std::vector<group_row*> with_letters;
+  std::vector<reports::group_row*> with_letters;
   for (auto& row : list->rows)
     if (row.has_dead_letter_topic && row.counts && row.counts->dead > 0) with_letters.push_back(&row);
   for_each_in_parallel(with_letters.size(), [&](size_t index) {
@@ -154,7 +156,8 @@ client::result<group_list> list_groups_and_queues(const examination& exam) {
   return list;
 }
 
-part_findings judge_groups_and_queues(const examination& exam, const client::result<group_list>& list,
+part_findings judge_groups_and_queues(const examination& exam,
+                                      const client::result<reports::group_list>& list,
                                       const part_findings& others) {
   const command_words list_groups{"group", "list"};
   if (!list)
@@ -203,4 +206,4 @@ part_findings judge_groups_and_queues(const examination& exam, const client::res
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

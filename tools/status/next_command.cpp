@@ -1,6 +1,6 @@
 #include "tools/status/next_command.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 std::string pessoa_command(const std::vector<std::string>& words, const std::vector<std::string>& flags) {
   std::string out = "pessoa";
@@ -19,4 +19,4 @@ std::string pessoa_command(const std::vector<std::string>& words, const std::str
   return pessoa_command(named, flags);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

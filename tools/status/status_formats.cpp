@@ -5,11 +5,13 @@
 #include <algorithm>
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
-json status_as_json(const status_report& report) {
-  const auto text_or_null = [](const std::string& text) { return text.empty() ? json{} : json(text); };
-  auto parts = json::object(), findings = json::array();
+program::json status_as_json(const status_report& report) {
+  const auto text_or_null = [](const std::string& text) {
+    return text.empty() ? program::json{} : program::json(text);
+  };
+  auto parts = program::json::object(), findings = program::json::array();
   for (const auto part : status_parts) {
     const auto worst = report.worst_in(part);
     parts[std::string{part_name(part)}] = worst ? severity_name(*worst) : "ok";
@@ -17,7 +19,7 @@ json status_as_json(const status_report& report) {
   for (const auto& each : report.findings)
     findings.push_back({{"severity", severity_name(each.severity)},
                         {"part", part_name(each.part)},
-                        {"name", each.name ? json(*each.name) : json{}},
+                        {"name", each.name ? program::json(*each.name) : program::json{}},
                         {"message", each.message},
                         {"command", text_or_null(each.command)},
                         {"remedy", text_or_null(each.remedy)}});
@@ -46,4 +48,4 @@ std::string status_as_metrics(const status_report& report) {
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

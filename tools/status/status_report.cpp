@@ -12,7 +12,7 @@
 #include <tuple>
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 namespace {
 
@@ -151,4 +151,4 @@ client::result<status_report> gather_status(const client::settings& settings, co
   return report;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 // Worst first. `unknown` and `hidden` mean that a failure could have gone unseen.
 enum class status_severity : uint8_t { failed, unknown, hidden, warning };
@@ -63,4 +63,4 @@ struct status_options {
 // finding. Errors: the other ones of cluster::connect(), such as denied.
 client::result<status_report> gather_status(const client::settings& settings, const status_options& options);
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

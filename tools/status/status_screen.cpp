@@ -2,7 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/utf8.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 namespace {
 
@@ -40,8 +40,8 @@ public:
       if (!finding.command.empty() && !shares_command) out += advice(finding.command);
     }
     if (const auto rest = report_.findings.size() - shown.size(); rest > 0 || is_cut)
-      out += labelled("more",
-                      rest > 0 ? joined(format_count(rest), " not shown") : "some messages are shortened")
+      out += labelled("more", rest > 0 ? joined(program::format_count(rest), " not shown")
+                                       : "some messages are shortened")
              + advice(screen_.command_for_all);
     return out + summary();
   }
@@ -87,12 +87,12 @@ private:
                                        [severity](const auto& each) { return each.severity == severity; });
       const bool is_plural = severity == status_severity::warning && count > 1;
       if (count > 0)
-        counts.push_back(joined(format_count(static_cast<uint64_t>(count)), " ", severity_name(severity),
-                                is_plural ? "s" : ""));
+        counts.push_back(joined(program::format_count(static_cast<uint64_t>(count)), " ",
+                                severity_name(severity), is_plural ? "s" : ""));
     }
     if (counts.empty()) return labelled("ok", "nothing needs attention");
     if (report_.is_ok()) return labelled("ok", "nothing has failed; " + counts.front());
-    return labelled("not ok", join(counts, ", "));
+    return labelled("not ok", program::join(counts, ", "));
   }
 
   const status_report& report_;
@@ -130,4 +130,4 @@ std::string status_as_text(const status_report& report, const status_screen& scr
   return page.text(shown, shortened);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 struct status_screen {
   size_t columns = 80;
@@ -19,4 +19,4 @@ struct status_screen {
 // shows two, and warnings come last. Commands are never cut, and the first finding is always shown.
 std::string status_as_text(const status_report& report, const status_screen& screen);
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

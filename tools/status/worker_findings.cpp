@@ -1,11 +1,11 @@
 // The findings about programs that report to the cluster: mirrors, connectors and queries.
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/application_conditions.hpp"
-#include "services/common/reports/mirror_status.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/application_conditions.hpp"
+#include "services/reports/mirror_status.hpp"
 #include "tools/status/examination.hpp"
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 #include <set>
 #include <utility>
 
-namespace pessoa::cli {
+namespace pessoa::status {
 
 namespace {
 
@@ -23,7 +23,7 @@ struct trouble {
   std::string predicate;
 };
 
-std::string mirror_trouble_text(const mirrored_partition& worst, int64_t count) {
+std::string mirror_trouble_text(const reports::mirrored_partition& worst, int64_t count) {
   const auto reason =
       worst.verdict.reason.empty() ? "no mirror has reported for a minute" : worst.verdict.reason;
   return joined("the mirror of ", worst.at.topic, " is ", shown_state(worst.verdict),
@@ -126,8 +126,9 @@ void judge_passed_records(const examination& exam, const status_subject& query,
                         std::string remedy) {
     if (count == 0 || (latest_ms && *latest_ms < day_ago / std::chrono::milliseconds{1})) return;
     const auto size = static_cast<int64_t>(count);
-    const auto text = joined("has had ", counted_things(size, noun), ", ", fate,
-                             latest_ms ? "; the latest at " + format_time(timestamp{*latest_ms}) : "");
+    const auto text =
+        joined("has had ", counted_things(size, noun), ", ", fate,
+               latest_ms ? "; the latest at " + program::format_time(timestamp{*latest_ms}) : "");
     auto& added = into.findings.emplace_back(exam.finding(status_severity::warning, query, text, size));
     added.remedy = std::move(remedy);
     added.is_about_past = true;
@@ -145,9 +146,9 @@ void judge_passed_records(const examination& exam, const status_subject& query,
 
 part_findings examine_mirrors(const examination& exam, const std::vector<client::topic_info>& topics) {
   const command_words show_all{"mirror", "status"};
-  const auto status = read_mirror_status(exam.cluster, topics);
+  const auto status = reports::read_mirror_status(exam.cluster, topics);
   if (!status) return {{exam.unexamined(status_part::mirrors, "the mirrors", status.error(), show_all)}};
-  std::map<std::string, std::vector<const mirrored_partition*>> troubled;
+  std::map<std::string, std::vector<const reports::mirrored_partition*>> troubled;
   for (const auto& partition : status->partitions)
     if (!partition.verdict.is_healthy()) troubled[partition.at.topic].push_back(&partition);
   part_findings out;
@@ -201,7 +202,7 @@ part_findings examine_connectors(const examination& exam, const std::vector<clie
 
 part_findings examine_queries(const examination& exam, const std::vector<client::topic_info>& topics) {
   const command_words show_all{"streams", "list"};
-  const auto all = gather_application_conditions(exam.cluster, topics, exam.patience());
+  const auto all = reports::gather_application_conditions(exam.cluster, topics, exam.patience());
   if (!all) return {{exam.unexamined(status_part::queries, "the queries", all.error(), show_all)}};
   part_findings out;
   unexamined_subjects unexamined;
@@ -218,4 +219,4 @@ part_findings examine_queries(const examination& exam, const std::vector<client:
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::status

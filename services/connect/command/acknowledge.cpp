@@ -47,34 +47,34 @@ result<std::vector<std::string>> accept_replaced_inputs(const client::cluster& c
   return accepted;
 }
 
-int acknowledge_former_rows(cli::console& term, const client::cluster& cluster, const definition& of) {
+int acknowledge_former_rows(program::console& term, const client::cluster& cluster, const definition& of) {
   const auto accepted = accept_replaced_inputs(cluster, of);
-  if (!accepted) return cli::fail_at_runtime(term, accepted.error());
+  if (!accepted) return program::fail_at_runtime(term, accepted.error());
   if (accepted->empty())
-    return term.refuse(cli::exit_failed,
+    return term.refuse(program::exit_failed,
                        "no topic of sink " + of.name + " was replaced, so there is nothing to acknowledge",
                        "if a topic is missing, create it first; see: pessoa connect status " + of.name);
   for (const auto& topic : *accepted)
     term.say(of.name + " goes on with topic " + topic
              + ", and its destination keeps the rows of the former one");
-  return cli::exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-int acknowledge_loss(cli::console& term, const command_options& o, const config_file& config) {
+int acknowledge_loss(program::console& term, const command_options& o, const config_file& config) {
   const auto chosen = std::ranges::find(config.connectors, o.name, &definition::name);
   if (chosen == config.connectors.end())
-    return term.refuse(cli::exit_not_found, "the file has no source or sink " + pessoa::quoted(o.name),
+    return term.refuse(program::exit_not_found, "the file has no source or sink " + pessoa::quoted(o.name),
                        "give the NAME of a [source.NAME] or [sink.NAME]");
   const auto cluster = connect_as_configured(config, o.connection, term);
-  if (!cluster) return cli::fail(term, cluster.error());
-  cli::announce(term, *cluster);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   if (!(*chosen)->is_source()) return acknowledge_former_rows(term, *cluster, **chosen);
   if (const auto done = forget_last_writes(*cluster, o.name); !done)
-    return cli::fail_at_runtime(term, done.error());
+    return program::fail_at_runtime(term, done.error());
   term.say(o.name + " goes on from its positions, without the records that its topics have lost so far");
-  return cli::exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace pessoa::connect

@@ -22,7 +22,7 @@ void add_problem(check_report& report, const result<void>& outcome) {
   if (!outcome) report.problems.push_back(outcome.error());
 }
 
-void print_report(cli::console& term, const check_report& report, const config_file& config) {
+void print_report(program::console& term, const check_report& report, const config_file& config) {
   std::set<std::string> printed;
   for (const auto& problem : report.problems) {
     if (!printed.insert(problem.message).second) continue;
@@ -65,7 +65,7 @@ public:
   }
 
   // False for a problem.
-  bool check(cli::console& term, definition of) {
+  bool check(program::console& term, definition of) {
     if (cluster_ != nullptr)
       if (auto names = expand_patterns(of.topics, *cluster_)) of.topics = std::move(*names);
     const auto instance =
@@ -283,14 +283,14 @@ private:
 
 } // namespace
 
-int check_connectors(cli::console& term, const command_options& o, const config_file& config) {
+int check_connectors(program::console& term, const command_options& o, const config_file& config) {
   const auto cluster = connect_as_configured(config, o.connection, term);
   checker all{config, cluster ? &*cluster : nullptr};
   bool all_ok = true;
   for (const auto& each : config.connectors)
     all_ok = all.check(term, *each) && all_ok;
-  if (!cluster) return cli::fail(term, cluster.error());
-  return all_ok ? cli::exit_ok : cli::exit_failed;
+  if (!cluster) return program::fail(term, cluster.error());
+  return all_ok ? program::exit_ok : program::exit_failed;
 }
 
 } // namespace pessoa::connect

@@ -8,27 +8,28 @@ namespace pessoa::connect {
 
 namespace {
 
-void add_verbs(cli::command root, cli::invocation& inv, const registry& types,
+void add_verbs(program::command root, program::invocation& inv, const registry& types,
                const extension_reader& read_extensions) {
   root.require_subcommand();
   const auto o = std::make_shared<command_options>();
   const auto path = std::make_shared<std::string>();
-  const auto add_with_file = [&](const char* name, const char* about,
-                                 int (*action)(cli::console&, const command_options&, const config_file&)) {
-    auto verb = root.add_subcommand(name, about);
-    verb.add_text("FILE", *path, "The TOML file with the connectors").required();
-    cli::add_connection(verb, o->connection);
-    verb.callback([&inv, &types, &read_extensions, o, path, action] {
-      inv.run = [&term = inv.term, &types, &read_extensions, o, path, action] {
-        const auto config = load_config(*path, types, read_extensions);
-        if (!config) return term.refuse(cli::exit_usage, config.error().message, config.error().hint);
-        for (const auto& warning : config->warnings)
-          term.warn(warning);
-        return action(term, *o, *config);
+  const auto add_with_file =
+      [&](const char* name, const char* about,
+          int (*action)(program::console&, const command_options&, const config_file&)) {
+        auto verb = root.add_subcommand(name, about);
+        verb.add_text("FILE", *path, "The TOML file with the connectors").required();
+        program::add_connection(verb, o->connection);
+        verb.callback([&inv, &types, &read_extensions, o, path, action] {
+          inv.run = [&term = inv.term, &types, &read_extensions, o, path, action] {
+            const auto config = load_config(*path, types, read_extensions);
+            if (!config) return term.refuse(program::exit_usage, config.error().message, config.error().hint);
+            for (const auto& warning : config->warnings)
+              term.warn(warning);
+            return action(term, *o, *config);
+          };
+        });
+        return verb;
       };
-    });
-    return verb;
-  };
 
   const auto run = add_with_file(
       "run", "Run connectors until Ctrl-C; processes with the same file share the work", run_connectors);
@@ -39,14 +40,14 @@ void add_verbs(cli::command root, cli::invocation& inv, const registry& types,
   add_with_file("check", "Test settings, connections and rights, and change nothing", check_connectors);
 
   const auto list = root.add_subcommand("list", "All connectors, with the states of their tasks");
-  cli::add_connection(list, o->connection);
-  cli::add_output(list, o->as_json);
+  program::add_connection(list, o->connection);
+  program::add_output(list, o->as_json);
   list.callback([&inv, o] { inv.run = [&term = inv.term, o] { return list_connectors(term, *o); }; });
 
   const auto status = root.add_subcommand("status", "The tasks of connectors: owner, lag and last error");
   status.add_text("NAME", o->name, "One connector (all)");
-  cli::add_connection(status, o->connection);
-  cli::add_output(status, o->as_json);
+  program::add_connection(status, o->connection);
+  program::add_output(status, o->as_json);
   status.callback([&inv, o] { inv.run = [&term = inv.term, o] { return show_status(term, *o); }; });
 
   const auto snapshot = add_with_file(
@@ -76,11 +77,11 @@ int run_command(int argc, const char* const* argv, const registry& types) {
 int run_command(int argc, const char* const* argv, const registry& types,
                 const extension_reader& read_extensions) {
   std::signal(SIGPIPE, SIG_IGN);
-  cli::console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, cli::process_environment()};
+  program::console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, program::process_environment()};
   const std::string_view path = argv[0];
-  return cli::run_program(
+  return program::run_program(
       std::string{path.substr(path.rfind('/') + 1)}, "Move records between topics and other systems",
-      [&](cli::command root, cli::invocation& inv) { add_verbs(root, inv, types, read_extensions); },
+      [&](program::command root, program::invocation& inv) { add_verbs(root, inv, types, read_extensions); },
       {argv + 1, argv + argc}, term);
 }
 

@@ -7,10 +7,6 @@
 #include "schema/base/shell_word.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/formats/text_encoding.hpp"
-#include "services/common/program/files.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/worker/expression_tokens.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/expressions.hpp"
 #include "services/connect/command/repeat_setting.hpp"
@@ -18,6 +14,10 @@
 #include "services/connect/runtime/describable_sink.hpp"
 #include "services/connect/runtime/staged_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
+#include "services/expressions/expression_tokens.hpp"
+#include "services/formats/text_encoding.hpp"
+#include "services/program/files.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -36,7 +36,7 @@ error mistake_at(const std::string& path, const toml::source_region& at, const s
   return blocked(joined(path, " line ", at.begin.line, ": ", what), std::move(remedy));
 }
 
-class text_source final : public cli::byte_source {
+class text_source final : public formats::byte_source {
 public:
   explicit text_source(std::string_view text) : rest_(text) {}
   pessoa::result<size_t> read(char* into, size_t size) override {
@@ -55,10 +55,10 @@ result<std::string> read_text(const std::string& path) {
   if (const auto size = std::filesystem::file_size(path, unknown); !unknown && size > file_bytes_max)
     return blocked(path + " is too large to be a file of connectors",
                    "give the TOML file; examples/connect has some");
-  const auto raw = cli::read_file(path);
+  const auto raw = program::read_file(path);
   if (!raw) return blocked(raw.error().message, "give a TOML file that this user can read");
   text_source bytes{*raw};
-  cli::utf8_source decoded{bytes};
+  formats::utf8_source decoded{bytes};
   std::string text(2 * raw->size() + 1, '\0');
   for (size_t size = 0;;) {
     const auto count = decoded.read(text.data() + size, text.size() - size);
@@ -68,7 +68,8 @@ result<std::string> read_text(const std::string& path) {
     text.resize(size);
     break;
   }
-  if (!is_utf8(text)) return blocked(path + " is not UTF-8: " + cli::name_encoding(text), "save it as UTF-8");
+  if (!is_utf8(text))
+    return blocked(path + " is not UTF-8: " + formats::name_encoding(text), "save it as UTF-8");
   return text;
 }
 
@@ -110,7 +111,8 @@ std::optional<std::string> plain_text(const settings::entry& given) {
   if (const auto* text = std::get_if<std::string>(&given.value)) return *text;
   if (const auto* number = std::get_if<int64_t>(&given.value)) return std::to_string(*number);
   if (const auto* flag = std::get_if<bool>(&given.value)) return *flag ? "true" : "false";
-  if (const auto* list = std::get_if<std::vector<std::string>>(&given.value)) return cli::join(*list, "\n");
+  if (const auto* list = std::get_if<std::vector<std::string>>(&given.value))
+    return program::join(*list, "\n");
   return std::nullopt;
 }
 
@@ -150,7 +152,7 @@ find_maker(const std::map<std::string, std::function<std::unique_ptr<Connector>(
     for (const auto& [key, each] : given.entries())
       static_cast<void>(given.has(key));
     given.refuse("type", names.empty() ? "has no known value in this program"
-                                       : "must be one of " + cli::join(names, ", "));
+                                       : "must be one of " + program::join(names, ", "));
     return given.verdict().error();
   }
   first = type->second(given);
@@ -169,7 +171,7 @@ bool only_appends(const definition& of) { return of.type.ends_with(" file") || o
 
 void warn_of_stale_rows(const definition& of, settings& given, config_file& out) {
   if (!given.has("where") || given.flag("delete_unmatched")
-      || !cli::find_column_uses(given.text("where")).reads_value)
+      || !expressions::find_column_uses(given.text("where")).reads_value)
     return;
   const auto warning = joined(of.name,
                               ": where reads value, so a row that changes and stops matching is not deleted, "
@@ -265,8 +267,8 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
                                 config_file& out) {
   const auto text = node.value<std::string>();
   const auto* plain = node.as_integer();
-  if (const auto amount =
-          cli::parse_amount(plain != nullptr ? std::to_string(plain->get()) : text.value_or(""), "a size");
+  if (const auto amount = program::parse_amount(
+          plain != nullptr ? std::to_string(plain->get()) : text.value_or(""), "a size");
       key == "memory" && amount && *amount >= memory_bytes_min) {
     out.memory_bytes = *amount;
   } else if (key == "memory" && text && !amount) {
@@ -298,7 +300,7 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
 result<void> add_connector(settings given, const std::string& section, const registry& types,
                            const extension_reader& read_extensions, config_file& into) {
   PESSOA_TRY(auto made, define(given, section, types, read_extensions, into.warnings));
-  if (given.has("key") && cli::find_column_uses(given.text("key")).reads_value)
+  if (given.has("key") && expressions::find_column_uses(given.text("key")).reads_value)
     into.keyed_by_value.insert(given.name());
   warn_of_stale_rows(made, given, into);
   into.connectors.push_back(std::make_shared<definition>(std::move(made)));
@@ -353,11 +355,11 @@ result<config_file> load_config(const std::string& path, const registry& types,
   return out;
 }
 
-result<client::cluster> connect_as_configured(const config_file& config, cli::connection_options flags,
-                                              cli::console& term) {
+result<client::cluster> connect_as_configured(const config_file& config, program::connection_options flags,
+                                              program::console& term) {
   if (!flags.bootstrap && !flags.profile) flags.bootstrap = config.bootstrap;
-  PESSOA_TRY(const auto where, cli::resolve(flags, term));
-  auto given = cli::settings_for(where);
+  PESSOA_TRY(const auto where, program::resolve(flags, term));
+  auto given = program::settings_for(where);
   // Readers wait so long for the transaction of a dead worker that nobody replaces.
   PESSOA_CHECK(given.set("transaction.timeout.ms", "10000"));
   PESSOA_CHECK(given.set_all(config.client_settings));

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "pessoa/connect.hpp"
-#include "services/common/program/connection.hpp"
 #include "services/connect/runtime/definition.hpp"
+#include "services/program/connection.hpp"
 
 namespace pessoa::connect {
 
@@ -37,8 +37,8 @@ result<void> add_connector(settings given, const std::string& section, const reg
                            const extension_reader& read_extensions, config_file& into);
 
 // Flags win over the file's `bootstrap`, and that over the environment.
-result<client::cluster> connect_as_configured(const config_file& config, cli::connection_options flags,
-                                              cli::console& term);
+result<client::cluster> connect_as_configured(const config_file& config, program::connection_options flags,
+                                              program::console& term);
 
 // The same connector; if it is a sink, its objects get `read` when they are made.
 definition with_positions(definition of, const position_reader& read);

@@ -1,8 +1,8 @@
 #include "services/connect/command/expressions.hpp"
 
-#include "services/common/worker/absence_watch.hpp"
-#include "services/common/worker/record_query.hpp"
-#include "services/common/worker/unmatched_rows.hpp"
+#include "services/expressions/absence_watch.hpp"
+#include "services/expressions/record_query.hpp"
+#include "services/expressions/unmatched_rows.hpp"
 
 #include <cstdio>
 
@@ -11,11 +11,11 @@ namespace pessoa::connect {
 namespace {
 
 struct prepared_expression {
-  std::shared_ptr<cli::record_query> query;          // null if the setting is not given
-  std::shared_ptr<cli::record_query> for_tombstones; // of `where`
-  cli::column_uses uses;
+  std::shared_ptr<expressions::record_query> query;          // null if the setting is not given
+  std::shared_ptr<expressions::record_query> for_tombstones; // of `where`
+  expressions::column_uses uses;
 
-  [[nodiscard]] cli::sql_value of(const client::received& record) const {
+  [[nodiscard]] expressions::sql_value of(const client::received& record) const {
     query->evaluate(record);
     return query->column(0);
   }
@@ -35,15 +35,15 @@ struct field_watch {
   field_watch& operator=(const field_watch&) = delete;
   ~field_watch() { absences.finish(); }
 
-  cli::absence_watch absences;
+  expressions::absence_watch absences;
 };
 
 prepared_expression prepare_expression(settings& given, const std::string& key,
                                        std::vector<std::string>& warnings) {
   if (!given.has(key)) return {};
-  const cli::expression wanted{"expression", given.text(key)};
-  const auto query = key == "where" ? cli::record_query::prepare({}, wanted)
-                                    : cli::record_query::prepare({wanted}, std::nullopt);
+  const expressions::expression wanted{"expression", given.text(key)};
+  const auto query = key == "where" ? expressions::record_query::prepare({}, wanted)
+                                    : expressions::record_query::prepare({wanted}, std::nullopt);
   if (!query) {
     given.refuse(key, "is no " + query.error().message + "; " + query.error().hint);
     return {};
@@ -51,10 +51,10 @@ prepared_expression prepare_expression(settings& given, const std::string& key,
   for (const auto& warning : (*query)->warnings())
     warnings.push_back(given.name() + ": the " + key + " " + warning);
   (*query)->report_empty_text_to(warning_printer(given));
-  prepared_expression out{*query, nullptr, cli::find_column_uses(wanted.text)};
+  prepared_expression out{*query, nullptr, expressions::find_column_uses(wanted.text)};
   if (key != "where") return out;
-  const auto reduced = cli::record_query::prepare(
-      {}, cli::expression{wanted.flag, cli::condition_for_tombstones(wanted.text)});
+  const auto reduced = expressions::record_query::prepare(
+      {}, expressions::expression{wanted.flag, expressions::condition_for_tombstones(wanted.text)});
   if (!reduced) {
     given.refuse(
         key,
@@ -65,13 +65,13 @@ prepared_expression prepare_expression(settings& given, const std::string& key,
   return out;
 }
 
-std::optional<cli::unmatched_rows> read_deletions(settings& given, bool has_filter) {
+std::optional<expressions::unmatched_rows> read_deletions(settings& given, bool has_filter) {
   constexpr const char* name = "delete_unmatched";
   if (!given.flag(name)) return std::nullopt;
   if (!given.has("where")) given.refuse(name, "needs where");
   if (given.has("key")) given.refuse(name, "needs a copy that keeps its keys; leave out key");
   if (!has_filter) return std::nullopt;
-  const auto prepared = cli::unmatched_rows::prepare({"expression", given.text("where")});
+  const auto prepared = expressions::unmatched_rows::prepare({"expression", given.text("where")});
   if (prepared) return *prepared;
   given.refuse(name, "does not fit where: " + prepared.error().message);
   return std::nullopt;
@@ -79,15 +79,15 @@ std::optional<cli::unmatched_rows> read_deletions(settings& given, bool has_filt
 
 std::optional<std::string> new_key(const prepared_expression& key, const client::received& record) {
   if (!key.query) return std::optional<std::string>{record.key};
-  if (record.value) return cli::bytes_of(key.of(record), "key");
-  return cli::key_of_tombstone(key.of(record), key.uses, "the key expression");
+  if (record.value) return expressions::bytes_of(key.of(record), "key");
+  return expressions::key_of_tombstone(key.of(record), key.uses, "the key expression");
 }
 
 // A deletion becomes a row only if the expression asks for tombstones.
 std::optional<std::string> new_value(const prepared_expression& value, const client::received& record) {
   if (!value.query || (!record.value && !value.uses.tests_value))
     return std::optional<std::string>{record.value};
-  return cli::bytes_of(value.of(record), "value");
+  return expressions::bytes_of(value.of(record), "value");
 }
 
 } // namespace

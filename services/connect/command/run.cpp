@@ -1,9 +1,6 @@
 // pessoa connect run FILE [-e]: two threads for each connector, one for its worker's steps and one for its calls.
 #include "client/cluster_state.hpp"
 #include "client/scan.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/worker/metrics_page.hpp"
 #include "services/connect/command/call_thread.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/prometheus.hpp"
@@ -11,6 +8,9 @@
 #include "services/connect/command/verbs.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
 #include "services/connect/runtime/worker.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/metrics_page.hpp"
+#include "services/program/values.hpp"
 
 #include <sys/resource.h>
 
@@ -30,7 +30,8 @@ void raise_descriptor_limit() {
 
 class worker_threads {
 public:
-  worker_threads(cli::console& term, const client::cluster& cluster, cli::metrics_page* page, bool ends)
+  worker_threads(program::console& term, const client::cluster& cluster, program::metrics_page* page,
+                 bool ends)
       : term_(term), cluster_(cluster), home_(*cluster.internals()), page_(page), ends_(ends) {}
 
   // Returns when all have ended. One that fails stops the others.
@@ -96,8 +97,9 @@ private:
     }
     const auto counts = running.current_metrics().records;
     if (*ended || counts.written > 0)
-      log(cli::format_count(counts.written) + " records written, " + cli::format_count(counts.filtered)
-          + " filtered out, " + cli::format_count(counts.bad) + " bad");
+      log(program::format_count(counts.written) + " records written, "
+          + program::format_count(counts.filtered) + " filtered out, " + program::format_count(counts.bad)
+          + " bad");
     if (!*ended) fail(of->name, ended->error());
   }
 
@@ -115,13 +117,13 @@ private:
     for (const auto& [connector, each] : metrics_)
       if (each.blocked_tasks + each.retrying_tasks > 0) troubled.push_back(connector);
     page_->update(to_prometheus(metrics_),
-                  troubled.empty() ? "" : "blocked or retrying: " + cli::join(troubled, ", "));
+                  troubled.empty() ? "" : "blocked or retrying: " + program::join(troubled, ", "));
   }
 
-  cli::console& term_;
+  program::console& term_;
   const client::cluster& cluster_;
   const client::cluster::state& home_;
-  cli::metrics_page* page_;
+  program::metrics_page* page_;
   bool ends_;
   std::stop_source stop_;
   std::mutex mutex_; // for the console, and for the two below
@@ -130,8 +132,8 @@ private:
 };
 
 // Empty if no sink has pages.
-cli::metrics_page::page_maker pages_of_sinks(cli::console& term, const config_file& config,
-                                             const client::cluster& cluster, const host_port& address) {
+program::metrics_page::page_maker pages_of_sinks(program::console& term, const config_file& config,
+                                                 const client::cluster& cluster, const host_port& address) {
   std::vector<std::shared_ptr<sink>> sinks;
   std::vector<serving_sink*> servers;
   for (const auto& each : config.connectors) {
@@ -144,37 +146,38 @@ cli::metrics_page::page_maker pages_of_sinks(cli::console& term, const config_fi
     servers.push_back(server);
   }
   if (servers.empty()) return {};
-  return
-      [sinks, servers](const cli::page_request& request) { return servers.front()->serve(request, servers); };
+  return [sinks, servers](const program::page_request& request) {
+    return servers.front()->serve(request, servers);
+  };
 }
 
 } // namespace
 
-int run_connectors(cli::console& term, const command_options& o, const config_file& config) {
+int run_connectors(program::console& term, const command_options& o, const config_file& config) {
   raise_descriptor_limit();
   const auto cluster = connect_as_configured(config, o.connection, term);
-  if (!cluster) return cli::fail(term, cluster.error());
-  std::unique_ptr<cli::metrics_page> page;
+  if (!cluster) return program::fail(term, cluster.error());
+  std::unique_ptr<program::metrics_page> page;
   if (o.http_address) {
-    auto started =
-        cli::metrics_page::start(*o.http_address, pages_of_sinks(term, config, *cluster, *o.http_address));
+    auto started = program::metrics_page::start(*o.http_address,
+                                                pages_of_sinks(term, config, *cluster, *o.http_address));
     if (!started) return term.fail(started.error());
     page = std::move(*started);
     term.say("metrics at http://" + page->address() + "/metrics");
   }
-  cli::announce(term, *cluster);
+  program::announce(term, *cluster);
   if (o.introduce) o.introduce(*cluster, page ? page->address() : "");
   worker_threads workers{term, *cluster, page.get(), o.ends};
-  const cli::interrupts signals;
-  const cli::end_watch watch{signals, -1, [&workers] { workers.stop(); }};
+  const program::interrupts signals;
+  const program::end_watch watch{signals, -1, [&workers] { workers.stop(); }};
   // With -e, a sink's end is known only when the sources have reached theirs.
   const auto& all = config.connectors;
   const auto second = o.ends ? std::ranges::find_if_not(all, &definition::is_source) : all.end();
   workers.run({all.begin(), second}, config);
   if (!workers.stopped()) workers.run({second, all.end()}, config);
   const auto& failure = workers.failure();
-  if (failure) cli::fail(term, config.with_path(*failure));
-  return failure ? cli::exit_failed : cli::exit_ok;
+  if (failure) program::fail(term, config.with_path(*failure));
+  return failure ? program::exit_failed : program::exit_ok;
 }
 
 } // namespace pessoa::connect

@@ -3,7 +3,7 @@
 
 #include "pessoa/connect/connector.hpp"
 #include "schema/host_port.hpp"
-#include "services/common/worker/page_types.hpp"
+#include "services/program/page_types.hpp"
 
 #include <vector>
 
@@ -16,7 +16,8 @@ public:
   // Returns warnings.
   virtual notes listen_on(const host_port& address) = 0;
   // Answers for all serving sinks of the worker. It may block, and gets one request at a time.
-  virtual cli::page_reply serve(const cli::page_request& request, const std::vector<serving_sink*>& all) = 0;
+  virtual program::page_reply serve(const program::page_request& request,
+                                    const std::vector<serving_sink*>& all) = 0;
 };
 
 } // namespace pessoa::connect

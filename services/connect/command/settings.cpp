@@ -4,8 +4,8 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/local_path.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/files.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/files.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -23,7 +23,7 @@ result<std::string> secret::reveal() const {
                      "set it, or name a file: { file = \"PATH\" }");
     text = value;
   } else {
-    auto content = cli::read_file(name_);
+    auto content = program::read_file(name_);
     if (!content) return blocked(content.error().message, "make the secret's file readable for this user");
     text = std::move(*content);
     if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
@@ -118,7 +118,7 @@ std::vector<std::string> settings::texts(const std::string& key) {
 std::string settings::choice(const std::string& key, const std::vector<std::string>& allowed) {
   auto value = text(key, allowed.front());
   if (std::ranges::find(allowed, value) != allowed.end()) return value;
-  refuse(key, "is " + pessoa::quoted(value) + ", and must be one of " + cli::join(allowed, ", "));
+  refuse(key, "is " + pessoa::quoted(value) + ", and must be one of " + program::join(allowed, ", "));
   return allowed.front();
 }
 
@@ -137,7 +137,7 @@ int64_t settings::number(const std::string& key, int64_t fallback, int64_t min, 
 size_t settings::bytes(const std::string& key, size_t fallback, size_t min, size_t max) {
   if (!has(key)) return fallback;
   const auto* plain = std::get_if<int64_t>(&entries_.at(key).value);
-  const auto amount = cli::parse_amount(plain != nullptr ? std::to_string(*plain) : text(key), "bytes");
+  const auto amount = program::parse_amount(plain != nullptr ? std::to_string(*plain) : text(key), "bytes");
   if (amount && *amount >= min && *amount <= max) return *amount;
   refuse(key, joined("must be a size such as \"16MiB\", between ", min, " and ", max, " bytes",
                      amount ? "" : "; " + amount.error().message));
@@ -147,7 +147,7 @@ size_t settings::bytes(const std::string& key, size_t fallback, size_t min, size
 std::chrono::milliseconds settings::duration(const std::string& key, std::chrono::milliseconds fallback) {
   const auto* given = find<std::string>(key, "a time with its unit, such as \"60s\"");
   if (given == nullptr) return fallback;
-  const auto span = cli::parse_duration(*given);
+  const auto span = program::parse_duration(*given);
   if (span && *span <= std::chrono::hours{24}) return *span;
   refuse(key, "must be a time with its unit, such as \"60s\", and at most a day");
   return fallback;

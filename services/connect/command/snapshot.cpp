@@ -2,10 +2,10 @@
 #include "pessoa/producer.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
 #include "services/connect/runtime/setup.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
@@ -25,27 +25,28 @@ result<void> store_request(const client::cluster& cluster, const std::string& co
 
 } // namespace
 
-int request_snapshot(cli::console& term, const command_options& o, const config_file& config) {
+int request_snapshot(program::console& term, const command_options& o, const config_file& config) {
   const auto chosen = std::ranges::find(config.connectors, o.name, &definition::name);
   if (chosen == config.connectors.end() || !(*chosen)->is_source())
-    return term.refuse(cli::exit_not_found, "the file has no source " + pessoa::quoted(o.name),
+    return term.refuse(program::exit_not_found, "the file has no source " + pessoa::quoted(o.name),
                        "give the NAME of a [source.NAME]");
   const auto request =
       without_exceptions([&] { return (*chosen)->make_source()->snapshot_request(o.tables); });
-  if (!request) return term.refuse(cli::exit_usage, request.error().message, request.error().hint);
+  if (!request) return term.refuse(program::exit_usage, request.error().message, request.error().hint);
   const auto cluster = connect_as_configured(config, o.connection, term);
-  if (!cluster) return cli::fail(term, cluster.error());
-  cli::announce(term, *cluster);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   const auto known = describe_connector(*cluster, o.name);
-  if (!known) return cli::fail_at_runtime(term, known.error());
+  if (!known) return program::fail_at_runtime(term, known.error());
   const auto state_topic = cluster->topic(state_topic_of(o.name));
   auto stored = state_topic ? check_state_topic(*state_topic, known->state, **chosen) : state_topic.error();
   if (stored) stored = store_request(*cluster, o.name, *request, o.all_rows);
-  if (!stored) return cli::fail_at_runtime(term, config.with_path(stored.error()));
-  term.say("requested a new snapshot of " + (o.tables.empty() ? "all tables" : cli::join(o.tables, ", ")));
+  if (!stored) return program::fail_at_runtime(term, config.with_path(stored.error()));
+  term.say("requested a new snapshot of "
+           + (o.tables.empty() ? "all tables" : program::join(o.tables, ", ")));
   term.say(known->group.members.empty() ? "no worker is running: the next one takes it"
                                         : "the running worker takes it; see pessoa connect status " + o.name);
-  return cli::exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace pessoa::connect

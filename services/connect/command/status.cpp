@@ -3,13 +3,13 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/units.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/record_counts.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
+#include "services/program/json.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/record_counts.hpp"
 
 #include <algorithm>
 
@@ -17,13 +17,13 @@ namespace pessoa::connect {
 
 namespace {
 
-using cli::json;
+using program::json;
 
 struct task_row {
   std::string task;
   task_status status;
   const client::group_member* owner = nullptr;
-  std::optional<cli::record_count> lag = {}; // of a sink
+  std::optional<reports::record_count> lag = {}; // of a sink
 };
 
 task_row row_for(const description& of, const std::string& task, const client::topic_partition& at) {
@@ -69,7 +69,7 @@ result<task_table> tasks_of(const client::cluster& cluster, const std::string& n
       if (!each.error) unwritten[at] = {position, each.high_watermark};
     }
   }
-  for (const auto& [at, count] : cli::count_records(cluster, unwritten))
+  for (const auto& [at, count] : reports::count_records(cluster, unwritten))
     rows[row_numbers.at(at)].lag = count;
   return out;
 }
@@ -106,12 +106,12 @@ std::string without_control_characters(std::string text) {
 }
 
 std::string rows_as_text(const std::vector<task_row>& rows) {
-  cli::table tasks{{"task", "state", ">lag", "owner", "host"}};
+  program::table tasks{{"task", "state", ">lag", "owner", "host"}};
   std::string details;
   for (const auto& [task, status, owner, lag] : rows) {
     const auto bytes = status.gauges.find("lag_bytes");
     tasks.row({task, status.state,
-               lag                            ? cli::count_as_text(lag->records, lag->is_exact)
+               lag                            ? reports::count_as_text(lag->records, lag->is_exact)
                : bytes != status.gauges.end() ? format_bytes(static_cast<double>(bytes->second))
                                               : "-",
                owner != nullptr ? owner->id : "-", owner != nullptr ? owner->host : "-"});
@@ -125,7 +125,7 @@ std::string rows_as_text(const std::vector<task_row>& rows) {
   }
   const bool has_bound =
       std::ranges::any_of(rows, [](const auto& row) { return row.lag && !row.lag->is_exact; });
-  return tasks.text() + (has_bound ? cli::upper_bound_note : "") + details;
+  return tasks.text() + (has_bound ? reports::upper_bound_note : "") + details;
 }
 
 result<std::vector<std::string>> connector_names(const client::cluster& cluster) {
@@ -153,7 +153,7 @@ std::string count_states(const std::vector<task_row>& rows) {
   parts.reserve(counts.size());
   for (const auto& [state, count] : counts)
     parts.push_back(joined(count, ' ', state));
-  return parts.empty() ? "-" : cli::join(parts, ", ");
+  return parts.empty() ? "-" : program::join(parts, ", ");
 }
 
 // Of all connectors if `only` is empty.
@@ -201,18 +201,18 @@ std::string statuses_as_text(const std::vector<connector_status>& all) {
 }
 
 std::string statuses_as_list(const std::vector<connector_status>& all) {
-  cli::table rows{{"name", "type", ">workers", "tasks"}};
+  program::table rows{{"name", "type", ">workers", "tasks"}};
   for (const auto& status : all)
     rows.row(status.list_row);
   return rows.text();
 }
 
-result<void> print_statuses(cli::console& term, const command_options& o,
+result<void> print_statuses(program::console& term, const command_options& o,
                             std::string (*as_text)(const std::vector<connector_status>&)) {
-  PESSOA_TRY(const auto cluster, cli::connect(o.connection, term));
+  PESSOA_TRY(const auto cluster, program::connect(o.connection, term));
   if (o.as_json) {
     PESSOA_TRY(const auto all, connectors_as_json(cluster, o.name));
-    term.line(cli::print(all));
+    term.line(program::print(all));
     return {};
   }
   PESSOA_TRY(const auto all, read_statuses(cluster, o.name));
@@ -233,14 +233,14 @@ result<json> connectors_as_json(const client::cluster& cluster, const std::strin
   return json{{"connectors", list}};
 }
 
-int list_connectors(cli::console& term, const command_options& o) {
+int list_connectors(program::console& term, const command_options& o) {
   const auto printed = print_statuses(term, o, statuses_as_list);
-  return printed ? cli::exit_ok : cli::fail(term, printed.error());
+  return printed ? program::exit_ok : program::fail(term, printed.error());
 }
 
-int show_status(cli::console& term, const command_options& o) {
+int show_status(program::console& term, const command_options& o) {
   const auto printed = print_statuses(term, o, statuses_as_text);
-  return printed ? cli::exit_ok : cli::fail(term, printed.error());
+  return printed ? program::exit_ok : program::fail(term, printed.error());
 }
 
 } // namespace pessoa::connect

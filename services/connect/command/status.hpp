@@ -2,11 +2,11 @@
 #pragma once
 
 #include "pessoa/cluster.hpp"
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 
 namespace pessoa::connect {
 
 // Of all connectors if `only` is empty. Error: not_found.
-client::result<cli::json> connectors_as_json(const client::cluster& cluster, const std::string& only);
+client::result<program::json> connectors_as_json(const client::cluster& cluster, const std::string& only);
 
 } // namespace pessoa::connect

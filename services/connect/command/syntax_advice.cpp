@@ -1,7 +1,7 @@
 #include "services/connect/command/syntax_advice.hpp"
 
 #include "schema/base/utf8.hpp"
-#include "services/common/worker/special_spaces.hpp"
+#include "services/formats/special_spaces.hpp"
 
 #include <algorithm>
 
@@ -18,7 +18,7 @@ std::string advise_on_toml(std::string_view text, size_t line, size_t column) {
   if (words.starts_with("```") || words.starts_with("~~~"))
     return "that line is a code fence of Markdown; delete the fences before and after the settings";
   // A later one may stand in a string or a comment, where it is allowed.
-  if (const auto space = cli::name_special_space(first_characters(text, column + 1)))
+  if (const auto space = formats::name_special_space(first_characters(text, column + 1)))
     return "that line has " + *space + "; replace it with an ordinary space";
   return "strings need straight quotes; those with backslashes need 'single' ones";
 }

@@ -7,7 +7,7 @@
 namespace pessoa::connect {
 
 struct command_options {
-  cli::connection_options connection;
+  program::connection_options connection;
   std::string name; // of a connector
   std::vector<std::string> tables;
   std::optional<host_port> http_address;
@@ -20,12 +20,12 @@ struct command_options {
 int run_command(int argc, const char* const* argv, const registry& types,
                 const extension_reader& read_extensions);
 
-int run_connectors(cli::console& term, const command_options& o, const config_file& config);
-int check_connectors(cli::console& term, const command_options& o, const config_file& config);
-int reset_connector(cli::console& term, const command_options& o, const config_file& config);
-int request_snapshot(cli::console& term, const command_options& o, const config_file& config);
-int acknowledge_loss(cli::console& term, const command_options& o, const config_file& config);
-int list_connectors(cli::console& term, const command_options& o);
-int show_status(cli::console& term, const command_options& o);
+int run_connectors(program::console& term, const command_options& o, const config_file& config);
+int check_connectors(program::console& term, const command_options& o, const config_file& config);
+int reset_connector(program::console& term, const command_options& o, const config_file& config);
+int request_snapshot(program::console& term, const command_options& o, const config_file& config);
+int acknowledge_loss(program::console& term, const command_options& o, const config_file& config);
+int list_connectors(program::console& term, const command_options& o);
+int show_status(program::console& term, const command_options& o);
 
 } // namespace pessoa::connect

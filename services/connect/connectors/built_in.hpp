@@ -12,7 +12,6 @@ std::unique_ptr<source> make_s3_source(settings& given);
 std::unique_ptr<sink> make_elasticsearch_sink(settings& given);
 std::unique_ptr<sink> make_file_sink(settings& given);
 std::unique_ptr<sink> make_http_sink(settings& given);
-std::unique_ptr<sink> make_iceberg_sink(settings& given);
 std::unique_ptr<sink> make_postgres_sink(settings& given);
 std::unique_ptr<sink> make_s3_sink(settings& given);
 

@@ -2,12 +2,12 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/batch/compression.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
 #include "services/connect/connectors/findings.hpp"
 #include "services/connect/runtime/appending_sink.hpp"
 #include "services/connect/runtime/comparing_sink.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
 
 #include <fmt/format.h>
 
@@ -210,13 +210,13 @@ private:
   result<void> describe(const client::topic_info& topic) {
     auto& partitions = described_[topic.id];
     if (partitions >= topic.partitions.size()) return {};
-    const cli::json description{{"version", 1},
-                                {"topic", topic.name},
-                                {"partitions", topic.partitions.size()},
-                                {"format", format_ == line_format::json ? "json" : "values"},
-                                {"config", topic.config}};
+    const program::json description{{"version", 1},
+                                    {"topic", topic.name},
+                                    {"partitions", topic.partitions.size()},
+                                    {"format", format_ == line_format::json ? "json" : "values"},
+                                    {"config", topic.config}};
     PESSOA_CHECK(store_->replace(joined(topic_directory(topic, topic.id), topic_description_name),
-                                 cli::print(description) + '\n'));
+                                 program::print(description) + '\n'));
     for (const auto& origin : topic.origins)
       PESSOA_CHECK(store_->replace(topic_directory(topic, origin.id) + restores_directory + topic.id, ""));
     partitions = topic.partitions.size();
@@ -238,7 +238,7 @@ std::unique_ptr<sink> make_chain_sink(settings& given, std::unique_ptr<chain_sto
 }
 
 std::optional<int64_t> parse_offset(std::string_view digits) {
-  const auto number = cli::parse_integer(digits, 0, INT64_MAX, "an offset");
+  const auto number = program::parse_integer(digits, 0, INT64_MAX, "an offset");
   return number ? std::optional{*number} : std::nullopt;
 }
 

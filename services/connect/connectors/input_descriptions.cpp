@@ -16,7 +16,7 @@ result<input_description> input_descriptions::find(const std::string& topic, boo
   if (!info && info.error().code == ec::unknown_topic) return out;
   PESSOA_TRY(out.topic, std::move(info));
   const auto warn = [&out](const std::string& text) { out.warnings.push_back(text); };
-  PESSOA_TRY(auto found, cli::find_topic_columns(*cluster_, topic, nullptr, warn));
+  PESSOA_TRY(auto found, schemas::find_topic_columns(*cluster_, topic, nullptr, warn));
   auto registered = find_schema(topic, found);
   if (!registered) {
     schemas_.reset();
@@ -35,14 +35,14 @@ result<input_description> input_descriptions::find(const std::string& topic, boo
   return out;
 }
 
-result<std::optional<cli::topic_columns>>
+result<std::optional<schemas::topic_columns>>
 input_descriptions::find_schema(const std::string& topic,
-                                const std::optional<cli::topic_columns>& published) {
-  if (!open_registry_) return std::optional<cli::topic_columns>{};
+                                const std::optional<schemas::topic_columns>& published) {
+  if (!open_registry_) return std::optional<schemas::topic_columns>{};
   if (!schemas_) {
     PESSOA_TRY(schemas_, open_registry_(*cluster_));
   }
-  return cli::find_schema_columns(*schemas_, topic, published);
+  return schemas::find_schema_columns(*schemas_, topic, published);
 }
 
 result<bool> input_descriptions::is_current(const client::topic_info& before) const {

@@ -1,13 +1,13 @@
 // Finds the descriptions of a sink's topics. The calls block. docs/reference/columns.md
 #pragma once
 
-#include "services/common/schemas/topic_columns.hpp"
 #include "services/connect/connectors/schema_conversion.hpp"
+#include "services/schemas/topic_columns.hpp"
 
 namespace pessoa::connect {
 
 struct input_description {
-  std::optional<sql::record_description> records;
+  std::optional<types::record_description> records;
   std::optional<client::topic_info> topic; // as it was just before; none: it does not exist
   notes warnings;
   std::string publisher;
@@ -29,8 +29,8 @@ public:
   [[nodiscard]] result<bool> is_current(const client::topic_info& before) const;
 
 private:
-  result<std::optional<cli::topic_columns>> find_schema(const std::string& topic,
-                                                        const std::optional<cli::topic_columns>& published);
+  result<std::optional<schemas::topic_columns>>
+  find_schema(const std::string& topic, const std::optional<schemas::topic_columns>& published);
 
   std::optional<client::cluster> cluster_;
   registry_opener open_registry_; // empty: the sink does not decode values

@@ -1,9 +1,9 @@
 #include "services/connect/connectors/lines.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/formats/json_input.hpp"
-#include "services/common/formats/record_json.hpp"
-#include "services/common/formats/text_encoding.hpp"
+#include "services/formats/json_input.hpp"
+#include "services/formats/record_json.hpp"
+#include "services/formats/text_encoding.hpp"
 
 namespace pessoa::connect {
 
@@ -44,7 +44,7 @@ void line_splitter::end_line(const emit& each) {
 }
 
 result<void> check_line_encoding(std::string_view front, const std::string& subject) {
-  auto encoding = cli::marked_encoding(front);
+  auto encoding = formats::marked_encoding(front);
   const bool alternates = front.size() >= 4 && (front[0] == 0) == (front[2] == 0)
                           && (front[1] == 0) == (front[3] == 0) && (front[0] == 0) != (front[1] == 0);
   if (encoding.empty() && alternates) encoding = "UTF-16";
@@ -66,8 +66,8 @@ rejections append_lines(std::string& out, const sink_batch& batch, line_format f
       view = {timestamp{record.timestamp_ms}, optional_bytes(record.key), optional_bytes(record.value), {}};
       for (const auto& header : record.headers)
         view.headers.push_back({header.key, optional_bytes(header.value)});
-      cli::append_json_record(out,
-                              {record.topic, partition_id{record.partition}, offset{record.offset}, &view});
+      formats::append_json_record(
+          out, {record.topic, partition_id{record.partition}, offset{record.offset}, &view});
     } else if (record.value && record.value->find('\n') == std::string_view::npos) {
       out.append(*record.value).push_back('\n');
     } else {
@@ -80,7 +80,7 @@ rejections append_lines(std::string& out, const sink_batch& batch, line_format f
 
 void decode_json_line(source_record& line, bool keep_partition) {
   if (!line.refusal.empty()) return;
-  auto parsed = cli::parse_json_record(line.record.value.value_or(""), remedy_wording::connector);
+  auto parsed = formats::parse_json_record(line.record.value.value_or(""), remedy_wording::connector);
   if (!parsed) {
     line.refusal = "it is no line of consume -f json: " + parsed.error().message;
     return;

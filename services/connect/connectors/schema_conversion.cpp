@@ -2,19 +2,17 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/formats/json_members.hpp"
-#include "services/common/schemas/remote_registry.hpp"
-#include "services/common/schemas/schema_options.hpp"
-#include "services/common/schemas/text_encoder.hpp"
 #include "services/connect/connectors/http/http_client.hpp"
+#include "services/formats/json_members.hpp"
+#include "services/schemas/remote_registry.hpp"
+#include "services/schemas/schema_options.hpp"
+#include "services/schemas/text_encoder.hpp"
 
 #include <cstdio>
 
 namespace pessoa::connect {
 
 namespace {
-
-namespace schemas = pessoa::registry;
 
 // The setting, if it is true or false.
 const bool* find_flag(settings& given, const std::string& key) {
@@ -34,7 +32,7 @@ std::optional<std::string> read_subject(settings& given, const std::string& key)
 }
 
 struct other_registry {
-  cli::remote_registry where;
+  schemas::remote_registry where;
   std::optional<secret> password;
 };
 
@@ -47,22 +45,22 @@ std::optional<other_registry> read_other_registry(settings& given) {
                      given.secret("registry.password")};
   if (const auto valid = check_url(out.where.url); !valid)
     given.refuse("registry.url", valid.error().message);
-  if (const auto made = cli::make_remote_source(out.where); !made)
+  if (const auto made = schemas::make_remote_source(out.where); !made)
     given.refuse("registry.url", "is wrong: " + made.error().message);
   if (out.password) given.require("registry.user");
   if (given.has("registry.user")) given.require("registry.password");
   return out;
 }
 
-result<std::shared_ptr<schemas::schema_source>> open_registry(const std::optional<other_registry>& other,
-                                                              const client::cluster& cluster) {
-  if (!other) return schemas::make_store_source(cluster, remedy_wording::connector);
+result<std::shared_ptr<pessoa::registry::schema_source>>
+open_registry(const std::optional<other_registry>& other, const client::cluster& cluster) {
+  if (!other) return pessoa::registry::make_store_source(cluster, remedy_wording::connector);
   auto where = other->where;
   if (other->password) {
     PESSOA_TRY(where.password, other->password->reveal());
   }
-  PESSOA_TRY(auto remote, cli::make_remote_source(where));
-  return schemas::make_checked_source(std::move(remote), cluster, remedy_wording::connector);
+  PESSOA_TRY(auto remote, schemas::make_remote_source(where));
+  return pessoa::registry::make_checked_source(std::move(remote), cluster, remedy_wording::connector);
 }
 
 struct conversion_settings {
@@ -83,7 +81,7 @@ public:
     PESSOA_TRY(auto key, decode_part(record, true));
     PESSOA_TRY(auto value, decode_part(record, false));
     // Destinations take a key for a name, such as a document's id.
-    if (key && key->starts_with('"') && key != record.key) key = cli::json_text(*key);
+    if (key && key->starts_with('"') && key != record.key) key = formats::json_text(*key);
     return key_and_value{std::move(key), std::move(value)};
   }
 
@@ -96,12 +94,12 @@ public:
     if (found) return notes{};
     if (found.error().code == ec::not_found)
       return notes{joined("there is no subject ", subject, "; a record whose schema id is unknown is bad")};
-    return schemas::is_bad_record(found.error()) ? blocked(found.error().message, found.error().hint)
-                                                 : unreadable(found.error());
+    return pessoa::registry::is_bad_record(found.error()) ? blocked(found.error().message, found.error().hint)
+                                                          : unreadable(found.error());
   }
 
-  result<std::shared_ptr<schemas::schema_source>> schemas_of_values() override {
-    if (!of_.decoded.values) return std::shared_ptr<schemas::schema_source>{};
+  result<std::shared_ptr<pessoa::registry::schema_source>> schemas_of_values() override {
+    if (!of_.decoded.values) return std::shared_ptr<pessoa::registry::schema_source>{};
     PESSOA_CHECK(open());
     return source_;
   }
@@ -115,7 +113,7 @@ public:
     PESSOA_TRY(const auto* by, encoders_of(written.topic));
     if (!written_topics_.contains(written.topic)) {
       PESSOA_CHECK(open());
-      if (const auto done = cli::prepare_writing(*by, *source_, written.topic, warning_printer()); !done)
+      if (const auto done = schemas::prepare_writing(*by, *source_, written.topic, warning_printer()); !done)
         return unreadable(done.error());
       written_topics_.insert(written.topic);
     }
@@ -128,11 +126,11 @@ public:
   }
 
 private:
-  using optional_encoder = std::optional<schemas::record_encoder>;
-  using encoders = cli::topic_encoders;
+  using optional_encoder = std::optional<pessoa::registry::record_encoder>;
+  using encoders = schemas::topic_encoders;
 
   // A conversion has no access to the connector's log, which is standard error.
-  [[nodiscard]] schemas::warning_handler warning_printer() const {
+  [[nodiscard]] pessoa::registry::warning_handler warning_printer() const {
     return [name = of_.connector](const std::string& text) {
       (void)std::fputs(joined(name, ": warning: ", text, '\n').c_str(), stderr);
     };
@@ -141,7 +139,7 @@ private:
   result<void> open() {
     if (source_) return {};
     PESSOA_TRY(source_, open_registry(of_.other, cluster_));
-    decoder_ = std::make_unique<schemas::record_decoder>(source_, warning_printer());
+    decoder_ = std::make_unique<pessoa::registry::record_decoder>(source_, warning_printer());
     return {};
   }
 
@@ -150,7 +148,7 @@ private:
     if (why.code == ec::wrong_cluster) return blocked(why.message, why.hint);
     if (of_.other) source_.reset();
     const auto message = "the schemas cannot be read: " + why.message;
-    if (schemas::is_outage(why)) return unavailable(message);
+    if (pessoa::registry::is_outage(why)) return unavailable(message);
     return blocked(message, of_.other ? "check the connector's setting registry" : why.hint);
   }
 
@@ -159,7 +157,7 @@ private:
     auto known = key_subjects_.find(topic);
     if (known != key_subjects_.end()) return known->second;
     const auto found = source_->latest(joined(topic, "-key"));
-    if (!found && schemas::is_outage(found.error())) return unreadable(found.error());
+    if (!found && pessoa::registry::is_outage(found.error())) return unreadable(found.error());
     return key_subjects_.emplace(topic, found.ok()).first->second;
   }
 
@@ -172,9 +170,9 @@ private:
       if (!has_schema) return std::optional<std::string>{bytes};
     }
     std::string json;
-    const auto decoded = decoder_->decode(schemas::record_part::of(record, is_key), json);
+    const auto decoded = decoder_->decode(pessoa::registry::record_part::of(record, is_key), json);
     if (decoded) return std::optional{*decoded ? std::move(json) : std::string{*bytes}};
-    if (!schemas::is_bad_record(decoded.error())) return unreadable(decoded.error());
+    if (!pessoa::registry::is_bad_record(decoded.error())) return unreadable(decoded.error());
     if (of_.decoded.is_optional) return std::optional<std::string>{bytes};
     return {ec::invalid_record,
             joined("its ", is_key ? "key" : "value", " cannot be decoded: ", decoded.error().message)};
@@ -185,8 +183,8 @@ private:
     if (!chosen) return optional_encoder{};
     const auto& subject = chosen->empty() ? usual : *chosen;
     PESSOA_CHECK(open());
-    auto made = schemas::record_encoder::make(*source_, subject, message, of_.has_literal_times,
-                                              remedy_wording::connector);
+    auto made = pessoa::registry::record_encoder::make(*source_, subject, message, of_.has_literal_times,
+                                                       remedy_wording::connector);
     if (made) return optional_encoder{std::move(*made)};
     const auto& why = made.error();
     if (why.code == ec::not_found)
@@ -194,7 +192,7 @@ private:
                      of_.other ? "register a schema for it"
                                : "register a schema for it: pessoa schema add SUBJECT FILE");
     if (why.code == ec::invalid_argument) return blocked(why.message, "change the setting message");
-    if (schemas::is_bad_record(why)) return blocked(why.message, "register another version");
+    if (pessoa::registry::is_bad_record(why)) return blocked(why.message, "register another version");
     return unreadable(why);
   }
 
@@ -212,7 +210,8 @@ private:
                                                         const optional_encoder& by, bool is_key) {
     if (!json || !by) return json;
     std::string bytes;
-    if (const auto encoded = is_key ? cli::encode_key(*by, *json, bytes) : by->encode(*json, bytes); !encoded)
+    if (const auto encoded = is_key ? schemas::encode_key(*by, *json, bytes) : by->encode(*json, bytes);
+        !encoded)
       return {ec::invalid_record,
               joined("its ", is_key ? "key" : "value", " cannot be encoded: ", encoded.error().message)};
     return std::optional{std::move(bytes)};
@@ -220,8 +219,8 @@ private:
 
   conversion_settings of_;
   client::cluster cluster_;
-  std::shared_ptr<schemas::schema_source> source_;
-  std::unique_ptr<schemas::record_decoder> decoder_;
+  std::shared_ptr<pessoa::registry::schema_source> source_;
+  std::unique_ptr<pessoa::registry::record_decoder> decoder_;
   std::map<std::string, encoders> encoders_; // by topic
   std::set<std::string> written_topics_;
   std::map<std::string, bool, std::less<>> key_subjects_; // by topic

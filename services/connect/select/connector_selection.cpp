@@ -3,9 +3,9 @@
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/utf8.hpp"
-#include "services/common/formats/printable_text.hpp"
-#include "services/common/schemas/topic_columns.hpp"
 #include "services/connect/select/topic_selection.hpp"
+#include "services/formats/printable_text.hpp"
+#include "services/schemas/topic_columns.hpp"
 #include "services/sql/planner/read_columns.hpp"
 
 #include <algorithm>
@@ -22,7 +22,7 @@ constexpr size_t previewed_records_max = 1000, shown_results_max = 3, shown_char
 std::string shown_part(const std::optional<std::string>& bytes) {
   if (!bytes) return "null";
   const auto start = first_characters(*bytes, shown_characters_max);
-  auto text = cli::printable_text(start);
+  auto text = formats::printable_text(start);
   std::ranges::replace(text, '\n', ' ');
   return start.size() < bytes->size() ? text + "..." : text;
 }
@@ -81,8 +81,8 @@ public:
     }
     auto unmet = schemas ? find_other_schemas(read, topic.met_schemas) : schema_names{};
     if (topic.columns_digest == info.columns_digest && unmet.empty()) return {};
-    auto found = cli::find_topic_columns(cluster_, name, schemas.get(),
-                                         [this](const std::string& text) { warn({text}); });
+    auto found = schemas::find_topic_columns(cluster_, name, schemas.get(),
+                                             [this](const std::string& text) { warn({text}); });
     if (!found)
       return unavailable(
           joined("the description of topic ", name, " cannot be read: ", found.error().message));
@@ -105,10 +105,10 @@ public:
       if (!topics_.contains(each.topic)) PESSOA_CHECK(open_output({each.topic}, has_tables));
     for (auto& [name, described] : changed) {
       if (!topics_.contains(name)) PESSOA_CHECK(open_output({name}, has_tables));
-      PESSOA_TRY(auto rows, sql::decode_description(described.json));
+      PESSOA_TRY(auto rows, types::decode_description(described.json));
       PESSOA_CHECK(take_description(name, std::move(rows)));
       const auto results = describe_selected(topics_.at(name).records.statement());
-      described.json = results ? sql::encode_description(*results) : "";
+      described.json = results ? types::encode_description(*results) : "";
     }
     return {};
   }
@@ -167,7 +167,7 @@ private:
       ++records;
       const auto origin = joined("partition ", record.partition, ", offset ", record.offset);
       if (!outcome && ++bad == 1)
-        lines.push_back(origin + " is a bad record: " + cli::printable_text(outcome.error().message));
+        lines.push_back(origin + " is a bad record: " + formats::printable_text(outcome.error().message));
       if (outcome && *outcome && ++passed <= shown_results_max)
         lines.push_back(joined(origin, " gives the key ", shown_part((*outcome)->key), " and the value ",
                                shown_part((*outcome)->value)));
@@ -206,7 +206,7 @@ private:
   }
 
   // A failure leaves the former description, so that each retry fails likewise.
-  result<void> take_description(const std::string& name, std::optional<sql::record_description> now) {
+  result<void> take_description(const std::string& name, std::optional<types::record_description> now) {
     auto& topic = topics_.at(name);
     const auto& before = topic.records.statement().values->sources.front().description;
     if (before ? now == *before : !now) {
@@ -215,7 +215,7 @@ private:
     }
     auto statement =
         compile_select(rules_.texts.at(rules_.texts.contains("") ? "" : name), rules_.zone, name,
-                       now ? std::make_shared<const sql::record_description>(std::move(*now)) : nullptr);
+                       now ? std::make_shared<const types::record_description>(std::move(*now)) : nullptr);
     if (!statement)
       return blocked(joined("select does not fit the description of topic ", name, ", at its ",
                             statement.error().message),

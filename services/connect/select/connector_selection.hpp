@@ -2,14 +2,14 @@
 #pragma once
 
 #include "services/connect/runtime/record_selection.hpp"
-#include "services/sql/text/time_zone.hpp"
+#include "services/types/time_zone.hpp"
 
 namespace pessoa::connect {
 
 struct selection_rules {
   std::string connector;
   std::map<std::string, std::string> texts = {}; // by the topic of FROM; the empty name stands for all topics
-  sql::time_zone zone = {};
+  types::time_zone zone = {};
   bool identifies_by_key = false; // the destination keeps one row for each key, whatever the topic's policy
 };
 

@@ -14,7 +14,7 @@ namespace {
 constexpr const char* select_key = "select";
 
 // Empty after a mistake.
-std::vector<select_statement> compile_all(settings& given, const sql::time_zone& zone) {
+std::vector<select_statement> compile_all(settings& given, const types::time_zone& zone) {
   std::vector<select_statement> out;
   for (const auto& text : given.texts(select_key)) {
     auto compiled = compile_select(text, zone, "the topic");
@@ -28,11 +28,11 @@ std::vector<select_statement> compile_all(settings& given, const sql::time_zone&
   return out;
 }
 
-sql::time_zone read_time_zone(settings& given) {
+types::time_zone read_time_zone(settings& given) {
   if (!given.has("time_zone")) return {};
-  const auto zone = sql::time_zone::find(given.text("time_zone"));
+  const auto zone = types::time_zone::find(given.text("time_zone"));
   if (!zone) given.refuse("time_zone", "is wrong: " + zone.error().message);
-  return zone ? *zone : sql::time_zone{};
+  return zone ? *zone : types::time_zone{};
 }
 
 void refuse_misfits(settings& given, const definition& of, const std::vector<select_statement>& all) {
@@ -77,8 +77,8 @@ select_effects read_select_effects(settings& given) {
 }
 
 selection_describer read_selection_describer(settings& given) {
-  return [texts = given.texts(select_key)](const std::string& topic, const sql::record_description& input) {
-    const auto described = std::make_shared<const sql::record_description>(input);
+  return [texts = given.texts(select_key)](const std::string& topic, const types::record_description& input) {
+    const auto described = std::make_shared<const types::record_description>(input);
     for (const auto& text : texts)
       if (const auto compiled = compile_select(text, {}, topic, described);
           compiled && (compiled->topic.empty() || compiled->topic == topic))

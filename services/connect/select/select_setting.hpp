@@ -3,7 +3,7 @@
 
 #include "pessoa/connect/settings.hpp"
 #include "services/connect/runtime/definition.hpp"
-#include "services/sql/columns/description.hpp"
+#include "services/types/description.hpp"
 
 #include <functional>
 #include <optional>
@@ -21,11 +21,11 @@ select_effects read_select_effects(settings& given);
 
 struct selection_description {
   // None if they are no objects, or if the statement does not fit the input.
-  std::optional<sql::record_description> results = {};
+  std::optional<types::record_description> results = {};
   std::set<std::string> computed = {}; // the names of those that are more than a column of the input
 };
 using selection_describer =
-    std::function<selection_description(const std::string& topic, const sql::record_description& input)>;
+    std::function<selection_description(const std::string& topic, const types::record_description& input)>;
 // Requires: the setting is given.
 selection_describer read_selection_describer(settings& given);
 

@@ -71,9 +71,9 @@ bool is_no_position(origin from) { return from != origin::partition && from != o
 
 } // namespace
 
-client::result<select_statement> compile_select(const std::string& text, const sql::time_zone& zone,
-                                                const std::string& topic,
-                                                std::shared_ptr<const sql::record_description> description) {
+client::result<select_statement>
+compile_select(const std::string& text, const types::time_zone& zone, const std::string& topic,
+               std::shared_ptr<const types::record_description> description) {
   PESSOA_TRY(auto parsed, sql::parse_selection(text));
   for (const auto& why : {find_clause_for_queries(parsed), find_misplaced_part(parsed)})
     if (why) return sql::explain(*why, parsed);
@@ -118,7 +118,7 @@ client::result<select_statement> compile_select(const std::string& text, const s
   return out;
 }
 
-std::optional<sql::record_description> describe_selected(const select_statement& of) {
+std::optional<types::record_description> describe_selected(const select_statement& of) {
   if (of.form == select_statement::value_form::text) return std::nullopt;
   const bool is_unchanged = of.form == select_statement::value_form::unchanged;
   auto out = is_unchanged ? *of.values->sources.front().description : of.values->results;
@@ -126,7 +126,7 @@ std::optional<sql::record_description> describe_selected(const select_statement&
   // The records that an earlier statement has written may lack a column.
   for (auto& column : out.columns)
     if (!is_unchanged
-        && (!out.key || std::ranges::count(*out.key, column.name, &sql::key_member::column) == 0))
+        && (!out.key || std::ranges::count(*out.key, column.name, &types::key_member::column) == 0))
       column.is_nullable = true;
   return out;
 }

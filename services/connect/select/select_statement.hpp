@@ -33,10 +33,10 @@ inline constexpr const char* remedy_for_clash =
 
 // Messages name `topic` if the text has no FROM. Error: invalid_argument, with the position and a form that works.
 client::result<select_statement>
-compile_select(const std::string& text, const sql::time_zone& zone, const std::string& topic,
-               std::shared_ptr<const sql::record_description> description = {});
+compile_select(const std::string& text, const types::time_zone& zone, const std::string& topic,
+               std::shared_ptr<const types::record_description> description = {});
 
 // Of the records that the statement gives. None if they are no objects. Requires: it was compiled with a description.
-std::optional<sql::record_description> describe_selected(const select_statement& of);
+std::optional<types::record_description> describe_selected(const select_statement& of);
 
 } // namespace pessoa::connect

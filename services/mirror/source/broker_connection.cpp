@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <array>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -160,4 +160,4 @@ client::result<std::string> broker_connection::authenticate(const std::string& m
   return std::string{as_text(answer.auth_bytes.view())};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -8,7 +8,7 @@
 
 #include <map>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // The same for all connections.
 struct source_access {
@@ -66,4 +66,4 @@ private:
   source_deadline throttled_until_{}, reusable_until_ = source_deadline::max();
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

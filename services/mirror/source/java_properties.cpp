@@ -8,7 +8,7 @@
 #include <charconv>
 #include <optional>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -173,4 +173,4 @@ result<jaas_entry> parse_jaas_entry(std::string_view text) {
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

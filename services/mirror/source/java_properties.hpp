@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 using java_properties = std::map<std::string, std::string, std::less<>>;
 
@@ -24,4 +24,4 @@ struct jaas_entry {
 // MODULE FLAG NAME=VALUE... ;    Errors: invalid_config.
 result<jaas_entry> parse_jaas_entry(std::string_view text);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -171,4 +171,4 @@ std::optional<host_port> source_brokers::address_of(int32_t broker) {
   return found == brokers_.end() ? std::nullopt : std::optional{found->second};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -7,7 +7,7 @@
 
 #include <functional>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Quotas hold fetches back for long, so they have connections of their own.
 enum class broker_use : uint8_t { fetches, others };
@@ -54,4 +54,4 @@ client::result<source_metadata> metadata_of(broker_connection& connection,
                                             const std::optional<std::vector<std::string>>& topics,
                                             source_deadline deadline);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

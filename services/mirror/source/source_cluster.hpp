@@ -25,7 +25,7 @@
 #include <string>
 #include <vector>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Whether the same call may succeed later, perhaps after a new metadata(), without anybody changing a setting.
 [[nodiscard]] bool is_transient(const client::error& why);
@@ -179,4 +179,4 @@ private:
   std::unique_ptr<state> state_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -5,7 +5,7 @@
 
 #include <array>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -93,4 +93,4 @@ client::error source_refusal(int16_t number, const std::string& subject) {
   return source_error(ec::unknown_result, joined(subject, " at the source: Kafka's error ", number));
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 [[nodiscard]] client::error source_error(ec code, std::string message);
 [[nodiscard]] client::error source_error(ec code, std::string message, std::string hint);
@@ -13,4 +13,4 @@ namespace pessoa::cli {
 // For one of Kafka's error numbers other than 0. `subject` is "topic 'orders'", for example.
 [[nodiscard]] client::error source_refusal(int16_t number, const std::string& subject);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

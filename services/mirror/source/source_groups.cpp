@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -188,4 +188,4 @@ fetch_source_commits(source_brokers& brokers, const std::vector<std::string>& gr
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -213,4 +213,4 @@ list_source_offsets(source_brokers& brokers, const std::vector<source_place>& pl
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -3,7 +3,7 @@
 
 #include "services/mirror/source/source_brokers.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // source_logs.cpp
 client::result<std::vector<source_fetched>> fetch_from_source(source_brokers& brokers,
@@ -16,4 +16,4 @@ client::result<std::vector<source_group>> list_source_groups(source_brokers& bro
 std::vector<client::result<source_group_offsets>>
 fetch_source_commits(source_brokers& brokers, const std::vector<std::string>& groups, bool require_stable);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

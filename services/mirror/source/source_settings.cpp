@@ -9,7 +9,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -212,4 +212,4 @@ result<source_settings> parse_source_settings(std::string_view properties) {
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Certificates or a key: the content of a file, or a property's value.
 struct key_material {
@@ -40,4 +40,4 @@ struct source_settings {
 // Also reads the files that the properties name. Errors: invalid_config, with a remedy and without a secret.
 result<source_settings> parse_source_settings(std::string_view properties);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -14,7 +14,7 @@
 #include <sys/socket.h>
 #include <system_error>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 source_interrupt::source_interrupt() : event_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   PESSOA_ASSERT(event_.get() >= 0, errno);
@@ -44,7 +44,8 @@ client::result<void> source_socket::connect(source_deadline deadline) {
   const tls::owned<addrinfo, ::freeaddrinfo> addresses{found};
   int reason = 0;
   for (const auto* at = found; at != nullptr; at = at->ai_next) {
-    descriptor_ = owned_descriptor{::socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+    descriptor_ =
+        program::owned_descriptor{::socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
     reason = descriptor_ && ::connect(descriptor_.get(), at->ai_addr, at->ai_addrlen) == 0 ? 0 : errno;
     if (reason == EINPROGRESS) {
       // An address that stays silent leaves time for the next one.
@@ -174,4 +175,4 @@ client::error source_socket::tls_failure() const {
   return source_error(ec::disconnected, joined("TLS with ", name(), " has failed: ", reason));
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -5,11 +5,11 @@
 #include "schema/base/bytes.hpp"
 #include "schema/host_port.hpp"
 #include "schema/tls/openssl_objects.hpp"
-#include "services/common/program/descriptor.hpp"
+#include "services/program/descriptor.hpp"
 
 #include <chrono>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 using source_clock = std::chrono::steady_clock;
 using source_deadline = source_clock::time_point;
@@ -24,7 +24,7 @@ public:
   client::result<bool> wait(int descriptor, short events, source_deadline deadline) const;
 
 private:
-  owned_descriptor event_;
+  program::owned_descriptor event_;
 };
 
 class source_socket {
@@ -51,8 +51,8 @@ private:
 
   host_port address_;
   const source_interrupt& interrupt_;
-  owned_descriptor descriptor_;
+  program::owned_descriptor descriptor_;
   tls::session_ptr session_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -7,7 +7,7 @@
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 namespace {
 
@@ -126,4 +126,4 @@ result<tls::context_ptr> make_source_context(const source_tls_settings& settings
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -4,9 +4,9 @@
 #include "schema/tls/openssl_objects.hpp"
 #include "services/mirror/source/source_settings.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::mirror {
 
 // Errors: invalid_config.
 result<tls::context_ptr> make_source_context(const source_tls_settings& settings);
 
-} // namespace pessoa::cli
+} // namespace pessoa::mirror

@@ -11,7 +11,7 @@ namespace pessoa::registry::avro {
 
 namespace {
 
-using sql::data_kind;
+using types::data_kind;
 
 constexpr int32_t described_precision_max = 1000; // of a description's JSON
 
@@ -22,7 +22,7 @@ std::vector<const type*> value_branches(const type& of) {
   return out;
 }
 
-sql::data_type describe_logical_type(const type& of) {
+types::data_type describe_logical_type(const type& of) {
   switch (of.logical) {
   case logical_kind::decimal:
     if (of.precision <= described_precision_max)
@@ -37,7 +37,7 @@ sql::data_type describe_logical_type(const type& of) {
   case logical_kind::time:
     return {.kind = data_kind::time, .precision = of.scale};
   case logical_kind::duration: {
-    sql::data_type out{data_kind::record};
+    types::data_type out{data_kind::record};
     for (const auto name : duration_members)
       out.parts.push_back({std::string{name}, {data_kind::integer}, false});
     return out;
@@ -50,20 +50,20 @@ sql::data_type describe_logical_type(const type& of) {
 
 class avro_describer {
 public:
-  std::optional<sql::record_description> run(const type& root) {
-    std::vector<sql::record_description> alternatives;
+  std::optional<types::record_description> run(const type& root) {
+    std::vector<types::record_description> alternatives;
     for (const auto* branch : value_branches(root)) {
       if (branch->is != kind::record) return std::nullopt;
       const bool has_entered = budget_.enter(branch, 0, 0);
       alternatives.push_back({fields(*branch)});
       if (has_entered) budget_.leave();
     }
-    return alternatives.empty() ? std::nullopt : std::optional{sql::merge_alternatives(alternatives)};
+    return alternatives.empty() ? std::nullopt : std::optional{types::merge_alternatives(alternatives)};
   }
 
 private:
-  std::vector<sql::described_column> fields(const type& record) {
-    std::vector<sql::described_column> out;
+  std::vector<types::described_column> fields(const type& record) {
+    std::vector<types::described_column> out;
     for (const auto& each : record.fields) {
       auto printed = printed_default(each);
       auto& added = out.emplace_back(column(*each.of));
@@ -82,14 +82,14 @@ private:
     return is_printed ? std::optional{std::move(json)} : std::nullopt;
   }
 
-  sql::described_column column(const type& of) {
+  types::described_column column(const type& of) {
     if (!budget_.take(0, of.branches.size()) && of.branches.size() > 2) return {};
     const auto branches = value_branches(of);
-    return {"", branches.size() == 1 ? single_type(*branches.front()) : sql::data_type{},
+    return {"", branches.size() == 1 ? single_type(*branches.front()) : types::data_type{},
             of.is == kind::null || branches.size() < of.branches.size()};
   }
 
-  sql::data_type single_type(const type& of) {
+  types::data_type single_type(const type& of) {
     if (of.logical != logical_kind::none) return describe_logical_type(of);
     switch (of.is) {
     case kind::boolean:
@@ -113,11 +113,11 @@ private:
     }
   }
 
-  sql::data_type nested_type(const type& of) {
+  types::data_type nested_type(const type& of) {
     if (!budget_.enter(&of, of.fields.size() + 1, name_bytes(of))) return {};
     auto out =
         of.is == kind::record
-            ? sql::data_type{.kind = data_kind::record, .parts = fields(of)}
+            ? types::data_type{.kind = data_kind::record, .parts = fields(of)}
             : collection_type(of.is == kind::array ? data_kind::list : data_kind::map, column(*of.items));
     budget_.leave();
     return out;
@@ -138,6 +138,6 @@ private:
 
 } // namespace
 
-std::optional<sql::record_description> columns_of(const type& root) { return avro_describer{}.run(root); }
+std::optional<types::record_description> columns_of(const type& root) { return avro_describer{}.run(root); }
 
 } // namespace pessoa::registry::avro

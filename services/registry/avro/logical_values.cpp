@@ -2,8 +2,8 @@
 
 #include "schema/base/crypto.hpp"
 #include "services/registry/avro/wording.hpp"
-#include "services/sql/text/number_text.hpp"
-#include "services/sql/text/time_text.hpp"
+#include "services/types/number_text.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -92,13 +92,14 @@ std::string to_twos_complement(std::string_view digits, bool negative) {
   return std::string{without_sign_extension(bytes)};
 }
 
-int64_t written_scale(const sql::number_text& number) {
+int64_t written_scale(const types::number_text& number) {
   return std::ssize(number.fraction) - number.exponent;
 }
 
 // The digits of number * 10^scale without leading zeros; a number with more than `digits_max` gets one too many.
 // None if it is not whole.
-std::optional<std::string> scaled_digits(const sql::number_text& number, int64_t scale, int64_t digits_max) {
+std::optional<std::string> scaled_digits(const types::number_text& number, int64_t scale,
+                                         int64_t digits_max) {
   auto digits = std::string{number.whole}.append(number.fraction);
   digits.erase(0, digits.find_first_not_of('0'));
   if (digits.empty()) return digits;
@@ -143,7 +144,7 @@ result<std::string> format_decimal(std::string_view unscaled, int32_t scale) {
 }
 
 result<decimal> parse_decimal(std::string_view text, const type& as) {
-  const auto number = sql::split_number(text);
+  const auto number = types::split_number(text);
   if (!number) return bad(text, "is not a decimal such as 12.50");
   const bool is_big = as.logical == logical_kind::big_decimal;
   const auto scale = is_big ? written_scale(*number) : as.scale;
@@ -166,7 +167,7 @@ result<int64_t> parse_whole_number(std::string_view text) {
     return failure == std::errc{} && end == digits.end();
   };
   if (read(text)) return value;
-  const auto number = sql::split_number(text);
+  const auto number = types::split_number(text);
   const auto digits = number ? scaled_digits(*number, 0, 19) : std::nullopt;
   if (!digits) return bad(text, "is not a whole number");
   if (!read((number->negative ? "-0" : "0") + *digits)) return bad(text, "is out of range for 64 bits");
@@ -176,12 +177,12 @@ result<int64_t> parse_whole_number(std::string_view text) {
 std::optional<std::string> format_time(int64_t count, const type& as) {
   const auto per_second = powers_of_ten.at(static_cast<size_t>(as.scale));
   const auto seconds =
-      as.logical == logical_kind::date ? count * seconds_per_day : sql::floor_div(count, per_second);
-  if (seconds < sql::time_micros_min / sql::micros_per_second
-      || seconds > sql::time_micros_max / sql::micros_per_second)
+      as.logical == logical_kind::date ? count * seconds_per_day : types::floor_div(count, per_second);
+  if (seconds < types::time_micros_min / types::micros_per_second
+      || seconds > types::time_micros_max / types::micros_per_second)
     return std::nullopt;
   if (as.logical == logical_kind::time && (seconds < 0 || seconds >= seconds_per_day)) return std::nullopt;
-  auto text = sql::format_rfc3339(seconds * sql::micros_per_second);
+  auto text = types::format_rfc3339(seconds * types::micros_per_second);
   if (as.logical == logical_kind::date) return text.erase(text.find('T'));
   if (as.logical == logical_kind::time) text.erase(0, text.find('T') + 1);
   text.pop_back();
@@ -197,24 +198,24 @@ result<int64_t> parse_time(std::string_view text, const type& as) {
   auto whole = (as.logical == logical_kind::time ? "1970-01-01T" : "") + std::string{text};
   const auto fraction = take_fraction(whole);
   const auto time =
-      whole.find_first_of(".,") == std::string::npos ? sql::parse_calendar_time(whole) : std::nullopt;
+      whole.find_first_of(".,") == std::string::npos ? types::parse_calendar_time(whole) : std::nullopt;
   // SQL has only instants, and writes them with a Z. Leaving that out changes no digit.
   const bool zone_fits =
       time
       && (as.logical == logical_kind::instant ? time->has_zone : !time->has_zone || whole.ends_with('Z'));
-  if (!zone_fits || (as.logical == logical_kind::time && time->micros >= sql::micros_per_day))
+  if (!zone_fits || (as.logical == logical_kind::time && time->micros >= types::micros_per_day))
     return bad(text, "is not " + time_example(as.logical));
   const auto units = scaled_digits({.fraction = fraction}, as.scale, as.scale);
   if (as.logical == logical_kind::date) {
-    if (!units || time->micros % sql::micros_per_day != 0)
+    if (!units || time->micros % types::micros_per_day != 0)
       return bad(text, "is not " + time_example(as.logical));
-    return time->micros / sql::micros_per_day;
+    return time->micros / types::micros_per_day;
   }
   if (!units)
     return bad(text,
                "has more than " + std::to_string(as.scale) + " digits behind the point: round it first");
   const auto count =
-      __int128_t{time->micros / sql::micros_per_second} * powers_of_ten.at(static_cast<size_t>(as.scale))
+      __int128_t{time->micros / types::micros_per_second} * powers_of_ten.at(static_cast<size_t>(as.scale))
       + std::stoll("0" + *units);
   if (count < INT64_MIN || count > INT64_MAX) return bad(text, "is out of range for nanoseconds in 64 bits");
   return static_cast<int64_t>(count);

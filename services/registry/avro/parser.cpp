@@ -509,7 +509,7 @@ std::vector<std::string> changed_avro_scales(const parsed_schema& next, const pa
                               dynamic_cast<const avro::avro_schema&>(former).root());
 }
 
-std::optional<sql::record_description> describe_avro_columns(const parsed_schema& schema) {
+std::optional<types::record_description> describe_avro_columns(const parsed_schema& schema) {
   return avro::columns_of(dynamic_cast<const avro::avro_schema&>(schema).root());
 }
 

@@ -4,8 +4,8 @@
 
 namespace pessoa::registry {
 
-std::optional<sql::record_description> describe_columns(const parsed_schema& schema,
-                                                        const std::vector<schema_ptr>& versions) {
+std::optional<types::record_description> describe_columns(const parsed_schema& schema,
+                                                          const std::vector<schema_ptr>& versions) {
   if (schema.format() == schema_format::avro) return describe_avro_columns(schema);
   return schema.format() == schema_format::protobuf ? describe_protobuf_columns(schema, versions)
                                                     : describe_json_schema_columns(schema);
@@ -25,8 +25,8 @@ bool column_budget::enter(const void* type, size_t parts, size_t name_bytes) {
   return true;
 }
 
-sql::data_type collection_type(sql::data_kind kind, sql::described_column elements) {
-  sql::data_type out{kind};
+types::data_type collection_type(types::data_kind kind, types::described_column elements) {
+  types::data_type out{kind};
   out.parts.push_back(std::move(elements));
   return out;
 }

@@ -2,22 +2,22 @@
 #pragma once
 
 #include "services/registry/formats/parsed_schema.hpp"
-#include "services/sql/columns/alternatives.hpp"
+#include "services/types/alternatives.hpp"
 
 namespace pessoa::registry {
 
 // None if the records are no objects. A type within itself is described as JSON, and so is what exceeds a column_budget.
 // A Protobuf field has no default if it has another name in one of the subject's `versions`: their records have its value.
-std::optional<sql::record_description> describe_columns(const parsed_schema& schema,
-                                                        const std::vector<schema_ptr>& versions = {});
+std::optional<types::record_description> describe_columns(const parsed_schema& schema,
+                                                          const std::vector<schema_ptr>& versions = {});
 
 // -- for the formats ---
 
 // Each requires its format.
-std::optional<sql::record_description> describe_avro_columns(const parsed_schema& schema);
-std::optional<sql::record_description> describe_protobuf_columns(const parsed_schema& schema,
-                                                                 const std::vector<schema_ptr>& versions);
-std::optional<sql::record_description> describe_json_schema_columns(const parsed_schema& schema);
+std::optional<types::record_description> describe_avro_columns(const parsed_schema& schema);
+std::optional<types::record_description> describe_protobuf_columns(const parsed_schema& schema,
+                                                                   const std::vector<schema_ptr>& versions);
+std::optional<types::record_description> describe_json_schema_columns(const parsed_schema& schema);
 
 // A description spells a named type out at each use, so a small schema could have an exponential one.
 class column_budget {
@@ -36,6 +36,6 @@ private:
 };
 
 // A list or a map.
-sql::data_type collection_type(sql::data_kind kind, sql::described_column elements);
+types::data_type collection_type(types::data_kind kind, types::described_column elements);
 
 } // namespace pessoa::registry

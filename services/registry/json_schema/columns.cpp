@@ -8,7 +8,7 @@ namespace pessoa::registry::json_schema {
 
 namespace {
 
-using sql::data_kind;
+using types::data_kind;
 using schema_list = std::vector<const node*>; // a value fits all of them
 
 // The demands on a value of some types. Leaving one out makes a description vaguer, but not wrong.
@@ -17,7 +17,7 @@ struct demands {
   std::vector<schema_list> choices; // it fits one schema of each; empty if the budget has left them out
 };
 
-sql::data_type describe_string(const demands& all) {
+types::data_type describe_string(const demands& all) {
   const auto has = [&all](const char* keyword, std::string_view json) {
     return std::ranges::any_of(all.rules, [&](const constraints* each) {
       const auto found = each->other_values.find(keyword);
@@ -36,7 +36,7 @@ sql::data_type describe_string(const demands& all) {
 
 class json_schema_describer {
 public:
-  std::optional<sql::record_description> run(const node& root) {
+  std::optional<types::record_description> run(const node& root) {
     if ((root.types & object_type) == 0) return std::nullopt;
     budget_.enter(root.meaning, 0, 0);
     auto out = object(gather({&root}, object_type));
@@ -67,14 +67,14 @@ private:
     return out;
   }
 
-  sql::described_column column(const schema_list& schemas) {
+  types::described_column column(const schema_list& schemas) {
     auto types = all_types;
     for (const auto* each : schemas)
       types &= each->types;
     return {"", value_type(schemas, types & ~null_type), (types & null_type) != 0};
   }
 
-  sql::data_type value_type(const schema_list& schemas, type_set types) {
+  types::data_type value_type(const schema_list& schemas, type_set types) {
     if (types == boolean_type) return {data_kind::boolean};
     if (types == integer_type) return {data_kind::integer};
     if (types == number_type || types == fraction_type) return {data_kind::decimal};
@@ -87,7 +87,7 @@ private:
     return out;
   }
 
-  sql::data_type list_type(const demands& all) {
+  types::data_type list_type(const demands& all) {
     schema_list elements;
     for (const auto* each : all.rules)
       if (each->first_items.empty() && each->further_items != nullptr)
@@ -95,7 +95,7 @@ private:
     return collection_type(data_kind::list, column(elements));
   }
 
-  sql::data_type object_or_map_type(const demands& all) {
+  types::data_type object_or_map_type(const demands& all) {
     if (!fits_budget(all)) return {};
     if (auto described = object(all); !described.columns.empty())
       return {.kind = data_kind::record, .parts = std::move(described.columns)};
@@ -115,8 +115,8 @@ private:
     return true;
   }
 
-  sql::record_description object(const demands& all) {
-    sql::record_description out{.is_open = true};
+  types::record_description object(const demands& all) {
+    types::record_description out{.is_open = true};
     std::map<std::string_view, schema_list> properties;
     std::set<std::string_view> required;
     for (const auto* each : all.rules) {
@@ -149,15 +149,16 @@ private:
     return out;
   }
 
-  sql::record_description alternatives(const schema_list& choice) {
-    std::vector<sql::record_description> described;
+  types::record_description alternatives(const schema_list& choice) {
+    std::vector<types::record_description> described;
     for (const auto* part : choice) {
       if (!budget_.enter(part->meaning, 1, 0)) return {.is_open = true};
       const auto all = gather({part}, object_type);
-      described.push_back(fits_budget(all) ? object(all) : sql::record_description{.is_open = true});
+      described.push_back(fits_budget(all) ? object(all) : types::record_description{.is_open = true});
       budget_.leave();
     }
-    return described.empty() ? sql::record_description{.is_open = true} : sql::merge_alternatives(described);
+    return described.empty() ? types::record_description{.is_open = true}
+                             : types::merge_alternatives(described);
   }
 
   column_budget budget_;
@@ -165,7 +166,7 @@ private:
 
 } // namespace
 
-std::optional<sql::record_description> columns_of(const node& root) {
+std::optional<types::record_description> columns_of(const node& root) {
   return json_schema_describer{}.run(root);
 }
 

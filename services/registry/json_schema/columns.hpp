@@ -2,11 +2,11 @@
 #pragma once
 
 #include "services/registry/json_schema/schema_graph.hpp"
-#include "services/sql/columns/description.hpp"
+#include "services/types/description.hpp"
 
 namespace pessoa::registry::json_schema {
 
 // See describe_columns().
-std::optional<sql::record_description> columns_of(const node& root);
+std::optional<types::record_description> columns_of(const node& root);
 
 } // namespace pessoa::registry::json_schema

@@ -1,6 +1,6 @@
 #include "services/registry/json_schema/exact_number.hpp"
 
-#include "services/sql/text/number_text.hpp"
+#include "services/types/number_text.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -9,7 +9,7 @@ namespace pessoa::registry::json_schema {
 
 std::optional<exact_number> exact_number::parse(std::string_view text) {
   constexpr int64_t exponent_end = 1'000'000;
-  const auto parts = sql::split_number(text);
+  const auto parts = types::split_number(text);
   if (!parts || std::abs(parts->exponent) >= exponent_end) return std::nullopt;
   const auto digits = std::string{parts->whole}.append(parts->fraction);
   const auto first = digits.find_first_not_of('0'), last = digits.find_last_not_of('0');

@@ -119,7 +119,7 @@ bool is_open_json_object(const parsed_schema& schema) {
          || (others->types == json_schema::all_types && !others->own && others->parts.empty());
 }
 
-std::optional<sql::record_description> describe_json_schema_columns(const parsed_schema& schema) {
+std::optional<types::record_description> describe_json_schema_columns(const parsed_schema& schema) {
   return json_schema::columns_of(*dynamic_cast<const parsed_json_schema&>(schema).graph().root);
 }
 

@@ -10,7 +10,7 @@ namespace pessoa::registry::protobuf {
 
 namespace {
 
-using sql::data_kind;
+using types::data_kind;
 
 // Adds the types of the fields of `message` and of its nested messages, other than `outermost`.
 void add_field_types(const pb::Descriptor& message, const pb::Descriptor& outermost,
@@ -46,17 +46,17 @@ public:
   protobuf_describer(const plain_types& plain, const pool_list& versions)
       : plain_(plain), versions_(versions) {}
 
-  sql::record_description run(const pb::Descriptor& message) {
+  types::record_description run(const pb::Descriptor& message) {
     const bool has_entered = budget_.enter(&message, 0, 0);
-    sql::record_description out{fields(message)};
+    types::record_description out{fields(message)};
     if (has_entered) budget_.leave();
     return out;
   }
 
 private:
-  std::vector<sql::described_column> fields(const pb::Descriptor& message) {
+  std::vector<types::described_column> fields(const pb::Descriptor& message) {
     const auto& renamed = renamed_numbers(message);
-    std::vector<sql::described_column> out;
+    std::vector<types::described_column> out;
     for (int i = 0; i < message.field_count(); ++i) {
       const auto& field = *message.field(i);
       auto unset = renamed.contains(field.number()) ? std::nullopt : print_unset(field);
@@ -83,14 +83,14 @@ private:
     return field.message_type() != nullptr && plain_.of(*field.message_type()) == plain_type::any_value;
   }
 
-  sql::data_type field_type(const pb::FieldDescriptor& field) {
+  types::data_type field_type(const pb::FieldDescriptor& field) {
     if (!field.is_repeated()) return single_type(field);
     const auto& element = field.is_map() ? *field.message_type()->field(1) : field;
     return collection_type(field.is_map() ? data_kind::map : data_kind::list,
                            {"", single_type(element), is_any_value(element)});
   }
 
-  sql::data_type single_type(const pb::FieldDescriptor& field) {
+  types::data_type single_type(const pb::FieldDescriptor& field) {
     if (placeholder_name(field) != nullptr) return {};
     switch (field.cpp_type()) {
     case pb::FieldDescriptor::CPPTYPE_INT32:
@@ -116,20 +116,20 @@ private:
   }
 
   // In the order of the numbers. The decoder prints the first of several names for one.
-  sql::data_type enum_type(const pb::EnumDescriptor& of) {
+  types::data_type enum_type(const pb::EnumDescriptor& of) {
     if (!budget_.take(static_cast<size_t>(of.value_count()), of.full_name().size())) return {};
     std::map<int, std::string> names;
     for (int i = 0; i < of.value_count(); ++i) {
       if (!budget_.take(0, of.value(i)->name().size())) return {};
       names.try_emplace(of.value(i)->number(), of.value(i)->name());
     }
-    sql::data_type out{.kind = data_kind::enumeration, .name = of.full_name()};
+    types::data_type out{.kind = data_kind::enumeration, .name = of.full_name()};
     for (auto& each : names)
       out.labels.push_back(std::move(each.second));
     return out;
   }
 
-  sql::data_type message_type(const pb::Descriptor& of) {
+  types::data_type message_type(const pb::Descriptor& of) {
     switch (plain_.of(of)) {
     case plain_type::wrapper:
     case plain_type::collection:
@@ -153,8 +153,8 @@ private:
     size_t name_bytes = 0;
     for (int i = 0; i < of.field_count(); ++i)
       name_bytes += of.field(i)->name().size();
-    auto out = budget_.take(0, name_bytes) ? sql::data_type{.kind = data_kind::record, .parts = fields(of)}
-                                           : sql::data_type{};
+    auto out = budget_.take(0, name_bytes) ? types::data_type{.kind = data_kind::record, .parts = fields(of)}
+                                           : types::data_type{};
     budget_.leave();
     return out;
   }
@@ -167,20 +167,20 @@ private:
 
 } // namespace
 
-std::optional<sql::record_description> columns_of(const pb::FileDescriptor& file, const plain_types& plain,
-                                                  const pool_list& versions) {
+std::optional<types::record_description> columns_of(const pb::FileDescriptor& file, const plain_types& plain,
+                                                    const pool_list& versions) {
   std::set<const pb::Descriptor*> used;
   for (int i = 0; i < file.message_type_count(); ++i)
     add_field_types(*file.message_type(i), *file.message_type(i), used);
   protobuf_describer describer{plain, versions};
-  std::vector<sql::record_description> alternatives;
+  std::vector<types::record_description> alternatives;
   for (int i = 0; i < file.message_type_count(); ++i) {
     const auto& message = *file.message_type(i);
     if (i > 0 && used.contains(&message)) continue;
     if (plain.of(message) != plain_type::none) return std::nullopt;
     alternatives.push_back(describer.run(message));
   }
-  return alternatives.empty() ? std::nullopt : std::optional{sql::merge_alternatives(alternatives)};
+  return alternatives.empty() ? std::nullopt : std::optional{types::merge_alternatives(alternatives)};
 }
 
 } // namespace pessoa::registry::protobuf

@@ -9,7 +9,7 @@
 #include "services/registry/formats/value_fault.hpp"
 #include "services/registry/protobuf/linker.hpp"
 #include "services/registry/protobuf/record_walk.hpp"
-#include "services/sql/text/number_text.hpp"
+#include "services/types/number_text.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -188,7 +188,7 @@ private:
                             ? parse_plain(kind, value.text)
                             : std::nullopt;
     if (!fields) refuse(value, describe(kind));
-    if (checks_.time_units && kind == plain_type::timestamp && sql::split_number(value.text))
+    if (checks_.time_units && kind == plain_type::timestamp && types::split_number(value.text))
       if (const auto checked = check_timestamp_unit(fields->numbers[0], 0, checks_.wording); !checked)
         throw bad_record{checked.error().message};
     for (int i = 0; i < type.field_count(); ++i) {

@@ -1,8 +1,8 @@
 #include "services/registry/protobuf/plain_types.hpp"
 
 #include "services/registry/avro/logical_values.hpp"
-#include "services/sql/text/number_text.hpp"
-#include "services/sql/text/time_text.hpp"
+#include "services/types/number_text.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -43,7 +43,7 @@ std::string seconds_text(int64_t seconds, int64_t nanos) {
 
 // 2026-01-05T10:00:05.25
 std::string calendar_text(int64_t seconds, int64_t nanos) {
-  auto text = sql::format_rfc3339(seconds * sql::micros_per_second);
+  auto text = types::format_rfc3339(seconds * types::micros_per_second);
   text.pop_back();
   return text + fraction_text(nanos);
 }
@@ -78,10 +78,10 @@ std::optional<plain_fields> parse_seconds(std::string_view text, bool nanos_coun
 
 // The common parser cuts the fraction behind microseconds, so that is read here.
 std::optional<plain_fields> parse_instant(std::string_view text, bool needs_zone) {
-  const auto time = sql::parse_calendar_time(text);
+  const auto time = types::parse_calendar_time(text);
   // SQL writes dates and times of day with a Z too.
   if (!time || (needs_zone ? !time->has_zone : time->has_zone && !text.ends_with('Z'))) return std::nullopt;
-  plain_fields fields{{sql::floor_div(time->micros, sql::micros_per_second)}};
+  plain_fields fields{{types::floor_div(time->micros, types::micros_per_second)}};
   if (const auto point = text.find_first_of(".,"); point != std::string_view::npos) {
     const auto digits = text.substr(point + 1, text.find_first_not_of("0123456789", point + 1) - point - 1);
     const auto nanos = parse_scaled(std::string{"0."}.append(digits), 9);
@@ -135,8 +135,8 @@ bool append_plain(plain_type type, const plain_fields& fields, std::string& json
   const auto [first, second, third, fourth] = fields.numbers;
   std::optional<std::string> text;
   if (type == plain_type::timestamp && is_within(second, 0, nanos_per_second - 1)) {
-    if (!is_within(first, sql::time_micros_min / sql::micros_per_second,
-                   sql::time_micros_max / sql::micros_per_second)) {
+    if (!is_within(first, types::time_micros_min / types::micros_per_second,
+                   types::time_micros_max / types::micros_per_second)) {
       json += seconds_text(first, second);
       return true;
     }
@@ -160,7 +160,7 @@ bool append_plain(plain_type type, const plain_fields& fields, std::string& json
 std::optional<plain_fields> parse_plain(plain_type type, std::string_view text) {
   switch (type) {
   case plain_type::timestamp:
-    return sql::split_number(text) ? parse_seconds(text, true) : parse_instant(text, true);
+    return types::split_number(text) ? parse_seconds(text, true) : parse_instant(text, true);
   case plain_type::duration:
     return parse_seconds(text.substr(0, text.size() - (text.ends_with('s') ? 1 : 0)), false);
   case plain_type::date:
@@ -192,7 +192,7 @@ std::string_view describe(plain_type type) {
 }
 
 std::optional<__int128_t> parse_scaled(std::string_view number, int shift) {
-  const auto parts = sql::split_number(number);
+  const auto parts = types::split_number(number);
   if (!parts) return std::nullopt;
   constexpr __int128_t limit = __int128_t{1'000'000'000'000'000} * 1'000'000'000'000'000;
   int64_t whole_digits = std::ssize(parts->whole) + parts->exponent + shift;

@@ -106,7 +106,7 @@ public:
     return serialized ? to_base64(descriptor_) : to_text(file_);
   }
 
-  [[nodiscard]] std::optional<sql::record_description>
+  [[nodiscard]] std::optional<types::record_description>
   columns(const std::vector<schema_ptr>& versions) const {
     pool_list pools;
     for (const auto& each : versions)
@@ -165,8 +165,8 @@ result<schema_ptr> parse_protobuf(std::string_view text, const std::vector<depen
   }
 }
 
-std::optional<sql::record_description> describe_protobuf_columns(const parsed_schema& schema,
-                                                                 const std::vector<schema_ptr>& versions) {
+std::optional<types::record_description> describe_protobuf_columns(const parsed_schema& schema,
+                                                                   const std::vector<schema_ptr>& versions) {
   return dynamic_cast<const protobuf::protobuf_schema&>(schema).columns(versions);
 }
 

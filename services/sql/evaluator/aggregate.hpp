@@ -38,7 +38,7 @@ public:
     return function_ == function::count ? member_uses{} : argument_.members;
   }
   // The type of those members, if it is known.
-  [[nodiscard]] std::shared_ptr<const data_type> described() const {
+  [[nodiscard]] std::shared_ptr<const types::data_type> described() const {
     return function_ == function::count ? nullptr : argument_.described;
   }
   // Of the result; see integer_division.hpp.
@@ -59,7 +59,7 @@ private:
   bool is_distinct_, sums_integers_ = false;
   expression argument_;
   std::optional<expression> filter_;
-  time_zone zone_;
+  types::time_zone zone_;
   std::optional<cell_type> order_; // of the min or max of a described member
   int32_t integer_bits_ = 0;
 };

@@ -40,27 +40,27 @@ value compute_decimals(char sign, const value& a, const value& b) {
   return compute(sign, std::get<decimal>(a), std::get<decimal>(b));
 }
 
-interval_value make_interval(__int128_t micros, int64_t days) {
+types::interval_value make_interval(__int128_t micros, int64_t days) {
   if (days > INT32_MAX || days < INT32_MIN) throw data_error{"the days of an interval do not fit 32 bits"};
   return {within_64_bits(micros, "an interval"), static_cast<int32_t>(days)};
 }
 
 // Days keep the local time of day, and the rest follows them.
-value move_time(char sign, time_value time, interval_value span, const time_zone& zone) {
+value move_time(char sign, time_value time, types::interval_value span, const types::time_zone& zone) {
   if (span.days != 0) {
     const auto moved =
-        make_time(compute<__int128_t>(sign, time.micros, __int128_t{span.days} * micros_per_day));
+        make_time(compute<__int128_t>(sign, time.micros, __int128_t{span.days} * types::micros_per_day));
     time.micros = zone.to_utc(moved.micros + zone.offset_at(time.micros));
   }
   return make_time(compute<__int128_t>(sign, time.micros, span.clock_micros()));
 }
 
 value subtract_times(char /*sign*/, const value& a, const value& b) {
-  return interval_in_days(std::get<time_value>(a).micros - std::get<time_value>(b).micros);
+  return types::interval_in_days(std::get<time_value>(a).micros - std::get<time_value>(b).micros);
 }
 
 value compute_interval(char sign, const value& a, const value& b) {
-  const auto left = std::get<interval_value>(a), right = std::get<interval_value>(b);
+  const auto left = std::get<types::interval_value>(a), right = std::get<types::interval_value>(b);
   return make_interval(compute<__int128_t>(sign, left.micros, right.micros),
                        compute<int64_t>(sign, left.days, right.days));
 }
@@ -68,26 +68,26 @@ value compute_interval(char sign, const value& a, const value& b) {
 // A fraction of a day becomes hours.
 value scale_interval(char sign, const value& a, const value& b) {
   if (std::holds_alternative<decimal>(a)) return scale_interval(sign, b, a);
-  const auto span = std::get<interval_value>(a);
+  const auto span = std::get<types::interval_value>(a);
   const auto scaled = [&](const decimal& micros) {
     return make_integer(compute(sign, micros, std::get<decimal>(b)));
   };
   return make_interval(scaled(decimal{span.micros}),
-                       scaled(decimal{span.days} * decimal{micros_per_day}) / micros_per_day);
+                       scaled(decimal{span.days} * decimal{types::micros_per_day}) / types::micros_per_day);
 }
 
 int64_t midnight_of(const value& date) {
-  return parse_calendar_time(std::get<std::string>(date)).value().micros;
+  return types::parse_calendar_time(std::get<std::string>(date)).value().micros;
 }
 
 value subtract_dates(char /*sign*/, const value& a, const value& b) {
-  return (midnight_of(a) - midnight_of(b)) / micros_per_day;
+  return (midnight_of(a) - midnight_of(b)) / types::micros_per_day;
 }
 
 value move_date(char sign, const value& a, const value& b) {
   if (std::holds_alternative<int64_t>(a)) return move_date(sign, b, a);
   return make_date(
-      compute<__int128_t>(sign, midnight_of(a), __int128_t{std::get<int64_t>(b)} * micros_per_day));
+      compute<__int128_t>(sign, midnight_of(a), __int128_t{std::get<int64_t>(b)} * types::micros_per_day));
 }
 
 struct signature {
@@ -150,7 +150,7 @@ std::optional<expression> compile_on_wall_clock(char sign, const signature& form
   const auto moved = make_strict(
       type::timestamp, {*time, compiler.coerce(arguments[1 - time_at], type::interval)}, [sign](auto& given) {
         return make_time(compute<__int128_t>(sign, std::get<time_value>(given[0]).micros,
-                                             std::get<interval_value>(given[1]).micros));
+                                             std::get<types::interval_value>(given[1]).micros));
       });
   auto out = make_strict(type::timestamp, {moved}, [zone = compiler.zone()](auto& given) {
     return make_time(zone.to_utc(std::get<time_value>(given[0]).micros));
@@ -166,7 +166,8 @@ void apply_described_types(char sign, expressions& arguments, const expression_c
                                 && family_of(arguments[1]) == type_family::clock;
   for (auto& each : arguments) {
     if (subtracts_clocks)
-      each.described = std::make_shared<const data_type>(data_type{.kind = data_kind::interval});
+      each.described =
+          std::make_shared<const types::data_type>(types::data_type{.kind = types::data_kind::interval});
     each = with_time_type(std::move(each), compiler);
   }
   for (auto& each : arguments)
@@ -187,7 +188,7 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
   apply_described_types(sign, arguments, compiler);
   if (arguments.size() == 1)
     arguments.insert(arguments.begin(), arguments[0].of == type::interval
-                                            ? make_constant(type::interval, interval_value{})
+                                            ? make_constant(type::interval, types::interval_value{})
                                             : make_constant(type::bigint, int64_t{0}));
   const auto integer_bits = integer_bits_of(arguments);
   const bool has_date = arguments[0].of == type::date || arguments[1].of == type::date;
@@ -207,7 +208,7 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
           each.result, std::move(arguments),
           [sign, zone = compiler.zone(), time = each.left == type::timestamp ? size_t{0} : 1](auto& given) {
             return move_time(sign, std::get<time_value>(given[time]),
-                             std::get<interval_value>(given[1 - time]), zone);
+                             std::get<types::interval_value>(given[1 - time]), zone);
           });
     auto out = make_strict(each.result, std::move(arguments), [sign, apply = each.apply](auto& given) {
       return apply(sign, given[0], given[1]);

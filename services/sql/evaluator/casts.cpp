@@ -57,7 +57,7 @@ public:
     };
     const auto precision = take(1, 1, decimal::digits_max - 1);
     scale_ = take(2, 0, precision);
-    limit_ = decimal{number_text{.whole = "1", .exponent = precision - scale_}};
+    limit_ = decimal{types::number_text{.whole = "1", .exponent = precision - scale_}};
   }
 
   decimal operator()(const decimal& number) const {

@@ -13,9 +13,11 @@ namespace pessoa::sql {
 
 namespace {
 
-using type_pointer = std::shared_ptr<const data_type>;
+using type_pointer = std::shared_ptr<const types::data_type>;
 
-type_pointer make_type(data_type type) { return std::make_shared<const data_type>(std::move(type)); }
+type_pointer make_type(types::data_type type) {
+  return std::make_shared<const types::data_type>(std::move(type));
+}
 
 void note_type_use(const expression& of, bool orders) {
   for (const auto& each : of.members) {
@@ -24,7 +26,9 @@ void note_type_use(const expression& of, bool orders) {
   }
 }
 
-bool is_label(const expression& literal, const data_type& type) { return fits(literal.evaluate({}), type); }
+bool is_label(const expression& literal, const types::data_type& type) {
+  return fits(literal.evaluate({}), type);
+}
 
 void check_label(const expression& literal, const expression& column) {
   constexpr size_t listed_labels_max = 20;
@@ -52,12 +56,12 @@ void check_unread_constant(const expression& literal, const expression& column, 
     throw refusal{literal.position,
                   joined(describe(literal.evaluate({})), " is no value of ",
                          column.label.empty() ? "the column" : column.label, ", which has the type ",
-                         name_of(column.described->kind)),
+                         types::name_of(column.described->kind)),
                   joined("write one such as ", example, "; or cast the column with ::text to compare text")};
 }
 
 // Null unless one has all labels of the other, in the same order.
-const data_type* find_wider_enum(const data_type& a, const data_type& b) {
+const types::data_type* find_wider_enum(const types::data_type& a, const types::data_type& b) {
   return keeps_order(b.labels, a.labels) ? &a : keeps_order(a.labels, b.labels) ? &b : nullptr;
 }
 
@@ -72,12 +76,12 @@ void refuse_unknown_order(const expression& of) {
   const auto& [kind, name] = std::tie(of.described->kind, of.described->name);
   const bool orders_as_text = name.starts_with("macaddr") || name == "bit" || name.starts_with("bit(")
                               || name.starts_with("bit varying");
-  if (kind != data_kind::list && kind != data_kind::map && kind != data_kind::record
-      && (kind != data_kind::other || orders_as_text))
+  if (kind != types::data_kind::list && kind != types::data_kind::map && kind != types::data_kind::record
+      && (kind != types::data_kind::other || orders_as_text))
     return;
   throw refusal{of.position,
                 joined(of.label.empty() ? "this value" : of.label, " has the type ",
-                       name.empty() ? std::string{name_of(kind)} : name,
+                       name.empty() ? std::string{types::name_of(kind)} : name,
                        ", whose order Pessoa does not know"),
                 "cast it with ::text to compare text; or order by a part of it, or by a column that its "
                 "source computes"};
@@ -85,7 +89,7 @@ void refuse_unknown_order(const expression& of) {
 
 // A choice between an enum and other fields can have any value. So its type is JSON, with the enum as its one part.
 bool is_mixed_enum(const expression& of) {
-  return of.of == type::member && of.described && of.described->kind == data_kind::json
+  return of.of == type::member && of.described && of.described->kind == types::data_kind::json
          && !of.described->parts.empty();
 }
 
@@ -135,13 +139,14 @@ type_pointer type_beside(const expression& described, const expression& other) {
   case type::numeric:
     return if_family(type_family::number, described.described);
   case type::date:
-    return if_family(type_family::calendar, make_type({.kind = data_kind::date}));
+    return if_family(type_family::calendar, make_type({.kind = types::data_kind::date}));
   case type::timestamp:
-    return if_family(type_family::calendar, make_type({.kind = data_kind::timestamp, .has_zone = true}));
+    return if_family(type_family::calendar,
+                     make_type({.kind = types::data_kind::timestamp, .has_zone = true}));
   case type::interval:
     return if_family(type_family::interval, described.described);
   case type::text:
-    return if_family(type_family::text, make_type({.kind = data_kind::text}));
+    return if_family(type_family::text, make_type({.kind = types::data_kind::text}));
   default:
     return nullptr;
   }
@@ -149,7 +154,7 @@ type_pointer type_beside(const expression& described, const expression& other) {
 
 // Labels are equal if their texts are, also those of two enums, or of an enum and text.
 expression with_labels_as_text(expression of) {
-  if (family_of(of) == type_family::enumeration) of.described = make_type({.kind = data_kind::text});
+  if (family_of(of) == type_family::enumeration) of.described = make_type({.kind = types::data_kind::text});
   return of;
 }
 
@@ -164,15 +169,15 @@ void respell(expression& of, const cell_type& type) {
 }
 
 // A type for the values of both. None if they are not spelt alike.
-std::optional<data_type> widened(data_type a, const data_type& b) {
+std::optional<types::data_type> widened(types::data_type a, const types::data_type& b) {
   if (a == b) return a;
   if (family_of(a) != family_of(b) || family_of(a) == type_family::none) return std::nullopt;
   if (a.kind != b.kind) {
     if (family_of(a) != type_family::number) return std::nullopt;
-    const bool has_float = a.kind == data_kind::floating || b.kind == data_kind::floating;
-    return data_type{.kind = has_float ? data_kind::floating : data_kind::decimal};
+    const bool has_float = a.kind == types::data_kind::floating || b.kind == types::data_kind::floating;
+    return types::data_type{.kind = has_float ? types::data_kind::floating : types::data_kind::decimal};
   }
-  if (a.kind == data_kind::enumeration) {
+  if (a.kind == types::data_kind::enumeration) {
     const auto* wider = find_wider_enum(a, b);
     return wider != nullptr ? std::optional{*wider} : std::nullopt;
   }
@@ -183,12 +188,13 @@ std::optional<data_type> widened(data_type a, const data_type& b) {
 }
 
 // The same for a string constant, which is passed on as it is written.
-std::optional<data_type> widened(data_type type, const std::string& constant) {
-  if (type.kind == data_kind::enumeration && !fits(constant, type)) return data_type{.kind = data_kind::text};
+std::optional<types::data_type> widened(types::data_type type, const std::string& constant) {
+  if (type.kind == types::data_kind::enumeration && !fits(constant, type))
+    return types::data_type{.kind = types::data_kind::text};
   if (family_of(type) == type_family::none || !fits(constant, type)) return std::nullopt;
   if (type.length && std::ssize(constant) > *type.length) type.length.reset();
   type.precision = type.scale = std::nullopt;
-  if (family_of(type) == type_family::number) type.bits = data_type{}.bits;
+  if (family_of(type) == type_family::number) type.bits = types::data_type{}.bits;
   return type;
 }
 
@@ -209,7 +215,7 @@ bool keeps_order(const std::vector<std::string>& labels, const std::vector<std::
 // -- comparisons ---
 
 std::optional<typed_comparison> typed_comparison::find(const expression& left, const expression& right,
-                                                       bool orders, const time_zone& zone) {
+                                                       bool orders, const types::time_zone& zone) {
   if (orders && (is_mixed_enum(left) || is_mixed_enum(right)))
     return find(unmixed(left), unmixed(right), orders, zone);
   if (orders) {
@@ -273,7 +279,7 @@ void typed_comparison::make_keys(expression& left, expression& right) const {
 
 // -- keys ---
 
-expression as_key(expression of, const time_zone& zone) {
+expression as_key(expression of, const types::time_zone& zone) {
   if (family_of(of) == type_family::none) {
     link_members(of);
     return of;
@@ -283,7 +289,7 @@ expression as_key(expression of, const time_zone& zone) {
   return of;
 }
 
-std::optional<cell_type> order_of(const expression& of, const time_zone& zone) {
+std::optional<cell_type> order_of(const expression& of, const types::time_zone& zone) {
   if (is_mixed_enum(of)) return order_of(unmixed(of), zone);
   if (family_of(of) == type_family::none) {
     refuse_unknown_order(of);
@@ -294,7 +300,7 @@ std::optional<cell_type> order_of(const expression& of, const time_zone& zone) {
   return cell_type{of.described, zone};
 }
 
-expression as_sort_key(expression of, const time_zone& zone) {
+expression as_sort_key(expression of, const types::time_zone& zone) {
   if (const auto order = order_of(of, zone))
     wrap(of, [type = *order](const value& cell) { return type.sort_key(cell); });
   else if (of.of == type::member)
@@ -309,7 +315,7 @@ expression with_time_type(expression of, const expression_compiler& compiler) {
   if (family != type_family::calendar && family != type_family::interval) return of;
   note_type_use(of, false);
   if (family == type_family::interval) return compiler.coerce(std::move(of), type::interval);
-  if (of.described->kind == data_kind::date) return compiler.coerce(std::move(of), type::date);
+  if (of.described->kind == types::data_kind::date) return compiler.coerce(std::move(of), type::date);
   auto out = compiler.coerce(of, type::timestamp);
   if (of.described->has_zone) return out;
   wrap(of,
@@ -347,7 +353,7 @@ expression without_padding(expression of) {
   return of;
 }
 
-void fit_time_constants(expressions& alternatives, const time_zone& zone) {
+void fit_time_constants(expressions& alternatives, const types::time_zone& zone) {
   auto others = alternatives;
   std::erase_if(others, [](const expression& each) { return each.of == type::literal; });
   const auto common = common_description(others, false);
@@ -359,13 +365,14 @@ void fit_time_constants(expressions& alternatives, const time_zone& zone) {
   }
 }
 
-std::shared_ptr<const data_type> common_description(const expressions& alternatives, bool ordered) {
+std::shared_ptr<const types::data_type> common_description(const expressions& alternatives, bool ordered) {
   if (auto mixed = find_mixed_enum(alternatives, ordered)) return mixed;
   const auto first = std::ranges::find(alternatives, type::member, &expression::of);
   if (first == alternatives.end() || !first->described) return nullptr;
-  std::optional<data_type> out = *first->described;
+  std::optional<types::data_type> out = *first->described;
   for (const auto& each : alternatives) {
-    if (each.of == type::literal && ordered && out->kind == data_kind::enumeration) check_label(each, *first);
+    if (each.of == type::literal && ordered && out->kind == types::data_kind::enumeration)
+      check_label(each, *first);
     if (each.of == type::literal)
       out = widened(std::move(*out), to_text(each.evaluate({})));
     else if (each.of != type::null)

@@ -19,7 +19,7 @@ class typed_comparison {
 public:
   // None if neither is described, or if their types do not go together.
   static std::optional<typed_comparison> find(const expression& left, const expression& right, bool orders,
-                                              const time_zone& zone);
+                                              const types::time_zone& zone);
 
   // None if one is NULL or a misfit.
   [[nodiscard]] std::optional<int> operator()(const value& left, const value& right) const;
@@ -39,11 +39,11 @@ private:
 };
 
 // For GROUP BY and DISTINCT: the same values, with the normal spellings by which they match.
-expression as_key(expression of, const time_zone& zone);
+expression as_key(expression of, const types::time_zone& zone);
 // For ORDER BY: values for compare().
-expression as_sort_key(expression of, const time_zone& zone);
+expression as_sort_key(expression of, const types::time_zone& zone);
 // For min, max, greatest and least. None if it is not described.
-std::optional<cell_type> order_of(const expression& of, const time_zone& zone);
+std::optional<cell_type> order_of(const expression& of, const types::time_zone& zone);
 
 // A described date, timestamp or interval with its SQL type, for arithmetic. Any other expression as it is.
 expression with_time_type(expression of, const expression_compiler& compiler);
@@ -53,11 +53,11 @@ expression make_byte_count(expression of, const expression_compiler& compiler);
 expression without_padding(expression of);
 
 // Gives the string constants among the alternatives the type of the dates or timestamps beside them, as PostgreSQL does.
-void fit_time_constants(expressions& alternatives, const time_zone& zone);
+void fit_time_constants(expressions& alternatives, const types::time_zone& zone);
 
 // The type of a choice among the alternatives; null unless all are NULL, described alike, or constants of that type.
 // A string that is no label makes text of an enum, unless the alternatives are `ordered`. An enum beside fields of other
 // types gives a type that decides only their order.
-std::shared_ptr<const data_type> common_description(const expressions& alternatives, bool ordered);
+std::shared_ptr<const types::data_type> common_description(const expressions& alternatives, bool ordered);
 
 } // namespace pessoa::sql

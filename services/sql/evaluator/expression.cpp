@@ -3,7 +3,7 @@
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/operators.hpp"
-#include "services/sql/text/time_text.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -73,13 +73,14 @@ bool decides_result(const syntax& node, const expression& argument) {
 }
 
 // 2026-01-05T11:00:00+01:00. RFC 3339 has no offsets with seconds, which some zones had long ago.
-std::string format_in_zone(int64_t micros, const time_zone& zone) {
+std::string format_in_zone(int64_t micros, const types::time_zone& zone) {
   const auto offset = zone.offset_at(micros), local = micros + offset;
-  if (offset == 0 || offset % micros_per_minute != 0 || local < time_micros_min || local > time_micros_max)
-    return format_rfc3339(micros);
-  auto out = format_rfc3339(local);
+  if (offset == 0 || offset % types::micros_per_minute != 0 || local < types::time_micros_min
+      || local > types::time_micros_max)
+    return types::format_rfc3339(micros);
+  auto out = types::format_rfc3339(local);
   out.back() = offset < 0 ? '-' : '+';
-  return out + format_interval({std::abs(offset)}).substr(0, std::string_view{"01:00"}.size());
+  return out + types::format_interval({std::abs(offset)}).substr(0, std::string_view{"01:00"}.size());
 }
 
 } // namespace
@@ -89,7 +90,7 @@ expression make_constant(type of, value constant) {
 }
 
 expression make_column(type of, size_t source, size_t slot, std::string label, member_uses members,
-                       std::shared_ptr<const data_type> described) {
+                       std::shared_ptr<const types::data_type> described) {
   auto read = [source, slot](const row& in) { return in[source] != nullptr ? in[source][slot] : value{}; };
   return {.of = of,
           .evaluate = read,

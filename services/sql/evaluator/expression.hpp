@@ -3,10 +3,10 @@
 // Compiling throws refusal; evaluating throws data_error. An expression has no state, so any thread may evaluate it.
 #pragma once
 
-#include "services/sql/columns/description.hpp"
 #include "services/sql/parser/syntax.hpp"
 #include "services/sql/values/rule_set.hpp"
 #include "services/sql/values/value.hpp"
+#include "services/types/description.hpp"
 
 #include <array>
 #include <functional>
@@ -55,7 +55,7 @@ struct expression {
   // Of a date plus an interval, for which PostgreSQL has a time without a zone: that time, as if it were UTC.
   std::function<value(const row&)> wall_clock = {};
   // Of a member that passes on the values of described columns unchanged: their type. Else null.
-  std::shared_ptr<const data_type> described = {};
+  std::shared_ptr<const types::data_type> described = {};
   int32_t integer_bits = 0; // of a numeric that is computed from described integers; see integer_division.hpp
 
   void note_conversion(type to) const {
@@ -80,14 +80,14 @@ using expressions = std::vector<expression>;
 
 expression make_constant(type of, value constant);
 expression make_column(type of, size_t source, size_t slot, std::string label = {}, member_uses members = {},
-                       std::shared_ptr<const data_type> described = {});
+                       std::shared_ptr<const types::data_type> described = {});
 // Stops at the first condition that is false or NULL, so that one can guard the next.
 bool all_hold(const expressions& conditions, const row& in);
 
 // Converts as convert() does, and names the column in its errors.
 struct converter {
   type to;
-  time_zone zone;
+  types::time_zone zone;
   std::string label;
   value operator()(const value& from) const;
 };
@@ -98,7 +98,8 @@ public:
   using resolver = std::function<std::optional<expression>(const syntax&)>;
 
   // `now_micros`: none in a continuous query.
-  expression_compiler(time_zone zone, std::optional<int64_t> now_micros, rule_set rules, resolver resolve)
+  expression_compiler(types::time_zone zone, std::optional<int64_t> now_micros, rule_set rules,
+                      resolver resolve)
       : zone_(std::move(zone)), now_micros_(now_micros), rules_(rules), resolve_(std::move(resolve)) {}
 
   [[nodiscard]] expression compile(const syntax& node) const;
@@ -114,7 +115,7 @@ public:
   void note_division(const syntax& node) const;
   [[nodiscard]] const std::string& division_notice() const { return *division_notice_; }
 
-  [[nodiscard]] const time_zone& zone() const { return zone_; }
+  [[nodiscard]] const types::time_zone& zone() const { return zone_; }
   [[nodiscard]] const std::optional<int64_t>& now_micros() const { return now_micros_; }
   [[nodiscard]] rule_set rules() const { return rules_; }
 
@@ -122,7 +123,7 @@ private:
   [[nodiscard]] expressions compile_arguments(const syntax& node) const;
   void count_constant(const expression& constant) const;
 
-  time_zone zone_;
+  types::time_zone zone_;
   std::optional<int64_t> now_micros_;
   rule_set rules_;
   resolver resolve_;

@@ -28,13 +28,13 @@ expression make_reading(type result, expression from, const expression_compiler&
   });
 }
 
-time_value moment_of(const read_time_result& read, const time_zone& zone) {
+time_value moment_of(const read_time_result& read, const types::time_zone& zone) {
   const auto local = make_time(read.local_micros + read.rounding_micros).micros;
   if (read.offset_micros) return make_time(local - *read.offset_micros);
   // As text, so that the zone notices a time without one.
-  auto text = format_rfc3339(local);
+  auto text = types::format_rfc3339(local);
   text.pop_back();
-  return make_time(zone.parse_calendar(text).value_or(time_micros_max + 1));
+  return make_time(zone.parse_calendar(text).value_or(types::time_micros_max + 1));
 }
 
 // Such as 'FM999D00', whose D would be the day of the week.
@@ -56,7 +56,7 @@ expression compile_to_char(const syntax& node, expression from, const std::strin
     throw refusal{node.position, "to_char takes a time or a date, not a number",
                   "write round(x, 2)::text, or lpad(x::text, 5, '0')"};
   if (text.empty()) return make_constant(type::text, {});
-  const auto zone = from.wall_clock ? time_zone{} : compiler.zone();
+  const auto zone = from.wall_clock ? types::time_zone{} : compiler.zone();
   auto time = from.wall_clock ? expression{type::timestamp, from.wall_clock}
                               : compiler.coerce(std::move(from), type::timestamp);
   return make_strict(type::text, {std::move(time)}, [format, zone](auto& given) {

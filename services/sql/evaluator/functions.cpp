@@ -7,8 +7,8 @@
 #include "services/sql/evaluator/patterns.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
 #include "services/sql/evaluator/time_functions.hpp"
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/comparison.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 
@@ -63,7 +63,7 @@ value apply_substring(strict_arguments& given) {
   return substring(text_at(given, 0), *integer_at(given, 1), integer_at(given, 2));
 }
 value apply_to_timestamp(strict_arguments& given) {
-  return make_time(make_integer(number_in(given) * decimal{micros_per_second}));
+  return make_time(make_integer(number_in(given) * decimal{types::micros_per_second}));
 }
 
 struct plain_function {
@@ -165,7 +165,7 @@ expression compile_time_field(const syntax& node, expressions arguments,
     if (lower_case(field) != "epoch")
       refuse_arguments(node, "extract(epoch from x) for the seconds of an interval");
     return make_strict(type::numeric, std::move(arguments), [](auto& given) {
-      return decimal{std::get<interval_value>(given[1]).micros, 6};
+      return decimal{std::get<types::interval_value>(given[1]).micros, 6};
     });
   }
   // The fields of a date, also its epoch, do not depend on the zone.

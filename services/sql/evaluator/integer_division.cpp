@@ -34,7 +34,7 @@ std::optional<std::string> spell_operand(const syntax& node) {
 } // namespace
 
 int32_t integer_bits_of(const expression& of) {
-  if (of.described && of.described->kind == data_kind::integer) return of.described->bits;
+  if (of.described && of.described->kind == types::data_kind::integer) return of.described->bits;
   if (of.of != type::bigint) return of.integer_bits;
   const auto constant = of.is_constant ? of.evaluate({}) : value{};
   const auto* whole = std::get_if<int64_t>(&constant);

@@ -1,19 +1,19 @@
 // A moment as the calendar and the clock of a zone show it.
 #pragma once
 
-#include "services/sql/text/time_text.hpp"
-#include "services/sql/text/time_zone.hpp"
+#include "services/types/time_text.hpp"
+#include "services/types/time_zone.hpp"
 
 #include <chrono>
 
 namespace pessoa::sql {
 
 struct local_time {
-  local_time(int64_t utc_micros, const time_zone& zone) : offset(zone.offset_at(utc_micros)) {
-    const auto micros = utc_micros + offset, days = floor_div(micros, micros_per_day);
+  local_time(int64_t utc_micros, const types::time_zone& zone) : offset(zone.offset_at(utc_micros)) {
+    const auto micros = utc_micros + offset, days = types::floor_div(micros, types::micros_per_day);
     day = std::chrono::sys_days{std::chrono::days{days}};
     date = day;
-    clock = micros - days * micros_per_day;
+    clock = micros - days * types::micros_per_day;
   }
   [[nodiscard]] int64_t month() const { return static_cast<unsigned>(date.month()); }
   [[nodiscard]] int64_t day_of_year() const { return (day - first_of(1)).count() + 1; }

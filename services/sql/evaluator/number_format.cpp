@@ -67,7 +67,7 @@ public:
     check_digits();
     check_gaps();
     check_sign();
-    return decimal{number_text{.negative = sign_ == '-', .whole = whole_, .fraction = fraction_}};
+    return decimal{types::number_text{.negative = sign_ == '-', .whole = whole_, .fraction = fraction_}};
   }
 
 private:

@@ -6,8 +6,8 @@
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/patterns.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/comparison.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 
@@ -30,8 +30,8 @@ void check_orders_as_text(const value& member, const std::string& constant) {
   const auto* text = text_in(member);
   if (text == nullptr || constant.empty()) return;
   const bool has_letters = std::ranges::any_of(constant, [](unsigned char c) { return c >= 'A'; });
-  const bool is_time = parse_calendar_time(*text).has_value();
-  if (is_time || std::holds_alternative<json_number>(member) || (!has_letters && split_number(*text)))
+  const bool is_time = types::parse_calendar_time(*text).has_value();
+  if (is_time || std::holds_alternative<json_number>(member) || (!has_letters && types::split_number(*text)))
     throw data_error{describe(member) + (is_time ? " is a time, and " : " is a number, and ")
                      + describe(constant) + " is not; write one like it, or cast the member to text"};
 }
@@ -82,7 +82,7 @@ private:
   void note_equality(const expression& left) const {
     if (is_literal_left_ || right_.of == type::literal) {
       const auto constant = to_text((is_literal_left_ ? left : right_).evaluate({}));
-      const bool is_code = !converts_codes_ && split_number(constant) && !normal_number(constant);
+      const bool is_code = !converts_codes_ && types::split_number(constant) && !normal_number(constant);
       for (const auto& each : (is_literal_left_ ? right_ : left).members) {
         each->constants.insert(constant);
         if (is_code) each->codes.insert(constant);
@@ -349,8 +349,8 @@ type comparison_type(const expression& a, const expression& b, bool orders, size
   if (*common != type::member) return is_typed(*common) ? *common : type::text;
   if (a.of != type::literal && b.of != type::literal) return type::member;
   const auto literal = to_text((a.of == type::literal ? a : b).evaluate({}));
-  if (parse_calendar_time(literal)) return type::timestamp;
-  return !orders ? type::member : split_number(literal) ? type::numeric : type::literal;
+  if (types::parse_calendar_time(literal)) return type::timestamp;
+  return !orders ? type::member : types::split_number(literal) ? type::numeric : type::literal;
 }
 
 expression make_strict(type result, expressions arguments, std::function<value(strict_arguments&)> apply) {

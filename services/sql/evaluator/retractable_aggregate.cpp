@@ -70,7 +70,7 @@ void add_number(partial_sums& sums, const decimal& number, int64_t sign) {
     sums.push_back({sign, amount});
 }
 
-void add_interval(partial_sums& sums, interval_value span, int64_t sign) {
+void add_interval(partial_sums& sums, types::interval_value span, int64_t sign) {
   sums.resize(2);
   sums[0].total = sums[0].total + decimal{span.micros} * decimal{sign};
   sums[1].total = sums[1].total + decimal{span.days * sign};
@@ -80,7 +80,7 @@ value total_interval(const partial_sums& sums) {
   const auto micros = sums.at(0).total.to_integer();
   const auto days = make_integer(sums.at(1).total);
   if (!micros || days < INT32_MIN || days > INT32_MAX) throw data_error{"an interval does not fit 64 bits"};
-  return interval_value{*micros, static_cast<int32_t>(days)};
+  return types::interval_value{*micros, static_cast<int32_t>(days)};
 }
 
 value total_number(const partial_sums& sums) {
@@ -173,7 +173,7 @@ void retractable_aggregate::apply(retractable_accumulator& state, std::string_vi
   if (state.count < 0) throw_never_added();
   if (of_.function_ == aggregate::function::count) return;
   if (sums_intervals())
-    add_interval(state.sums, std::get<interval_value>(input), sign);
+    add_interval(state.sums, std::get<types::interval_value>(input), sign);
   else
     add_number(state.sums, std::get<decimal>(input), sign);
 }

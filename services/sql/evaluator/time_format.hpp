@@ -62,7 +62,7 @@ struct time_format {
 time_format printing_format(const std::string& text, size_t position);
 time_format reading_format(const std::string& text, size_t position);
 
-std::string print_time(const time_format& format, int64_t utc_micros, const time_zone& zone);
+std::string print_time(const time_format& format, int64_t utc_micros, const types::time_zone& zone);
 
 struct read_time_result {
   int64_t local_micros = 0;

@@ -20,12 +20,12 @@ std::string singular(const std::string& field) {
 
 } // namespace
 
-time_function find_truncation(const std::string& field, const time_zone& zone) {
+time_function find_truncation(const std::string& field, const types::time_zone& zone) {
   static const std::map<std::string, int64_t> units{{"microsecond", 1},
-                                                    {"millisecond", micros_per_ms},
-                                                    {"second", micros_per_second},
-                                                    {"minute", micros_per_minute},
-                                                    {"hour", micros_per_hour}};
+                                                    {"millisecond", types::micros_per_ms},
+                                                    {"second", types::micros_per_second},
+                                                    {"minute", types::micros_per_minute},
+                                                    {"hour", types::micros_per_hour}};
   static const std::map<std::string, sys_days (*)(const local_time&)> first_days{
       {"day", [](const local_time& at) { return at.day; }},
       {"week", [](const local_time& at) { return at.monday(); }},
@@ -40,23 +40,24 @@ time_function find_truncation(const std::string& field, const time_zone& zone) {
   const auto found = first_days.find(name);
   if (found == first_days.end()) return {};
   return [zone, first_day = found->second](int64_t micros) {
-    return make_time(zone.to_utc(first_day({micros, zone}).time_since_epoch().count() * micros_per_day));
+    return make_time(
+        zone.to_utc(first_day({micros, zone}).time_since_epoch().count() * types::micros_per_day));
   };
 }
 
-time_function find_extraction(const std::string& field, const time_zone& zone) {
+time_function find_extraction(const std::string& field, const types::time_zone& zone) {
   static const std::map<std::string, decimal (*)(const local_time&)> fields{
-      {"microsecond", [](const local_time& at) { return decimal{at.clock % micros_per_minute}; }},
+      {"microsecond", [](const local_time& at) { return decimal{at.clock % types::micros_per_minute}; }},
       {"millisecond",
        [](const local_time& at) {
-         return decimal{at.clock % micros_per_minute, 3};
+         return decimal{at.clock % types::micros_per_minute, 3};
        }},
       {"second",
        [](const local_time& at) {
-         return decimal{at.clock % micros_per_minute, 6};
+         return decimal{at.clock % types::micros_per_minute, 6};
        }},
-      {"minute", [](const local_time& at) { return decimal{at.clock / micros_per_minute % 60}; }},
-      {"hour", [](const local_time& at) { return decimal{at.clock / micros_per_hour}; }},
+      {"minute", [](const local_time& at) { return decimal{at.clock / types::micros_per_minute % 60}; }},
+      {"hour", [](const local_time& at) { return decimal{at.clock / types::micros_per_hour}; }},
       {"day", [](const local_time& at) { return decimal{static_cast<unsigned>(at.date.day())}; }},
       {"dow", [](const local_time& at) { return decimal{at.iso_weekday() % 7}; }},
       {"isodow", [](const local_time& at) { return decimal{at.iso_weekday()}; }},

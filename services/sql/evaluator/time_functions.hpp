@@ -9,7 +9,7 @@ namespace pessoa::sql {
 
 using time_function = std::function<value(int64_t micros)>;
 
-time_function find_truncation(const std::string& field, const time_zone& zone);
-time_function find_extraction(const std::string& field, const time_zone& zone);
+time_function find_truncation(const std::string& field, const types::time_zone& zone);
+time_function find_extraction(const std::string& field, const types::time_zone& zone);
 
 } // namespace pessoa::sql

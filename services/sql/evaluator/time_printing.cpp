@@ -44,12 +44,13 @@ std::string print_year(const time_format::part& part, std::chrono::year year) {
 }
 
 std::string print_offset(const time_format::part& part, int64_t offset_micros) {
-  const auto minutes = std::abs(offset_micros) / micros_per_minute;
+  const auto minutes = std::abs(offset_micros) / types::micros_per_minute;
   if (part.of == time_format::unit::offset_minutes) return fmt::format("{:02}", minutes % 60);
   const bool is_whole = part.of == time_format::unit::offset;
   auto out = fmt::format("{}{:0{}}", offset_micros < 0 ? '-' : '+', minutes / 60,
                          is_whole && part.is_unpadded ? 1 : 2);
-  return is_whole && offset_micros % micros_per_hour != 0 ? fmt::format("{}:{:02}", out, minutes % 60) : out;
+  return is_whole && offset_micros % types::micros_per_hour != 0 ? fmt::format("{}:{:02}", out, minutes % 60)
+                                                                 : out;
 }
 
 int64_t counted_unit(time_format::unit of, const local_time& at) {
@@ -77,15 +78,15 @@ int64_t counted_unit(time_format::unit of, const local_time& at) {
   case iso_day_of_year:
     return (at.iso_week() - 1) * 7 + at.iso_weekday();
   case hour:
-    return at.clock / micros_per_hour;
+    return at.clock / types::micros_per_hour;
   case hour_of_12:
-    return (at.clock / micros_per_hour + 11) % 12 + 1;
+    return (at.clock / types::micros_per_hour + 11) % 12 + 1;
   case minute:
-    return at.clock / micros_per_minute % 60;
+    return at.clock / types::micros_per_minute % 60;
   case second:
-    return at.clock / micros_per_second % 60;
+    return at.clock / types::micros_per_second % 60;
   default:
-    return at.clock / micros_per_second;
+    return at.clock / types::micros_per_second;
   }
 }
 
@@ -105,11 +106,11 @@ std::string print_part(const time_format::part& part, const local_time& at) {
   case weekday_name:
     return print_name(part, weekday_names[at.iso_weekday() % 7]);
   case half_of_day:
-    return in_case_of(part.text.substr(0, 1), at.clock < micros_per_day / 2 ? "a" : "p")
+    return in_case_of(part.text.substr(0, 1), at.clock < types::micros_per_day / 2 ? "a" : "p")
            + part.text.substr(1);
   case fraction:
   case rounded_fraction:
-    return print_number(part, at.clock % micros_per_second / ten_to_the(6 - part.width), false);
+    return print_number(part, at.clock % types::micros_per_second / ten_to_the(6 - part.width), false);
   case offset:
   case offset_hours:
   case offset_minutes:
@@ -121,7 +122,7 @@ std::string print_part(const time_format::part& part, const local_time& at) {
 
 } // namespace
 
-std::string print_time(const time_format& format, int64_t utc_micros, const time_zone& zone) {
+std::string print_time(const time_format& format, int64_t utc_micros, const types::time_zone& zone) {
   const local_time at{utc_micros, zone};
   make_time(utc_micros + at.offset); // the zone can move it out of the years 1 to 9999
   std::string out;

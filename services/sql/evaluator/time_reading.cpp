@@ -161,8 +161,8 @@ private:
       number *= 10;
     if (part.of == unit::rounded_fraction) fraction_digits_ = part.width;
     // MS adds to the others, so it has a place of its own.
-    set(counts_ms ? unit::fraction : unit::rounded_fraction, counts_ms ? number * micros_per_ms : number,
-        part);
+    set(counts_ms ? unit::fraction : unit::rounded_fraction,
+        counts_ms ? number * types::micros_per_ms : number, part);
   }
 
   int64_t checked(int64_t amount, int64_t min, int64_t max, const char* name) const {
@@ -178,7 +178,7 @@ private:
     const auto days =
         checked(at_least_1(unit::day), 1, static_cast<unsigned>((month / ch::last).day()), "day")
         + checked(at_least_1(unit::day_of_year), 1, year.is_leap() ? 366 : 365, "day") - 2;
-    return (ch::sys_days{month / 1}.time_since_epoch().count() + days) * micros_per_day;
+    return (ch::sys_days{month / 1}.time_since_epoch().count() + days) * types::micros_per_day;
   }
 
   [[nodiscard]] int64_t clock() const {
@@ -186,26 +186,28 @@ private:
     if (has_halves_ && (hour < 1 || hour > 12))
       fail("a clock of 12 hours has no hour " + std::to_string(hour) + "; write HH24, without AM");
     if (has_halves_) hour = hour % 12 + 12 * get(unit::half_of_day);
-    return hour * micros_per_hour + checked(get(unit::minute), 0, 59, "minute") * micros_per_minute
-           + checked(get(unit::second), 0, 59, "second") * micros_per_second
-           + checked(get(unit::fraction) + get(unit::rounded_fraction), 0, micros_per_second - 1,
+    return hour * types::micros_per_hour
+           + checked(get(unit::minute), 0, 59, "minute") * types::micros_per_minute
+           + checked(get(unit::second), 0, 59, "second") * types::micros_per_second
+           + checked(get(unit::fraction) + get(unit::rounded_fraction), 0, types::micros_per_second - 1,
                      "microsecond");
   }
 
   // PostgreSQL counts from the year 2000, and rounds a half away from there.
   [[nodiscard]] int64_t rounding_of(int64_t micros) const {
-    constexpr int64_t year_2000 = 10'957 * micros_per_day;
+    constexpr int64_t year_2000 = 10'957 * types::micros_per_day;
     int64_t step = 1;
     for (auto digits = fraction_digits_; digits < 6; ++digits)
       step *= 10;
-    return floor_div(micros + (micros < year_2000 ? step - 1 : step) / 2, step) * step - micros;
+    return types::floor_div(micros + (micros < year_2000 ? step - 1 : step) / 2, step) * step - micros;
   }
 
   [[nodiscard]] std::optional<int64_t> offset() const {
     if (offset_sign_ == 0) return std::nullopt;
     return offset_sign_
-           * (checked(get(unit::offset_hours), 0, 15, "offset with the hour") * micros_per_hour
-              + checked(get(unit::offset_minutes), 0, 59, "offset with the minute") * micros_per_minute);
+           * (checked(get(unit::offset_hours), 0, 15, "offset with the hour") * types::micros_per_hour
+              + checked(get(unit::offset_minutes), 0, 59, "offset with the minute")
+                    * types::micros_per_minute);
   }
 
   const time_format& format_;

@@ -10,7 +10,7 @@ namespace pessoa::sql {
 member_content content_in(const value& cell) {
   if (is_null(cell) || is_empty_text(cell)) return member_content::nothing;
   const auto* text = text_in(cell);
-  return text != nullptr && (split_number(*text) || parse_calendar_time(*text))
+  return text != nullptr && (types::split_number(*text) || types::parse_calendar_time(*text))
              ? member_content::numbers_or_times
              : member_content::other;
 }

@@ -5,10 +5,10 @@
 #include "services/sql/evaluator/text_functions.hpp"
 #include "services/sql/execution/result_row.hpp"
 #include "services/sql/execution/row_reader.hpp"
-#include "services/sql/text/local_days.hpp"
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/comparison.hpp"
 #include "services/sql/values/value_codec.hpp"
+#include "services/types/local_days.hpp"
+#include "services/types/time_text.hpp"
 
 namespace pessoa::sql {
 
@@ -33,7 +33,7 @@ values make_group_input(const grouping_plan& of, const row& in) {
   }
   for (const auto& each : of.totals)
     check_text_size(bytes += heap_bytes(out.emplace_back(each.of.input_of(in))));
-  if (of.window) out.emplace_back(floor_div(event_time(of.window->time, in), micros_per_ms));
+  if (of.window) out.emplace_back(types::floor_div(event_time(of.window->time, in), types::micros_per_ms));
   return out;
 }
 
@@ -49,12 +49,13 @@ int64_t time_ms_of(const values& group_input) { return std::get<int64_t>(group_i
 void for_each_window(const plan& of, int64_t time_ms, const std::function<void(window_bounds)>& visit) {
   const auto& window = *of.window();
   const bool counts_days = window.has_local_days;
-  const int64_t unit_ms = counts_days ? ms_per_day : 1;
-  const auto at = counts_days ? day_of(of.zone, time_ms) : time_ms, size = window.size_ms / unit_ms,
+  const int64_t unit_ms = counts_days ? types::ms_per_day : 1;
+  const auto at = counts_days ? types::day_of(of.zone, time_ms) : time_ms, size = window.size_ms / unit_ms,
              advance = window.advance_ms / unit_ms;
-  for (auto first = floor_div(at, advance) * advance; first + size > at; first -= advance)
-    visit(counts_days ? window_bounds{start_of_day(of.zone, first), start_of_day(of.zone, first + size)}
-                      : window_bounds{first, first + size});
+  for (auto first = types::floor_div(at, advance) * advance; first + size > at; first -= advance)
+    visit(counts_days
+              ? window_bounds{types::start_of_day(of.zone, first), types::start_of_day(of.zone, first + size)}
+              : window_bounds{first, first + size});
 }
 
 void append_window_key(std::string& out, const window_plan& of, window_bounds window) {
@@ -81,8 +82,8 @@ void group::merge(const grouping_plan& of, const group& other) {
 
 std::optional<values> group::result(const plan& of, window_bounds window) const {
   const auto results = results_of(*of.grouping, totals);
-  const value bounds[] = {time_value{window.start_ms * micros_per_ms},
-                          time_value{window.end_ms * micros_per_ms}};
+  const value bounds[] = {time_value{window.start_ms * types::micros_per_ms},
+                          time_value{window.end_ms * types::micros_per_ms}};
   const row in{keys.data(), results.data(), bounds};
   if (!all_hold(of.grouping->having, in)) return std::nullopt;
   return make_result(of, in);
@@ -96,7 +97,7 @@ std::string group::key_as_json(const grouping_plan& of, window_bounds window, ke
   std::string out = "{";
   for (size_t i = 0; i < of.key_names.size(); ++i) {
     append_json_string(i > 0 ? out += ',' : out, of.key_names[i]);
-    append_json(out += ':', i >= keys.size()                   ? time_value{window.start_ms * micros_per_ms}
+    append_json(out += ':', i >= keys.size() ? time_value{window.start_ms * types::micros_per_ms}
                             : spelling == key_spelling::normal ? normalized(keys[i])
                                                                : keys[i]);
   }

@@ -9,14 +9,14 @@ namespace pessoa::sql {
 
 namespace {
 
-value default_of(const described_column& column) {
+value default_of(const types::described_column& column) {
   return part_of("[" + column.default_json.value_or("null") + "]", {{}, 0}, "a default");
 }
 
 // Each of these returns whether it has added a default.
-bool complete_cell(value& cell, const data_type& type);
+bool complete_cell(value& cell, const types::data_type& type);
 
-bool complete_record(std::string& object, const std::vector<described_column>& columns) {
+bool complete_record(std::string& object, const std::vector<types::described_column>& columns) {
   auto members = members_of(object);
   bool has_changed = false;
   size_t next = 0; // records mostly have the order of their schema
@@ -35,7 +35,7 @@ bool complete_record(std::string& object, const std::vector<described_column>& c
   return has_changed;
 }
 
-bool complete_list(std::string& array, const data_type& type) {
+bool complete_list(std::string& array, const types::data_type& type) {
   auto elements = elements_of(array);
   bool has_changed = false;
   for (auto& each : elements)
@@ -44,7 +44,7 @@ bool complete_list(std::string& array, const data_type& type) {
   return has_changed;
 }
 
-bool complete_map(std::string& object, const data_type& type) {
+bool complete_map(std::string& object, const types::data_type& type) {
   auto members = members_of(object);
   bool has_changed = false;
   for (auto& [name, cell] : members)
@@ -53,13 +53,14 @@ bool complete_map(std::string& object, const data_type& type) {
   return has_changed;
 }
 
-bool complete_cell(value& cell, const data_type& type) {
+bool complete_cell(value& cell, const types::data_type& type) {
   auto* tree = std::get_if<json_tree>(&cell);
-  if (tree == nullptr || tree->text.starts_with('[') != (type.kind == data_kind::list)
+  if (tree == nullptr || tree->text.starts_with('[') != (type.kind == types::data_kind::list)
       || !has_defaults(type.parts))
     return false;
-  if (type.kind == data_kind::record) return complete_record(tree->text, type.parts);
-  return (type.kind == data_kind::list ? complete_list : complete_map)(tree->text, type.parts.front().type);
+  if (type.kind == types::data_kind::record) return complete_record(tree->text, type.parts);
+  return (type.kind == types::data_kind::list ? complete_list : complete_map)(tree->text,
+                                                                              type.parts.front().type);
 }
 
 } // namespace

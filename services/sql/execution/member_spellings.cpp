@@ -2,8 +2,8 @@
 
 #include "schema/base/joined.hpp"
 #include "services/sql/execution/memory_budget.hpp"
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/comparison.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 
@@ -15,14 +15,14 @@ bool begins_with_digit(std::string_view text) { return !text.empty() && text[0] 
 
 // 09:30:00, which sorts rightly among its like.
 bool is_time_of_day(std::string_view text) {
-  return text.size() >= 8 && text[2] == ':' && text[5] == ':' && parse_interval(text);
+  return text.size() >= 8 && text[2] == ':' && text[5] == ':' && types::parse_interval(text);
 }
 
 // 6:22, 10:15 or 6:22:10, as spreadsheets save a time of day.
 bool is_short_clock(std::string_view text) {
   const auto colon = text.size() <= 8 ? text.find(':') : text.npos;
   return (colon == 1 || (colon == 2 && text.size() == 5)) && text.size() >= colon + 3
-         && text.find_first_not_of("0123456789:") == text.npos && parse_interval(text);
+         && text.find_first_not_of("0123456789:") == text.npos && types::parse_interval(text);
 }
 
 // As PostgreSQL writes one: not "5m", which may be anything, nor "09:30" or "2 year warranty".
@@ -33,7 +33,7 @@ bool is_printed_interval(std::string_view text) {
     if (const auto rest = text.substr(std::min(text.size(), text.find(' '))); rest.starts_with(unit))
       return rest == unit || (rest[unit.size()] == ' ' && is_printed_interval(rest.substr(unit.size() + 1)));
   return (text.find(" day") != text.npos || std::count(text.begin(), text.end(), ':') == 2)
-         && parse_interval(text);
+         && types::parse_interval(text);
 }
 
 // '2026/01/05', '5 Jan 2026' or '20260105'. Requires: it begins with a digit.
@@ -41,7 +41,7 @@ bool is_like_date(std::string_view constant) {
   constexpr std::string_view digits = "0123456789";
   const auto gap = constant.find_first_not_of(digits);
   if (gap == constant.npos) return constant.size() == 8;
-  return !split_number(constant) && constant.find_first_of(digits, gap) != constant.npos;
+  return !types::split_number(constant) && constant.find_first_of(digits, gap) != constant.npos;
 }
 
 // Some databases write '0000-00-00' or '9999-99-99' for a date that they lack.
@@ -52,7 +52,7 @@ bool is_placeholder_date(std::string_view constant) {
 // Whether one of the statement's tests against that constant has another result for the texts than for their values.
 bool compares_otherwise(const member_use& use, const std::string& text, const std::string& constant,
                         bool orders) {
-  const auto left = parse_interval(text), right = parse_interval(constant);
+  const auto left = types::parse_interval(text), right = types::parse_interval(constant);
   if (!left || !right) return false;
   if (!orders) return left->micros == right->micros && text != constant;
   return (use.range_starts.contains(constant) && (left->micros < right->micros) != (text < constant))
@@ -76,10 +76,10 @@ form_doubt doubt_form(const member_use& use, const std::string& text) {
     for (const auto& each : *constants) {
       const bool orders = constants == &use.bounds;
       // Months have no length, so it is unknown whether their texts compare rightly.
-      if (is_interval && orders && (!parse_interval(text) || !parse_interval(each)))
+      if (is_interval && orders && (!types::parse_interval(text) || !types::parse_interval(each)))
         raise(ordered_interval, nullptr);
       if (!begins_with_digit(each) && !(is_interval && orders)) continue;
-      if (!orders && parse_calendar_time(text) && !is_placeholder_date(each))
+      if (!orders && types::parse_calendar_time(text) && !is_placeholder_date(each))
         raise(is_like_date(each) ? unread_date : unlike_time, &each);
       if ((is_time_of_day(text) && !is_time_of_day(each)) || (is_interval && orders))
         raise(compares_otherwise(use, text, each, orders) ? miscompared : unlike_clock, &each);
@@ -199,7 +199,7 @@ void member_spellings::watch_kinds(const watched_member& member, const std::stri
   const auto number = normal_number(text);
   const int kind = number ? (*number != text ? padded : 0) : other;
   if ((*member.linked_kinds & kind) == kind
-      || (kind == other && (text.empty() || split_number(text) || parse_calendar_time(text))))
+      || (kind == other && (text.empty() || types::split_number(text) || types::parse_calendar_time(text))))
     return;
   if (member.linked_kinds->fetch_or(kind) == ((padded | other) ^ kind))
     warnings_.push_back(

@@ -19,7 +19,7 @@ void misfit_count::check(const client::received& record, const values& columns) 
     const auto& each = source_.fields[slot];
     if (!is_null(columns[slot])) return !fits(columns[slot], each.described->type);
     return !each.described->is_nullable && each.path.size() == 1
-           && each.described->type.kind != data_kind::json;
+           && each.described->type.kind != types::data_kind::json;
   });
   const bool is_row = ends_ && source_.is_table && record.key;
   if (is_row) remove(*record.key);
@@ -46,7 +46,7 @@ std::optional<std::string> misfit_count::take_warning(bool at_end) {
   return joined("records that do not fit the description of ", source_.topic,
                 ", and are read as without one: ", count, ends_ ? "" : " so far", "; the first is in ",
                 describe(source_.topic, {first_->partition, first_->offset}), ", where ", member.name, " is ",
-                first_->cell, " and should have the type ", name_of(member.described->type.kind));
+                first_->cell, " and should have the type ", types::name_of(member.described->type.kind));
 }
 
 } // namespace pessoa::sql

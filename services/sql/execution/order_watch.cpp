@@ -5,7 +5,7 @@
 #include "services/sql/evaluator/time_format.hpp"
 #include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/parser/parser.hpp"
-#include "services/sql/text/date_pattern.hpp"
+#include "services/types/date_pattern.hpp"
 
 #include <algorithm>
 
@@ -37,7 +37,7 @@ void sample_date(date_samples& samples, const std::string& text, bool is_local) 
     samples.try_emplace(is_local ? date_shape(text) : std::to_string(text.size()), text);
 }
 
-bool reads_samples(const std::string& format, const date_pattern& meant, const date_samples& samples) {
+bool reads_samples(const std::string& format, const types::date_pattern& meant, const date_samples& samples) {
   try {
     const auto tried = reading_format(format, 0);
     return std::ranges::all_of(samples, [&](const auto& sample) {
@@ -62,7 +62,8 @@ std::optional<std::string> format_for_sql(const std::string& format, const date_
     for (const auto* each : {" TZH:TZM", " TZHTZM", "TZH:TZM", "TZHTZM"})
       candidates.push_back(format.substr(0, format.size() - offset.size()) + each);
   for (const auto& each : candidates)
-    if (samples.size() < date_samples_max && reads_samples(each, date_pattern::fragment(format), samples))
+    if (samples.size() < date_samples_max
+        && reads_samples(each, types::date_pattern::fragment(format), samples))
       return each;
   return std::nullopt;
 }
@@ -74,8 +75,8 @@ std::string string_constant(std::string_view text) {
   return out + "'";
 }
 
-std::string amount_conversion(std::string text, const form_survey& survey, const local_form& form,
-                              char mark) {
+std::string amount_conversion(std::string text, const types::form_survey& survey,
+                              const types::local_form& form, char mark) {
   const auto replace = [&](std::string_view from, std::string_view to) {
     if (!from.empty() && survey.may_have_seen(from))
       text = joined("replace(", text, ", ", string_constant(from), ", ", string_constant(to), ")");
@@ -91,8 +92,8 @@ std::string amount_conversion(std::string text, const form_survey& survey, const
 }
 
 // An expression for each reading, with its condition if there are several. Empty if no expression fits all values.
-std::string list_conversions(std::string text, const form_survey& survey, const local_form& form,
-                             const date_samples& samples) {
+std::string list_conversions(std::string text, const types::form_survey& survey,
+                             const types::local_form& form, const date_samples& samples) {
   if (form.has_trailing_minus) return {};
   for (const auto& each : form.placeholders) {
     if (!is_printable_line(each)) return {};
@@ -129,7 +130,7 @@ void order_watch::add(const std::optional<std::string_view>& key, const values& 
     const auto* text = text_in(cell);
     if (text == nullptr && !is_null(cell)) member.survey.give_up();
     const bool is_local = text != nullptr && member.survey.add(*text);
-    if (text != nullptr && member.survey.local_kind() != local_form::kind::amounts)
+    if (text != nullptr && member.survey.local_kind() != types::local_form::kind::amounts)
       sample_date(member.samples, *text, is_local);
     if (follows_rows_ && key && is_local)
       member.local_rows.insert(std::hash<std::string_view>{}(*key));
@@ -145,8 +146,9 @@ void order_watch::remove(std::string_view key) {
     member.local_rows.erase(std::hash<std::string_view>{}(key));
 }
 
-std::optional<local_form> order_watch::find_misordered(const watched_member& member,
-                                                       std::span<const order_watch* const> watches) const {
+std::optional<types::local_form>
+order_watch::find_misordered(const watched_member& member,
+                             std::span<const order_watch* const> watches) const {
   const auto kind = member.survey.local_kind();
   if (!kind || (follows_rows_ && member.local_rows.empty())) return std::nullopt;
   bool meets_others = false;
@@ -165,15 +167,15 @@ std::string order_watch::name_in_statement(const watched_member& member) const {
   return (is_qualified ? to_sql({{*source_.qualifiers.begin()}}) + "." : "") + to_sql(watched.path);
 }
 
-std::string order_watch::describe_fault(const watched_member& member, const local_form& form) const {
+std::string order_watch::describe_fault(const watched_member& member, const types::local_form& form) const {
   return joined(name_in_statement(member),
-                form.is == local_form::likelihood::certain ? " has " : " seems to have ",
-                form.of == local_form::kind::dates ? "dates" : "amounts", " such as ",
+                form.is == types::local_form::likelihood::certain ? " has " : " seems to have ",
+                form.of == types::local_form::kind::dates ? "dates" : "amounts", " such as ",
                 is_printable_line(form.example) ? string_constant(form.example) : describe(form.example),
                 ", whose order as text is wrong");
 }
 
-std::string order_watch::describe_remedy(const watched_member& member, const local_form& form) const {
+std::string order_watch::describe_remedy(const watched_member& member, const types::local_form& form) const {
   const auto name = name_in_statement(member);
   const auto conversions = list_conversions(name, member.survey, form, member.samples);
   const auto keeps_bytes = joined("; ", name, "::text keeps the order of bytes");
@@ -183,10 +185,10 @@ std::string order_watch::describe_remedy(const watched_member& member, const loc
                   keeps_bytes);
   const bool has_bounds = !source_.fields[member.slot].use.bounds.empty();
   return joined("write ", conversions,
-                !has_bounds                          ? ""
-                : form.of == local_form::kind::dates ? ", with constants such as '2026-12-31'"
-                                                     : ", with constants such as 1234.5",
-                form.has_short_years() ? joined("; ", short_years_note) : "", keeps_bytes);
+                !has_bounds                                 ? ""
+                : form.of == types::local_form::kind::dates ? ", with constants such as '2026-12-31'"
+                                                            : ", with constants such as 1234.5",
+                form.has_short_years() ? joined("; ", types::short_years_note) : "", keeps_bytes);
 }
 
 std::vector<std::string> order_watch::take_warnings(bool at_end) {
@@ -195,7 +197,7 @@ std::vector<std::string> order_watch::take_warnings(bool at_end) {
   const order_watch* const alone[] = {this};
   for (auto& member : members_) {
     const auto form = member.has_warned ? std::nullopt : find_misordered(member, alone);
-    if (!form || (plan_.ends && form->is == local_form::likelihood::certain)) continue;
+    if (!form || (plan_.ends && form->is == types::local_form::likelihood::certain)) continue;
     member.has_warned = true;
     out.push_back(describe_fault(member, *form) + "; " + describe_remedy(member, *form));
   }
@@ -207,7 +209,7 @@ void order_watch::check(std::span<const order_watch* const> watches) {
   for (const auto* watch : watches)
     for (const auto& member : watch->members_)
       if (const auto form = watch->find_misordered(member, watches);
-          form && form->is == local_form::likelihood::certain) {
+          form && form->is == types::local_form::likelihood::certain) {
         faults += (faults.empty() ? "" : "; ") + watch->describe_fault(member, *form);
         remedies += (remedies.empty() ? "" : ". Also ") + watch->describe_remedy(member, *form);
       }

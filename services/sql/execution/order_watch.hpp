@@ -5,7 +5,7 @@
 #pragma once
 
 #include "services/sql/planner/plan.hpp"
-#include "services/sql/text/form_survey.hpp"
+#include "services/types/form_survey.hpp"
 
 #include <map>
 #include <span>
@@ -30,7 +30,7 @@ public:
 private:
   struct watched_member {
     size_t slot = 0;
-    form_survey survey = {};
+    types::form_survey survey = {};
     // Of a table in a query that ends: the hashes of the keys whose latest value has a local form.
     std::unordered_set<size_t> local_rows = {};
     // The first date of each shape, on which a conversion is tried before it is advised.
@@ -38,11 +38,12 @@ private:
     bool has_warned = false;
   };
 
-  [[nodiscard]] std::optional<local_form> find_misordered(const watched_member& member,
-                                                          std::span<const order_watch* const> watches) const;
+  [[nodiscard]] std::optional<types::local_form>
+  find_misordered(const watched_member& member, std::span<const order_watch* const> watches) const;
   [[nodiscard]] std::string name_in_statement(const watched_member& member) const;
-  [[nodiscard]] std::string describe_fault(const watched_member& member, const local_form& form) const;
-  [[nodiscard]] std::string describe_remedy(const watched_member& member, const local_form& form) const;
+  [[nodiscard]] std::string describe_fault(const watched_member& member, const types::local_form& form) const;
+  [[nodiscard]] std::string describe_remedy(const watched_member& member,
+                                            const types::local_form& form) const;
 
   const plan& plan_;
   const source_plan& source_;

@@ -3,8 +3,8 @@
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/execution/group.hpp"
 #include "services/sql/execution/result_row.hpp"
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/comparison.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 
@@ -95,7 +95,7 @@ void row_mapper::watch_key(key_spellings& seen, const value& key) {
                     || (std::holds_alternative<respelt_text>(key) && normal_number(*text_in(key)));
   if (const auto* text = std::get_if<std::string>(&key);
       text != nullptr && seen.padded_text.empty() && text->ends_with('0')
-      && text->find('.') != std::string::npos && split_number(*text))
+      && text->find('.') != std::string::npos && types::split_number(*text))
     seen.padded_text = describe(key);
   if (seen.has_number && !seen.padded_text.empty() && !std::exchange(has_warned_, true))
     warning_ = "a column has both numbers and text such as " + seen.padded_text
@@ -106,7 +106,7 @@ void row_mapper::watch_key(key_spellings& seen, const value& key) {
 // The first rules group times by their text. Those of one form and offset are equal only if their text is.
 void row_mapper::watch_time(key_spellings& seen, const value& key) {
   const auto* text = std::get_if<std::string>(&key);
-  if (text == nullptr || !parse_calendar_time(*text)) return;
+  if (text == nullptr || !types::parse_calendar_time(*text)) return;
   auto form = *text;
   const auto offset = std::min(form.size(), form.find_first_of("+-", form.find_first_of("Tt ")));
   std::replace_if(

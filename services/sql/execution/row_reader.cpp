@@ -7,8 +7,8 @@
 #include "services/sql/evaluator/similar_names.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/described_fields.hpp"
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/comparison.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -43,7 +43,8 @@ value metadata_of(const client::received& record, const record_parts& parts, con
   case field::origin::value:
     return text_or_null(parts.value);
   case field::origin::time:
-    return record.timestamp_ms < 0 ? value{} : make_time(__int128_t{record.timestamp_ms} * micros_per_ms);
+    return record.timestamp_ms < 0 ? value{}
+                                   : make_time(__int128_t{record.timestamp_ms} * types::micros_per_ms);
   case field::origin::partition:
     return int64_t{record.partition};
   case field::origin::offset:

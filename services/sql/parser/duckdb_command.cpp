@@ -4,8 +4,8 @@
 #include "schema/base/shell_word.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/sql/text/local_days.hpp"
-#include "services/sql/text/time_text.hpp"
+#include "services/types/local_days.hpp"
+#include "services/types/time_text.hpp"
 
 #include <fmt/format.h>
 
@@ -24,10 +24,10 @@ std::string_view without_quotes(std::string_view token) {
 }
 
 // Left alone, DuckDB would take the machine's zone. It reads offsets only in the form GMT+05:30.
-std::string duckdb_zone(const time_zone& zone) {
-  if (is_always_utc(zone)) return "UTC";
+std::string duckdb_zone(const types::time_zone& zone) {
+  if (types::is_always_utc(zone)) return "UTC";
   if (zone.name().front() >= 'A') return zone.name();
-  const auto minutes = zone.offset_at(0) / micros_per_minute;
+  const auto minutes = zone.offset_at(0) / types::micros_per_minute;
   return fmt::format("GMT{}{:02}:{:02}", minutes < 0 ? '-' : '+', std::abs(minutes) / 60,
                      std::abs(minutes) % 60);
 }
@@ -36,7 +36,7 @@ class duckdb_rewriter {
 public:
   explicit duckdb_rewriter(const statement_text& text) : tokens_(text.tokens()), levels_(1) {}
 
-  std::string run(const time_zone& zone) {
+  std::string run(const types::time_zone& zone) {
     std::string query;
     for (bool expects_source = false; next_ < tokens_.size();) {
       const auto& token = tokens_[next_];
@@ -153,7 +153,7 @@ bool has_member_subscript(const std::vector<statement_text::token>& tokens) {
 
 } // namespace
 
-std::string make_duckdb_command(const statement_text& text, const time_zone& zone) {
+std::string make_duckdb_command(const statement_text& text, const types::time_zone& zone) {
   if (has_member_subscript(text.tokens())) return {};
   return duckdb_rewriter{text}.run(zone);
 }

@@ -5,11 +5,11 @@
 #pragma once
 
 #include "services/sql/parser/statement_text.hpp"
-#include "services/sql/text/time_zone.hpp"
+#include "services/types/time_zone.hpp"
 
 namespace pessoa::sql {
 
 // Requires: PostgreSQL's parser accepts the text. Empty if DuckDB would give the statement another meaning.
-std::string make_duckdb_command(const statement_text& text, const time_zone& zone);
+std::string make_duckdb_command(const statement_text& text, const types::time_zone& zone);
 
 } // namespace pessoa::sql

@@ -6,7 +6,7 @@
 #include "schema/topic_config.hpp"
 #include "services/sql/parser/duckdb_command.hpp"
 #include "services/sql/parser/statement_text.hpp"
-#include "services/sql/text/number_text.hpp"
+#include "services/types/number_text.hpp"
 
 #include <pg_query.h>
 #include <pg_query/pg_query.pb-c.h>
@@ -328,7 +328,7 @@ private:
                                                           {"8", "day"},       {"1024", "hour"},
                                                           {"2048", "minute"}, {"4096", "second"}};
     const auto unit = units.find(translate(type.typmods[0], type.location).name);
-    const auto digits = split_number(amount.name);
+    const auto digits = types::split_number(amount.name);
     if (type.n_typmods > 1 || unit == units.end() || amount.of != string || !digits
         || (!digits->fraction.empty() && unit->second != "second"))
       refuse(type.location, "a unit after the quotes needs one whole number in them",
@@ -356,7 +356,7 @@ public:
   statement_translator(const statement_text& text, statement& out)
       : text_(text), expressions_(text), out_(out) {}
 
-  void translate(const PgQuery__ParseResult& tree, const time_zone& zone) {
+  void translate(const PgQuery__ParseResult& tree, const types::time_zone& zone) {
     if (tree.n_stmts == 0) refuse(0, "the statement is empty", joined("write one such as: ", example));
     if (tree.n_stmts > 1)
       refuse(tree.stmts[1]->stmt_location, "there is more than one statement", "run them one at a time");
@@ -618,7 +618,7 @@ statement_text scan(const std::string& text) {
   return {text, std::move(tokens)};
 }
 
-void parse_into(statement& out, const time_zone& zone) {
+void parse_into(statement& out, const types::time_zone& zone) {
   const auto text = scan(out.text);
   const owned_result<PgQueryProtobufParseResult, pg_query_free_protobuf_parse_result> parsed{
       pg_query_parse_protobuf(out.text.c_str())};
@@ -637,7 +637,7 @@ std::string join_tokens(const std::string& text) {
   return out;
 }
 
-client::result<statement> parse_statement(std::string text, const time_zone& zone) {
+client::result<statement> parse_statement(std::string text, const types::time_zone& zone) {
   statement out{.text = std::move(text)};
   try {
     parse_into(out, zone);

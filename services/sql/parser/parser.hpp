@@ -4,13 +4,13 @@
 
 #include "pessoa/error.hpp"
 #include "services/sql/parser/syntax.hpp"
-#include "services/sql/text/time_zone.hpp"
+#include "services/types/time_zone.hpp"
 
 namespace pessoa::sql {
 
 // Error of both: invalid_argument, with the position and a form that works.
 // `zone` goes into the command that hands the statement to DuckDB.
-client::result<statement> parse_statement(std::string text, const time_zone& zone = {});
+client::result<statement> parse_statement(std::string text, const types::time_zone& zone = {});
 // A condition alone, as the WHERE of a statement that selects nothing from the topic's records.
 client::result<statement> parse_condition(std::string text, const std::string& topic);
 // A statement that may leave out its first word, SELECT, and that no other engine could run in our place.

@@ -8,39 +8,41 @@ namespace pessoa::sql {
 
 namespace {
 
-const described_column* find_part(const data_type& holder, const path_step& step) {
-  if (holder.kind == data_kind::record && !step.index) {
-    const auto found = std::ranges::find(holder.parts, step.name, &described_column::name);
+const types::described_column* find_part(const types::data_type& holder, const path_step& step) {
+  if (holder.kind == types::data_kind::record && !step.index) {
+    const auto found = std::ranges::find(holder.parts, step.name, &types::described_column::name);
     return found != holder.parts.end() ? &*found : nullptr;
   }
-  return holder.kind == (step.index ? data_kind::list : data_kind::map) && !holder.parts.empty()
+  return holder.kind == (step.index ? types::data_kind::list : types::data_kind::map) && !holder.parts.empty()
              ? &holder.parts.front()
              : nullptr;
 }
 
-const described_column* find_column(const record_description& description, const member_path& path) {
+const types::described_column* find_column(const types::record_description& description,
+                                           const member_path& path) {
   const auto* out = path.empty() || path.front().index ? nullptr : description.find(path.front().name);
   for (size_t i = 1; i < path.size() && out != nullptr; ++i)
     out = find_part(out->type, path[i]);
   return out;
 }
 
-const described_column* find_key_column(const record_description& description, const member_path& path) {
+const types::described_column* find_key_column(const types::record_description& description,
+                                               const member_path& path) {
   if (!description.key || path.size() != 1 || path.front().index) return nullptr;
-  const auto found = std::ranges::find(*description.key, path.front().name, &key_member::name);
+  const auto found = std::ranges::find(*description.key, path.front().name, &types::key_member::name);
   return found != description.key->end() && !found->column.empty() ? description.find(found->column)
                                                                    : nullptr;
 }
 
 } // namespace
 
-const described_column* find_described(const source_plan& source, const field& wanted) {
+const types::described_column* find_described(const source_plan& source, const field& wanted) {
   if (!source.description || !wanted.is_member()) return nullptr;
   return (wanted.from == field::origin::member ? find_column : find_key_column)(*source.description,
                                                                                 wanted.path);
 }
 
-bool has_defaults(const std::vector<described_column>& columns) {
+bool has_defaults(const std::vector<types::described_column>& columns) {
   return std::ranges::any_of(
       columns, [](const auto& each) { return each.default_json || has_defaults(each.type.parts); });
 }
@@ -52,8 +54,8 @@ bool has_default(const source_plan& source, const field& member) {
   return false;
 }
 
-const described_column* find_similar_column(const std::vector<described_column>& columns,
-                                            const std::string& name) {
+const types::described_column* find_similar_column(const std::vector<types::described_column>& columns,
+                                                   const std::string& name) {
   const auto found =
       std::ranges::find_if(columns, [&name](const auto& each) { return are_similar(each.name, name); });
   return found != columns.end() ? &*found : nullptr;

@@ -5,8 +5,8 @@
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/joins.hpp"
 #include "services/sql/planner/names.hpp"
-#include "services/sql/text/local_days.hpp"
-#include "services/sql/text/time_text.hpp"
+#include "services/types/local_days.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 
@@ -20,12 +20,12 @@ int64_t window_span_ms(const syntax& node, const expression_compiler& compiler) 
   const auto compiled = compiler.compile(node);
   const bool is_span = compiled.is_constant && !is_number(compiled.of);
   const auto span = is_span ? compiler.coerce(compiled, type::interval).evaluate({}) : value{};
-  const auto micros = is_null(span) ? 0 : std::get<interval_value>(span).micros;
-  if (micros <= 0 || micros % micros_per_ms != 0 || micros > window_days_max * micros_per_day)
+  const auto micros = is_null(span) ? 0 : std::get<types::interval_value>(span).micros;
+  if (micros <= 0 || micros % types::micros_per_ms != 0 || micros > window_days_max * types::micros_per_day)
     throw refusal{node.position,
                   "a window's length is a constant interval of whole milliseconds, up to 100 years",
                   "write '1 minute'"};
-  return micros / micros_per_ms;
+  return micros / types::micros_per_ms;
 }
 
 // The normal form has topics in place of aliases, and does not quote keywords.
@@ -89,12 +89,12 @@ void group_scope::plan_window(const syntax& call) {
                   "the advance of hop lies between 1/10,000 of its size and its size",
                   "write hop(at, '5 minutes', every => '1 minute')"};
   time_text_ = "; time " + to_text(arguments[0]);
-  if (!out_.window->is_session && !is_always_utc(plan_.zone)) align_window(call);
+  if (!out_.window->is_session && !types::is_always_utc(plan_.zone)) align_window(call);
 }
 
 void group_scope::align_window(const syntax& call) {
   const auto span_of = [this](const syntax& node) {
-    return std::get<interval_value>(rows_.compile_as(node, type::interval).evaluate({}));
+    return std::get<types::interval_value>(rows_.compile_as(node, type::interval).evaluate({}));
   };
   const auto size = span_of(call.arguments[1]);
   const bool counts_days = size.clock_micros() == 0 && span_of(call.arguments.back()).clock_micros() == 0;
@@ -103,7 +103,7 @@ void group_scope::align_window(const syntax& call) {
   else if (counts_days)
     plan_.warnings.push_back("this query keeps its windows, which begin at midnight UTC; for the days of "
                              + plan_.zone.name() + ", run it with a new --name and a new topic");
-  else if (auto warning = warn_of_utc_windows(plan_.zone, out_.window->advance_ms))
+  else if (auto warning = types::warn_of_utc_windows(plan_.zone, out_.window->advance_ms))
     plan_.warnings.push_back(std::move(*warning));
   else if (size.days != 0 && plan_.zone.offset_range_micros() != 0)
     plan_.warnings.emplace_back("a day of these windows has 24 hours, also when the clocks change; only "

@@ -3,7 +3,7 @@
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/names.hpp"
-#include "services/sql/text/time_text.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -12,7 +12,7 @@ namespace pessoa::sql {
 
 namespace {
 
-constexpr int64_t distance_micros_max = 36'500 * micros_per_day;
+constexpr int64_t distance_micros_max = 36'500 * types::micros_per_day;
 
 // An operand of the form `time`, `time + constant` or `time - constant`.
 struct shifted_time {
@@ -29,13 +29,13 @@ shifted_time split_shift(const syntax& operand, const expression_compiler& compi
       if (sources_of(operand.arguments[i]) == 0
           && compiler.compile(operand.arguments[i]).of != type::timestamp) {
         const auto span = compiler.compile_as(operand.arguments[i], type::interval).evaluate({});
-        const auto micros = is_null(span) ? 0 : std::get<interval_value>(span).micros;
+        const auto micros = is_null(span) ? 0 : std::get<types::interval_value>(span).micros;
         if (micros > distance_micros_max || micros < -distance_micros_max)
           throw refusal{operand.position, "the streams of a join are at most 100 years apart",
                         "shorten the interval"};
         out = {&operand.arguments[1 - i], adds ? micros : -micros, true};
         if (!is_null(span)
-            && (std::get<interval_value>(span).days != 0 || compiler.compile(operand).wall_clock))
+            && (std::get<types::interval_value>(span).days != 0 || compiler.compile(operand).wall_clock))
           out.slack = compiler.zone().offset_range_micros();
       }
   while (out.base->of == syntax::kind::cast && out.base->name == "timestamptz")

@@ -184,7 +184,7 @@ private:
     std::string alias;
     std::vector<std::string> full_name; // of a topic without an alias
     std::string prefix;
-    const record_description* description = nullptr;
+    const types::record_description* description = nullptr;
   };
 
   struct source_range {

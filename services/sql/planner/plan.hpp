@@ -12,7 +12,7 @@
 
 namespace pessoa::sql {
 
-using descriptions_by_topic = std::map<std::string, std::shared_ptr<const record_description>>;
+using descriptions_by_topic = std::map<std::string, std::shared_ptr<const types::record_description>>;
 
 // The meaning of empty text in a member.
 enum class empty_text : uint8_t { text, null, by_other_values };
@@ -29,7 +29,7 @@ struct field {
   bool is_guess = true;         // only the planner has named it, so it may well be absent
   member_use use = {};          // left empty under the first rules
   // Within the source's description, also under rules that do not compute by it. Null if that has no such column.
-  const described_column* described = nullptr;
+  const types::described_column* described = nullptr;
 
   [[nodiscard]] bool is_member() const { return from == origin::member || from == origin::key_member; }
   [[nodiscard]] bool is_star() const { return from == origin::member && path.empty(); }
@@ -43,8 +43,8 @@ struct source_plan {
   expressions filter = {};                      // needs no other source
   std::set<std::string> qualifiers = {};        // as they were written; each hides a member of that name
   std::vector<std::string> hidden_members = {}; // names that GROUP BY takes for aliases
-  std::shared_ptr<const record_description> description = {}; // null: the topic has none
-  bool uses_description = false;                              // its types and defaults decide results
+  std::shared_ptr<const types::record_description> description = {}; // null: the topic has none
+  bool uses_description = false;                                     // its types and defaults decide results
   std::optional<std::string> only_key = {}; // the filter passes no record whose _key has other bytes
   // -- of all but the first ---
   bool is_left_join = false;
@@ -59,7 +59,7 @@ struct source_plan {
     return std::nullopt;
   }
   // Null unless the query computes with the field by that type.
-  [[nodiscard]] const data_type* type_of(const field& member) const {
+  [[nodiscard]] const types::data_type* type_of(const field& member) const {
     return uses_description && member.described != nullptr ? &member.described->type : nullptr;
   }
 };
@@ -113,7 +113,7 @@ struct linked_members {
 };
 
 struct plan {
-  time_zone zone;
+  types::time_zone zone;
   remedy_wording wording = remedy_wording::command;
   std::vector<source_plan> sources = {};
   std::optional<stream_join_plan> stream_join = {};
@@ -129,7 +129,7 @@ struct plan {
   std::vector<std::string> warnings = {};
   std::vector<linked_members> links = {}; // each matched member is in one
   // -- of an INSERT ---
-  record_description results = {};
+  types::record_description results = {};
   // For each field that is read only as an argument of coalesce, the other fields there. All go by their names.
   std::map<std::string, std::set<std::string>> alternatives = {};
 

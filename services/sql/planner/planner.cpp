@@ -34,8 +34,8 @@ void check_continuous(const statement& of) {
       throw refusal{each.position, "the query would read its own results", "insert into another topic"};
 }
 
-std::shared_ptr<const record_description> description_of(const std::string& topic,
-                                                         const plan_options& options) {
+std::shared_ptr<const types::record_description> description_of(const std::string& topic,
+                                                                const plan_options& options) {
   const auto found = options.descriptions.find(topic);
   return found != options.descriptions.end() ? found->second : nullptr;
 }
@@ -96,7 +96,7 @@ void warn_of_unused_descriptions(rule_set rules, plan& out) {
   const auto needs_description = [rules](const field& each) {
     return each.described != nullptr
            && (each.described->default_json.value_or("null") != "null"
-               || (each.described->type.kind == data_kind::enumeration
+               || (each.described->type.kind == types::data_kind::enumeration
                    && (each.use.is_ordered || rules == rule_set::first)));
   };
   for (const auto& source : out.sources)

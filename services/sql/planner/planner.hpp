@@ -8,7 +8,7 @@ namespace pessoa::sql {
 
 struct plan_options {
   std::set<std::string> compacted = {}; // those of the statement's topics that are
-  time_zone zone = {};
+  types::time_zone zone = {};
   std::optional<int64_t> now_micros = {}; // of a query that ends; none: the query is continuous
   rule_set rules = rule_set::current;
   remedy_wording wording = remedy_wording::command;

@@ -67,7 +67,7 @@ read_columns compare_read_columns(const plan& of, const std::set<std::string>& r
       const auto* column = source.description ? source.description->find(read.path.front().name) : nullptr;
       compare(read, {read.path.front()}, column != nullptr,
               !source.description || source.description->is_open);
-      if (column != nullptr && column->type.kind != data_kind::json && read.path.size() > 1)
+      if (column != nullptr && column->type.kind != types::data_kind::json && read.path.size() > 1)
         compare(read, read.path, read.described != nullptr, false);
     }
   }

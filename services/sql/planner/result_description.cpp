@@ -10,49 +10,53 @@ namespace pessoa::sql {
 
 namespace {
 
-data_type computed_type(type of) {
+types::data_type computed_type(type of) {
   switch (of) {
   case type::boolean:
-    return {data_kind::boolean};
+    return {types::data_kind::boolean};
   case type::bigint:
-    return {data_kind::integer};
+    return {types::data_kind::integer};
   case type::numeric:
-    return {data_kind::decimal};
+    return {types::data_kind::decimal};
   case type::literal:
   case type::text:
-    return {data_kind::text};
+    return {types::data_kind::text};
   case type::date:
-    return {data_kind::date};
+    return {types::data_kind::date};
   case type::timestamp:
-    return {.kind = data_kind::timestamp, .has_zone = true};
+    return {.kind = types::data_kind::timestamp, .has_zone = true};
   case type::interval:
-    return {data_kind::interval};
+    return {types::data_kind::interval};
   default:
     return {};
   }
 }
 
-bool is_exact_number(data_kind kind) { return kind == data_kind::integer || kind == data_kind::decimal; }
+bool is_exact_number(types::data_kind kind) {
+  return kind == types::data_kind::integer || kind == types::data_kind::decimal;
+}
 
 // The type that has the values of both.
-data_type common_data_type(const data_type& a, const data_type& b) {
+types::data_type common_data_type(const types::data_type& a, const types::data_type& b) {
   if (a == b) return a;
   if (a.kind != b.kind)
-    return {is_exact_number(a.kind) && is_exact_number(b.kind) ? data_kind::decimal : data_kind::json};
-  if (a.labels != b.labels) return {data_kind::text};
+    return {is_exact_number(a.kind) && is_exact_number(b.kind) ? types::data_kind::decimal
+                                                               : types::data_kind::json};
+  if (a.labels != b.labels) return {types::data_kind::text};
   if (a.parts != b.parts || a.has_zone != b.has_zone || a.is_hex != b.is_hex || a.name != b.name) return {};
   return {.kind = a.kind, .bits = std::max(a.bits, b.bits), .has_zone = a.has_zone};
 }
 
 // The type that also has a string of the statement, as in coalesce(land, 'unknown').
-data_type with_constant(const data_type& of, const std::string& text) {
+types::data_type with_constant(const types::data_type& of, const std::string& text) {
   if (std::ranges::count(of.labels, text) > 0) return of;
-  if (of.kind == data_kind::text || of.kind == data_kind::enumeration) return {data_kind::text};
-  if (is_exact_number(of.kind) && split_number(text)) return {data_kind::decimal};
-  const auto time = parse_calendar_time(text);
+  if (of.kind == types::data_kind::text || of.kind == types::data_kind::enumeration)
+    return {types::data_kind::text};
+  if (is_exact_number(of.kind) && types::split_number(text)) return {types::data_kind::decimal};
+  const auto time = types::parse_calendar_time(text);
   const bool has_clock = text.find(':') != std::string::npos;
-  if (time && of.kind == data_kind::date && !has_clock) return of;
-  if (time && of.kind == data_kind::timestamp && has_clock && time->has_zone == of.has_zone)
+  if (time && of.kind == types::data_kind::date && !has_clock) return of;
+  if (time && of.kind == types::data_kind::timestamp && has_clock && time->has_zone == of.has_zone)
     return {.kind = of.kind, .has_zone = of.has_zone};
   return {};
 }
@@ -72,10 +76,11 @@ void add_choices(const syntax& node, std::vector<const syntax*>& out) {
 }
 
 // The statement can make empty text NULL.
-bool may_lose_value(const field& read, data_kind kind) {
+bool may_lose_value(const field& read, types::data_kind kind) {
   return read.empty_is == empty_text::null
-         && (kind == data_kind::text || kind == data_kind::json || kind == data_kind::other
-             || kind == data_kind::bytes || kind == data_kind::enumeration);
+         && (kind == types::data_kind::text || kind == types::data_kind::json
+             || kind == types::data_kind::other || kind == types::data_kind::bytes
+             || kind == types::data_kind::enumeration);
 }
 
 field member_named(const std::string& name, field::origin in = field::origin::member) {
@@ -86,7 +91,7 @@ class result_describer {
 public:
   result_describer(const statement& resolved, const plan& of) : statement_(resolved), plan_(of) {}
 
-  record_description run() {
+  types::record_description run() {
     for (size_t i = 0; i < plan_.columns.size(); ++i) {
       const auto& node = statement_.select[i].value;
       const auto& column = plan_.columns[i];
@@ -103,8 +108,8 @@ private:
   // -- columns ---
 
   // The names of two stars can meet.
-  void add(described_column column) {
-    const auto known = std::ranges::find(out_.columns, column.name, &described_column::name);
+  void add(types::described_column column) {
+    const auto known = std::ranges::find(out_.columns, column.name, &types::described_column::name);
     if (known == out_.columns.end()) return out_.columns.push_back(std::move(column));
     *known = {column.name, common_data_type(known->type, column.type)};
   }
@@ -130,7 +135,7 @@ private:
   }
 
   // A member of a record's key is described by the column that has its value.
-  [[nodiscard]] const described_column* described_in(const syntax& node) const {
+  [[nodiscard]] const types::described_column* described_in(const syntax& node) const {
     const auto* read = field_in(node);
     if (read == nullptr) return nullptr;
     const auto& described = plan_.sources[node.source].description;
@@ -141,30 +146,30 @@ private:
     return read->described;
   }
 
-  [[nodiscard]] std::optional<data_type> type_of_operand(const syntax& node) const {
+  [[nodiscard]] std::optional<types::data_type> type_of_operand(const syntax& node) const {
     if (const auto* described = described_in(node)) return described->type;
     const auto* read = field_in(node);
-    if (read != nullptr && !read->is_member()) return data_type{data_kind::text};
+    if (read != nullptr && !read->is_member()) return types::data_type{types::data_kind::text};
     return std::nullopt;
   }
 
-  [[nodiscard]] data_type type_of(const syntax& node, const expression& compiled) const {
+  [[nodiscard]] types::data_type type_of(const syntax& node, const expression& compiled) const {
     if (compiled.of != type::member) return computed_type(compiled.of);
     std::vector<const syntax*> choices;
     add_choices(node, choices);
     // Its constants may have been given another spelling.
     if (choices.size() > 1 && compiled.described && family_of(*compiled.described) == type_family::calendar)
       return {.kind = compiled.described->kind, .has_zone = compiled.described->has_zone};
-    std::optional<data_type> out;
+    std::optional<types::data_type> out;
     for (const auto* each : choices) {
       if (each->of == syntax::kind::string || each->of == syntax::kind::null) continue;
       const auto own = type_of_operand(*each);
-      if (!own) return compiled.described && choices.size() == 1 ? *compiled.described : data_type{};
+      if (!own) return compiled.described && choices.size() == 1 ? *compiled.described : types::data_type{};
       out = common_data_type(out.value_or(*own), *own);
     }
     for (const auto* each : choices)
       if (out && each->of == syntax::kind::string) out = with_constant(*out, each->name);
-    return out.value_or(data_type{});
+    return out.value_or(types::data_type{});
   }
 
   // Older records lack a column with a default, and not every rule applies that.
@@ -194,8 +199,8 @@ private:
     const bool keeps_value =
         node.name == "numeric" ? is_exact_number(kind)
         : node.name == "text" || node.name == "varchar"
-            ? kind == data_kind::text && !described->type.is_padded
-            : node.name.starts_with("int") && node.name != "interval" && kind == data_kind::integer;
+            ? kind == types::data_kind::text && !described->type.is_padded
+            : node.name.starts_with("int") && node.name != "interval" && kind == types::data_kind::integer;
     return keeps_value ? operand : node;
   }
 
@@ -217,7 +222,7 @@ private:
     });
   }
 
-  [[nodiscard]] key_member window_member() const {
+  [[nodiscard]] types::key_member window_member() const {
     const auto result_of = [this](std::string_view bound) {
       return first_result([bound](const syntax& node) {
         return node.of == syntax::kind::window_bound && node.name == bound;
@@ -231,8 +236,8 @@ private:
     return {name, end, plan_.window()->size_ms};
   }
 
-  [[nodiscard]] std::vector<key_member> key_of_groups() const {
-    std::vector<key_member> out;
+  [[nodiscard]] std::vector<types::key_member> key_of_groups() const {
+    std::vector<types::key_member> out;
     for (const auto& each : statement_.group_by)
       if (!is_window(each)) out.push_back({plan_.grouping->key_names[out.size()], result_of_key(each)});
     if (plan_.window() != nullptr) out.push_back(window_member());
@@ -255,7 +260,7 @@ private:
   }
 
   // The result of a column that an inner join equates with this one of the first table.
-  [[nodiscard]] std::string result_of_equal(const described_column& column) const {
+  [[nodiscard]] std::string result_of_equal(const types::described_column& column) const {
     for (const auto& source : statement_.sources)
       for (const auto& each : conjuncts_of(source.condition))
         for (size_t side = 0; side < 2 && each.is_operation("=") && !source.is_left_join; ++side) {
@@ -270,29 +275,30 @@ private:
   }
 
   // A result keeps the key of the first table's row.
-  [[nodiscard]] std::optional<std::vector<key_member>> key_of_rows() const {
+  [[nodiscard]] std::optional<std::vector<types::key_member>> key_of_rows() const {
     const auto& table = plan_.sources.front().description;
     if (!table || !table->key) return std::nullopt;
-    std::vector<key_member> out;
+    std::vector<types::key_member> out;
     for (const auto& [name, column, later_ms] : *table->key) {
       const auto* described = column.empty() ? nullptr : table->find(column);
       auto result = described != nullptr ? result_of_field(0, member_named(column)) : std::string{};
       if (described != nullptr && result.empty()) result = result_of_equal(*described);
-      out.push_back(result.empty()
-                        ? key_member{name, result_of_field(0, member_named(name, field::origin::key_member))}
-                        : key_member{name, result, later_ms});
+      out.push_back(
+          result.empty()
+              ? types::key_member{name, result_of_field(0, member_named(name, field::origin::key_member))}
+              : types::key_member{name, result, later_ms});
     }
     return out;
   }
 
   const statement& statement_;
   const plan& plan_;
-  record_description out_;
+  types::record_description out_;
 };
 
 } // namespace
 
-record_description describe_results(const statement& resolved, const plan& of) {
+types::record_description describe_results(const statement& resolved, const plan& of) {
   return result_describer{resolved, of}.run();
 }
 

@@ -6,6 +6,6 @@
 namespace pessoa::sql {
 
 // A query that only appends has no key. Requires: `of` is the complete plan of `resolved`.
-record_description describe_results(const statement& resolved, const plan& of);
+types::record_description describe_results(const statement& resolved, const plan& of);
 
 } // namespace pessoa::sql

@@ -4,9 +4,9 @@
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/planner/described_fields.hpp"
 #include "services/sql/planner/names.hpp"
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/cell_type.hpp"
 #include "services/sql/values/comparison.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 
@@ -36,9 +36,9 @@ field field_of(const syntax& node) {
   return out;
 }
 
-std::shared_ptr<const data_type> shared_type_of(const source_plan& source, const field& member) {
+std::shared_ptr<const types::data_type> shared_type_of(const source_plan& source, const field& member) {
   const auto* type = source.type_of(member);
-  return type != nullptr ? std::shared_ptr<const data_type>{source.description, type} : nullptr;
+  return type != nullptr ? std::shared_ptr<const types::data_type>{source.description, type} : nullptr;
 }
 
 type type_of(field::origin from) {
@@ -324,7 +324,7 @@ void find_only_keys(const statement& resolved, plan& out) {
       const auto& key = source.fields[source.slot_of(field_of(column)).value()];
       // Times, and numbers that are matched with others, are equal in several spellings.
       const bool has_one_spelling =
-          !parse_calendar_time(constant.name) && !(key.use.is_matched && normal_number(constant.name));
+          !types::parse_calendar_time(constant.name) && !(key.use.is_matched && normal_number(constant.name));
       if (key.from == field::origin::key && key.described == nullptr && has_one_spelling
           && !source.is_left_join)
         source.only_key = constant.name;

@@ -19,7 +19,7 @@ using type_uses = std::map<std::string, type_record::use>;
 // -- the uses of a plan ---
 
 // These words are stored. Types with the same one give equal values the same key.
-type_record::use use_of(const data_type* type, bool is_ordered) {
+type_record::use use_of(const types::data_type* type, bool is_ordered) {
   switch (type != nullptr ? family_of(*type) : type_family::none) {
   case type_family::none:
     return {};
@@ -35,7 +35,7 @@ type_record::use use_of(const data_type* type, bool is_ordered) {
   case type_family::bytes:
     return {type->is_hex ? "described hexadecimal" : "described base64"};
   default:
-    return {joined("described values of type ", name_of(type->kind))};
+    return {joined("described values of type ", types::name_of(type->kind))};
   }
 }
 
@@ -43,7 +43,7 @@ type_record::use use_of(const expression& key) {
   return is_typed(key.of) ? type_record::use{name_of(key.of)} : use_of(key.described.get(), false);
 }
 
-void append_defaults(std::string& out, const described_column& column) {
+void append_defaults(std::string& out, const types::described_column& column) {
   if (column.default_json) out += joined(column.name, "=", *column.default_json, ";");
   for (const auto& each : column.type.parts)
     append_defaults(out, each);

@@ -25,13 +25,13 @@ std::optional<value> read_special_number(std::string_view text) {
 }
 
 // A string such as "007" is a code.
-std::optional<number_text> split_cell(const value& cell) {
+std::optional<types::number_text> split_cell(const value& cell) {
   const auto* text = text_in(cell);
-  const auto number = text != nullptr ? split_number(*text) : std::nullopt;
+  const auto number = text != nullptr ? types::split_number(*text) : std::nullopt;
   return number && (number->is_plain || std::holds_alternative<json_number>(cell)) ? number : std::nullopt;
 }
 
-std::optional<value> read_digits(const number_text& number) {
+std::optional<value> read_digits(const types::number_text& number) {
   const auto digits = std::ssize(number.whole) + std::ssize(number.fraction) + std::abs(number.exponent);
   return digits <= decimal::digits_max ? std::optional<value>{decimal{number}} : std::nullopt;
 }
@@ -45,15 +45,15 @@ std::optional<value> read_number(const value& cell) {
 }
 
 std::optional<value> read_number_constant(const std::string& text) {
-  if (const auto number = split_number(text)) return read_digits(*number);
+  if (const auto number = types::split_number(text)) return read_digits(*number);
   const auto word = lower_case(text);
   if (word == "nan") return read_special_number("NaN");
   return read_infinity(word, word.ends_with('y') ? "infinity" : "inf");
 }
 
 // Also the years before 1 and after 9999, as PostgreSQL writes them. The calendar repeats every 400 years.
-std::optional<calendar_time> parse_any_year(std::string_view text) {
-  if (const auto time = parse_calendar_time(text)) return time;
+std::optional<types::calendar_time> parse_any_year(std::string_view text) {
+  if (const auto time = types::parse_calendar_time(text)) return time;
   constexpr std::string_view era = " BC";
   constexpr int64_t cycle_years = 400, cycle_days = 146'097, base_year = 2000, year_max = 290'000;
   const bool is_bc = text.ends_with(era);
@@ -63,15 +63,16 @@ std::optional<calendar_time> parse_any_year(std::string_view text) {
       static_cast<size_t>(std::from_chars(text.data(), text.data() + text.size(), year).ptr - text.data());
   if (digits < 4 || year < 1 || year > year_max) return std::nullopt;
   if (is_bc) year = 1 - year;
-  const auto cycles = floor_div(year - base_year, cycle_years);
-  auto time = parse_calendar_time(std::to_string(year - cycles * cycle_years).append(text.substr(digits)));
-  if (time) time->micros += cycles * cycle_days * micros_per_day;
+  const auto cycles = types::floor_div(year - base_year, cycle_years);
+  auto time =
+      types::parse_calendar_time(std::to_string(year - cycles * cycle_years).append(text.substr(digits)));
+  if (time) time->micros += cycles * cycle_days * types::micros_per_day;
   return time;
 }
 
 // As PostgreSQL compares intervals, a month has 30 days, and a year 12 months.
 std::optional<value> read_interval(std::string_view text) {
-  if (const auto span = parse_interval(text)) return *span;
+  if (const auto span = types::parse_interval(text)) return *span;
   if (auto infinite = read_infinity(text, "infinity")) return infinite;
   __int128_t micros = 0;
   std::string rest;
@@ -81,23 +82,24 @@ std::optional<value> read_interval(std::string_view text) {
     const int days = unit == "year" || unit == "years"                                        ? 360
                      : unit == "mon" || unit == "mons" || unit == "month" || unit == "months" ? 30
                                                                                               : 0;
-    const auto amount = days != 0 ? parse_interval(words[i++] + " days") : std::nullopt;
+    const auto amount = days != 0 ? types::parse_interval(words[i++] + " days") : std::nullopt;
     if (days != 0 && !amount) return std::nullopt;
     if (amount)
       micros += __int128_t{amount->micros} * days;
     else
       rest += words[i] + ' ';
   }
-  const auto clock = rest.empty() && !text.empty() ? interval_value{} : parse_interval(rest);
+  const auto clock = rest.empty() && !text.empty() ? types::interval_value{} : types::parse_interval(rest);
   if (!clock) return std::nullopt;
   micros += clock->micros;
   if (micros > INT64_MAX || micros < -INT64_MAX) return std::nullopt;
-  return interval_value{static_cast<int64_t>(micros)};
+  return types::interval_value{static_cast<int64_t>(micros)};
 }
 
 std::optional<value> read_clock(std::string_view text) {
-  const auto span = text.find_first_not_of("0123456789:.") == text.npos ? parse_interval(text) : std::nullopt;
-  return span && span->micros <= micros_per_day ? std::optional<value>{*span} : std::nullopt;
+  const auto span =
+      text.find_first_not_of("0123456789:.") == text.npos ? types::parse_interval(text) : std::nullopt;
+  return span && span->micros <= types::micros_per_day ? std::optional<value>{*span} : std::nullopt;
 }
 
 std::optional<value> read_uuid(std::string_view text) {
@@ -129,14 +131,14 @@ const std::string* string_in(const value& cell) {
              : nullptr;
 }
 
-bool fits_calendar(const std::string& text, const data_type& type) {
+bool fits_calendar(const std::string& text, const types::data_type& type) {
   const auto time = parse_any_year(text);
   if (!time) return read_infinity(text, "infinity").has_value();
-  if (type.kind == data_kind::date) return text.find(':') == text.npos;
+  if (type.kind == types::data_kind::date) return text.find(':') == text.npos;
   return time->has_zone == type.has_zone;
 }
 
-bool fits_text(const std::string& text, const data_type& type) {
+bool fits_text(const std::string& text, const types::data_type& type) {
   switch (family_of(type)) {
   case type_family::text:
     return true;
@@ -153,7 +155,7 @@ bool fits_text(const std::string& text, const data_type& type) {
   case type_family::enumeration:
     return std::ranges::find(type.labels, text) != type.labels.end();
   case type_family::number:
-    return type.kind != data_kind::integer && read_special_number(text);
+    return type.kind != types::data_kind::integer && read_special_number(text);
   default:
     return false;
   }
@@ -161,52 +163,54 @@ bool fits_text(const std::string& text, const data_type& type) {
 
 } // namespace
 
-type_family family_of(const data_type& type) {
+type_family family_of(const types::data_type& type) {
   switch (type.kind) {
-  case data_kind::boolean:
+  case types::data_kind::boolean:
     return type_family::boolean;
-  case data_kind::integer:
-  case data_kind::decimal:
-  case data_kind::floating:
+  case types::data_kind::integer:
+  case types::data_kind::decimal:
+  case types::data_kind::floating:
     return type_family::number;
-  case data_kind::text:
+  case types::data_kind::text:
     return type_family::text;
-  case data_kind::bytes:
+  case types::data_kind::bytes:
     return type_family::bytes;
-  case data_kind::uuid:
+  case types::data_kind::uuid:
     return type_family::uuid;
-  case data_kind::date:
-  case data_kind::timestamp:
+  case types::data_kind::date:
+  case types::data_kind::timestamp:
     return type_family::calendar;
-  case data_kind::time:
+  case types::data_kind::time:
     return type_family::clock;
-  case data_kind::interval:
+  case types::data_kind::interval:
     return type_family::interval;
-  case data_kind::enumeration:
+  case types::data_kind::enumeration:
     return type_family::enumeration;
   default:
     return type_family::none;
   }
 }
 
-bool holds_text(const data_type& type) {
-  return type.kind == data_kind::text || type.kind == data_kind::bytes || type.kind == data_kind::enumeration;
+bool holds_text(const types::data_type& type) {
+  return type.kind == types::data_kind::text || type.kind == types::data_kind::bytes
+         || type.kind == types::data_kind::enumeration;
 }
 
-bool fits(const value& cell, const data_type& type) {
-  if (type.kind == data_kind::json || type.kind == data_kind::other) return true;
+bool fits(const value& cell, const types::data_type& type) {
+  if (type.kind == types::data_kind::json || type.kind == types::data_kind::other) return true;
   if (const auto* tree = std::get_if<json_tree>(&cell))
-    return tree->text.starts_with('[') ? type.kind == data_kind::list
-                                       : type.kind == data_kind::record || type.kind == data_kind::map;
-  if (std::holds_alternative<bool>(cell)) return type.kind == data_kind::boolean;
+    return tree->text.starts_with('[')
+               ? type.kind == types::data_kind::list
+               : type.kind == types::data_kind::record || type.kind == types::data_kind::map;
+  if (std::holds_alternative<bool>(cell)) return type.kind == types::data_kind::boolean;
   if (const auto number = family_of(type) == type_family::number ? split_cell(cell) : std::nullopt)
-    return type.kind != data_kind::integer
+    return type.kind != types::data_kind::integer
            || (number->exponent >= 0 && number->fraction.find_first_not_of('0') == std::string_view::npos);
   const auto* text = string_in(cell);
   return text != nullptr && fits_text(*text, type);
 }
 
-cell_type::cell_type(std::shared_ptr<const data_type> type, time_zone zone, bool is_instant)
+cell_type::cell_type(std::shared_ptr<const types::data_type> type, types::time_zone zone, bool is_instant)
     : type_(std::move(type)), family_(family_of(*type_)), zone_(std::move(zone)),
       is_instant_(is_instant || type_->has_zone) {
   if (family_ != type_family::enumeration) return;
@@ -229,9 +233,10 @@ std::optional<value> cell_type::read(const value& cell) const {
   if (family_ == type_family::number) return read_number(cell);
   const auto* text = string_in(cell);
   if (text == nullptr) {
-    const bool is_own = family_ == type_family::boolean    ? std::holds_alternative<bool>(cell)
-                        : family_ == type_family::calendar ? std::holds_alternative<time_value>(cell)
-                                                           : std::holds_alternative<interval_value>(cell);
+    const bool is_own = family_ == type_family::boolean ? std::holds_alternative<bool>(cell)
+                        : family_ == type_family::calendar
+                            ? std::holds_alternative<time_value>(cell)
+                            : std::holds_alternative<types::interval_value>(cell);
     return is_own ? std::optional{cell} : std::nullopt;
   }
   switch (family_) {
@@ -267,8 +272,9 @@ std::optional<value> cell_type::read_time_constant(const std::string& text) cons
     const auto clock = standard.substr(0, standard.find_last_not_of(' ', zone_at - 1) + 1);
     micros = parse_any_year(standard.ends_with(" BC") ? clock + " BC" : clock).value_or(*time).micros;
   }
-  return time_value{type_->kind == data_kind::date ? floor_div(micros, micros_per_day) * micros_per_day
-                                                   : micros};
+  return time_value{type_->kind == types::data_kind::date
+                        ? types::floor_div(micros, types::micros_per_day) * types::micros_per_day
+                        : micros};
 }
 
 std::optional<value> cell_type::read_constant(const std::string& text) const {
@@ -278,17 +284,17 @@ std::optional<value> cell_type::read_constant(const std::string& text) const {
   if (family_ == type_family::bytes && type_->is_hex && text.find('\\') == text.npos)
     return std::string{hex_prefix} + to_hex(text);
   if (family_ != type_family::boolean) return read(text);
-  const auto truth = parse_boolean(text);
+  const auto truth = types::parse_boolean(text);
   return truth ? std::optional<value>{*truth} : std::nullopt;
 }
 
 std::optional<std::string> cell_type::spell_time_constant(const std::string& text) const {
   const auto key = read_time_constant(text);
   const auto* time = key ? std::get_if<time_value>(&*key) : nullptr;
-  if (time == nullptr || time->micros < time_micros_min || time->micros > time_micros_max)
+  if (time == nullptr || time->micros < types::time_micros_min || time->micros > types::time_micros_max)
     return std::nullopt;
-  auto out = format_rfc3339(time->micros);
-  if (!type_->has_zone) out.resize(type_->kind == data_kind::date ? out.find('T') : out.size() - 1);
+  auto out = types::format_rfc3339(time->micros);
+  if (!type_->has_zone) out.resize(type_->kind == types::data_kind::date ? out.find('T') : out.size() - 1);
   return out;
 }
 
@@ -309,10 +315,10 @@ bool cell_type::is_read_exactly(const value& cell) const {
 std::string cell_type::spell(const value& key) const {
   const auto* time = std::get_if<time_value>(&key);
   if (time == nullptr) return std::holds_alternative<bool>(key) ? "-Infinity" : to_text(normalized(key));
-  if (time->micros < time_micros_min || time->micros > time_micros_max)
+  if (time->micros < types::time_micros_min || time->micros > types::time_micros_max)
     return "time " + std::to_string(time->micros);
-  auto out = format_rfc3339(time->micros);
-  if (!is_instant_) out.resize(time->micros % micros_per_day == 0 ? out.find('T') : out.size() - 1);
+  auto out = types::format_rfc3339(time->micros);
+  if (!is_instant_) out.resize(time->micros % types::micros_per_day == 0 ? out.find('T') : out.size() - 1);
   return out;
 }
 

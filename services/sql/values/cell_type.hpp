@@ -4,8 +4,8 @@
 // A cell of another type, a misfit, gets the keys that a field without a description has. docs/reference/sql.md
 #pragma once
 
-#include "services/sql/columns/description.hpp"
 #include "services/sql/values/value.hpp"
+#include "services/types/description.hpp"
 
 #include <unordered_map>
 
@@ -24,17 +24,17 @@ enum class type_family : uint8_t {
   interval,
   enumeration
 };
-type_family family_of(const data_type& type);
+type_family family_of(const types::data_type& type);
 // Whether empty text is one of its values.
-bool holds_text(const data_type& type);
+bool holds_text(const types::data_type& type);
 
 // Whether the cell is spelt as a value of the type. Lengths, ranges and the parts of objects do not count. Requires: not NULL.
-bool fits(const value& cell, const data_type& type);
+bool fits(const value& cell, const types::data_type& type);
 
 class cell_type {
 public:
   // `is_instant`: times without a zone meet some with one, so `zone` applies to them. Requires: the type has a family.
-  cell_type(std::shared_ptr<const data_type> type, time_zone zone, bool is_instant = false);
+  cell_type(std::shared_ptr<const types::data_type> type, types::time_zone zone, bool is_instant = false);
 
   // The value in a form for compare(). None for a misfit. It also takes the SQL values of the family.
   [[nodiscard]] std::optional<value> read(const value& cell) const;
@@ -49,16 +49,16 @@ public:
   // False for a time with digits beyond microseconds, which read() cuts off, and which is a key by its text.
   [[nodiscard]] bool is_read_exactly(const value& cell) const;
 
-  [[nodiscard]] const data_type& type() const { return *type_; }
+  [[nodiscard]] const types::data_type& type() const { return *type_; }
 
 private:
   [[nodiscard]] std::optional<value> read_time(std::string_view text) const;
   [[nodiscard]] std::optional<value> read_time_constant(const std::string& text) const;
   [[nodiscard]] std::string spell(const value& key) const;
 
-  std::shared_ptr<const data_type> type_;
+  std::shared_ptr<const types::data_type> type_;
   type_family family_;
-  time_zone zone_;
+  types::time_zone zone_;
   bool is_instant_;
   std::shared_ptr<const std::unordered_map<std::string_view, int64_t>> positions_; // of an enum's labels
 };

@@ -48,7 +48,7 @@ void append_sortable_text(std::string& out, std::string_view text) {
 } // namespace
 
 std::optional<std::string_view> normal_number(std::string_view text) {
-  const auto number = split_number(text);
+  const auto number = types::split_number(text);
   if (!number || !number->is_plain) return std::nullopt;
   return without_trailing_zeros(text);
 }
@@ -61,10 +61,10 @@ bool has_finer_digits(std::string_view time) {
   return fraction.find_first_not_of('0', fraction_digits_max) != std::string_view::npos;
 }
 
-std::optional<std::string> normal_time(std::string_view text, const time_zone& zone) {
+std::optional<std::string> normal_time(std::string_view text, const types::time_zone& zone) {
   const auto utc = has_finer_digits(text) ? std::nullopt : zone.parse_calendar(text);
-  if (!utc || *utc < time_micros_min || *utc > time_micros_max) return std::nullopt;
-  return format_rfc3339(*utc);
+  if (!utc || *utc < types::time_micros_min || *utc > types::time_micros_max) return std::nullopt;
+  return types::format_rfc3339(*utc);
 }
 
 size_t scale_of(std::string_view number) { return number.size() - std::min(number.size(), number.find('.')); }
@@ -76,16 +76,16 @@ int compare(const value& a, const value& b) {
   if (const auto* whole = std::get_if<int64_t>(&a)) return compare_integers(*whole, std::get<int64_t>(b));
   if (const auto* time = std::get_if<time_value>(&a))
     return compare_integers(time->micros, std::get<time_value>(b).micros);
-  if (const auto* span = std::get_if<interval_value>(&a))
-    return compare_integers(span->micros, std::get<interval_value>(b).micros);
+  if (const auto* span = std::get_if<types::interval_value>(&a))
+    return compare_integers(span->micros, std::get<types::interval_value>(b).micros);
   return is_null(a) ? 0 : compare_integers(std::get<bool>(a), std::get<bool>(b));
 }
 
-value sort_key(const value& member, const time_zone& zone) {
+value sort_key(const value& member, const types::time_zone& zone) {
   const auto* text = text_in(member);
   if (text == nullptr) return member;
   // A string such as the hash 12e4567 is too large for a number, and stays text.
-  if (const auto number = split_number(*text);
+  if (const auto number = types::split_number(*text);
       number
       && (std::holds_alternative<json_number>(member)
           || std::ssize(*text) + std::abs(number->exponent) <= decimal::digits_max))
@@ -101,16 +101,16 @@ bool are_equal_members(const value& a, const value& b, bool converts_codes) {
   if (std::holds_alternative<respelt_text>(b)) return are_equal_members(b, a, converts_codes);
   if (a.index() == b.index() && !std::holds_alternative<json_number>(a)) return compare(a, b) == 0;
   const auto *left = text_in(a), *right = text_in(b);
-  if (left == nullptr) return right != nullptr && parse_boolean(*right) == std::get<bool>(a);
-  if (right == nullptr) return parse_boolean(*left) == std::get<bool>(b);
-  const auto first = split_number(*left), second = split_number(*right);
+  if (left == nullptr) return right != nullptr && types::parse_boolean(*right) == std::get<bool>(a);
+  if (right == nullptr) return types::parse_boolean(*left) == std::get<bool>(b);
+  const auto first = types::split_number(*left), second = types::split_number(*right);
   if (!first || !second) return false;
   const bool has_code = (!first->is_plain && std::holds_alternative<std::string>(a))
                         || (!second->is_plain && std::holds_alternative<std::string>(b));
   return (converts_codes || !has_code) && decimal{*first}.compare(decimal{*second}) == 0;
 }
 
-std::optional<int> compare_members(const value& a, const value& b, const time_zone& zone) {
+std::optional<int> compare_members(const value& a, const value& b, const types::time_zone& zone) {
   const auto left = sort_key(a, zone), right = sort_key(b, zone);
   if (left.index() == right.index()) return compare(left, right);
   if (is_empty_text(left) || is_empty_text(right)) return std::nullopt;
@@ -118,9 +118,10 @@ std::optional<int> compare_members(const value& a, const value& b, const time_zo
 }
 
 value normalized(const value& of) {
-  if (const auto* span = std::get_if<interval_value>(&of)) return interval_in_days(span->micros);
+  if (const auto* span = std::get_if<types::interval_value>(&of))
+    return types::interval_in_days(span->micros);
   if (const auto* number = std::get_if<json_number>(&of)) {
-    const auto parts = split_number(number->text);
+    const auto parts = types::split_number(number->text);
     if (!parts) return of;
     if (!parts->is_plain) return normalized(decimal{*parts});
   } else if (!std::holds_alternative<decimal>(of)) {
@@ -159,7 +160,7 @@ void append_sortable(std::string& out, const value& of) {
   if (const auto* text = text_in(of)) return append_sortable_text(out, *text);
   if (const auto* whole = std::get_if<int64_t>(&of)) return append_ordered(out, *whole);
   if (const auto* time = std::get_if<time_value>(&of)) return append_ordered(out, time->micros);
-  if (const auto* span = std::get_if<interval_value>(&of)) return append_ordered(out, span->micros);
+  if (const auto* span = std::get_if<types::interval_value>(&of)) return append_ordered(out, span->micros);
   out += std::get<bool>(of) ? '1' : '0';
 }
 

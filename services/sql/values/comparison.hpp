@@ -9,11 +9,11 @@ namespace pessoa::sql {
 int compare(const value& a, const value& b);
 
 // A member as the number, time or text that it sorts as.
-value sort_key(const value& member, const time_zone& zone);
+value sort_key(const value& member, const types::time_zone& zone);
 
 // The normal spellings: "7.5" for "7.50", and RFC 3339 in UTC. None for other text, also for codes such as "07".
 std::optional<std::string_view> normal_number(std::string_view text);
-std::optional<std::string> normal_time(std::string_view text, const time_zone& zone);
+std::optional<std::string> normal_time(std::string_view text, const types::time_zone& zone);
 // Times are compared in microseconds, so finer ones have no normal spelling.
 bool has_finer_digits(std::string_view time);
 // The length of a plain number from its point on.
@@ -23,7 +23,7 @@ size_t scale_of(std::string_view number);
 // `converts_codes` asks for the rules before the third.
 bool are_equal_members(const value& a, const value& b, bool converts_codes);
 // None if one is empty text and the other is not text. Throws data_error for other kinds that differ.
-std::optional<int> compare_members(const value& a, const value& b, const time_zone& zone);
+std::optional<int> compare_members(const value& a, const value& b, const types::time_zone& zone);
 
 // 7, 7.0 and "7" give the same bytes, and two strings only if they are equal or respelt alike. No key is a prefix
 // of another.

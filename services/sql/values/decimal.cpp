@@ -1,7 +1,7 @@
 #include "services/sql/values/decimal.hpp"
 
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/data_error.hpp"
+#include "services/types/time_text.hpp"
 
 #include <boost/multiprecision/cpp_int.hpp>
 
@@ -53,7 +53,7 @@ struct leading_digit {
 leading_digit find_leading_digit(const big_integer& units, int32_t scale) {
   if (units == 0) return {};
   auto digits = abs(units).str();
-  const auto exponent = std::ssize(digits) - 1 - scale, weight = floor_div(exponent, 4);
+  const auto exponent = std::ssize(digits) - 1 - scale, weight = types::floor_div(exponent, 4);
   digits.resize(static_cast<size_t>(exponent - 4 * weight + 1), '0');
   return {weight, std::stoi(digits)};
 }
@@ -89,7 +89,7 @@ std::optional<int64_t> decimal::narrow_at(int32_t scale) const {
   return out;
 }
 
-decimal::decimal(const number_text& text) {
+decimal::decimal(const types::number_text& text) {
   const auto digits = text.whole.size() + text.fraction.size();
   auto accumulate = [&text](auto units) {
     for (const auto part : {text.whole, text.fraction})

@@ -3,7 +3,7 @@
 // A result of more than `digits_max` digits throws data_error, and so does a division by zero.
 #pragma once
 
-#include "services/sql/text/number_text.hpp"
+#include "services/types/number_text.hpp"
 
 #include <memory>
 #include <string>
@@ -17,7 +17,7 @@ public:
   decimal() = default;
   // units / 10^scale. Requires: 0 <= scale <= digits_max.
   explicit decimal(int64_t units, int32_t scale = 0) : units_(units), scale_(scale) {}
-  explicit decimal(const number_text& text);
+  explicit decimal(const types::number_text& text);
 
   friend decimal operator+(const decimal& a, const decimal& b);
   friend decimal operator*(const decimal& a, const decimal& b);

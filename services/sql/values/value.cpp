@@ -3,8 +3,8 @@
 #include "schema/base/json_string.hpp"
 #include "schema/base/utf8.hpp"
 #include "schema/topic_config.hpp"
-#include "services/sql/text/time_text.hpp"
 #include "services/sql/values/other_dates.hpp"
+#include "services/types/time_text.hpp"
 
 namespace pessoa::sql {
 
@@ -16,7 +16,7 @@ std::optional<decimal> as_number(const value& from) {
   if (const auto* number = std::get_if<decimal>(&from)) return *number;
   if (const auto* whole = std::get_if<int64_t>(&from)) return decimal{*whole};
   const auto* text = text_in(from);
-  const auto parts = text != nullptr ? split_number(*text) : std::nullopt;
+  const auto parts = text != nullptr ? types::split_number(*text) : std::nullopt;
   return parts ? std::optional{decimal{*parts}} : std::nullopt;
 }
 
@@ -24,13 +24,13 @@ std::optional<bool> as_boolean(const value& from) {
   if (const auto* truth = std::get_if<bool>(&from)) return *truth;
   if (const auto* whole = std::get_if<int64_t>(&from)) return *whole != 0;
   const auto* text = text_in(from);
-  return text != nullptr ? parse_boolean(*text) : std::nullopt;
+  return text != nullptr ? types::parse_boolean(*text) : std::nullopt;
 }
 
-std::optional<int64_t> as_time(const value& from, const time_zone& zone) {
+std::optional<int64_t> as_time(const value& from, const types::time_zone& zone) {
   if (const auto* time = std::get_if<time_value>(&from)) return time->micros;
   const auto* text = text_in(from);
-  if (text == nullptr) return parse_epoch_time(to_text(from));
+  if (text == nullptr) return types::parse_epoch_time(to_text(from));
   if (const auto time = zone.parse_time(*text)) return time;
   const auto standard = as_standard_time(*text);
   return standard ? zone.parse_calendar(*standard) : std::nullopt;
@@ -42,18 +42,18 @@ std::optional<int64_t> as_time(const value& from, const time_zone& zone) {
 }
 
 // Also 20260105, which is too small for a number since 1970.
-std::optional<calendar_time> as_calendar_time(const std::string& text) {
-  if (const auto time = parse_calendar_time(text)) return time;
+std::optional<types::calendar_time> as_calendar_time(const std::string& text) {
+  if (const auto time = types::parse_calendar_time(text)) return time;
   if (text.size() == 8 && text.find_first_not_of("0123456789") == std::string::npos)
-    return parse_calendar_time(text.substr(0, 4) + '-' + text.substr(4, 2) + '-' + text.substr(6));
+    return types::parse_calendar_time(text.substr(0, 4) + '-' + text.substr(4, 2) + '-' + text.substr(6));
   const auto standard = as_standard_time(text);
-  return standard ? parse_calendar_time(*standard) : std::nullopt;
+  return standard ? types::parse_calendar_time(*standard) : std::nullopt;
 }
 
-std::optional<interval_value> as_interval(const value& from) {
-  if (const auto* span = std::get_if<interval_value>(&from)) return *span;
+std::optional<types::interval_value> as_interval(const value& from) {
+  if (const auto* span = std::get_if<types::interval_value>(&from)) return *span;
   const auto* text = std::get_if<std::string>(&from);
-  return text != nullptr ? parse_interval(*text) : std::nullopt;
+  return text != nullptr ? types::parse_interval(*text) : std::nullopt;
 }
 
 template <class T>
@@ -90,7 +90,7 @@ value as_spelt(value of) {
 }
 
 time_value make_time(__int128_t micros) {
-  if (micros < time_micros_min || micros > time_micros_max)
+  if (micros < types::time_micros_min || micros > types::time_micros_max)
     throw data_error{"a time lies outside the years 1 to 9999"};
   return {static_cast<int64_t>(micros)};
 }
@@ -102,17 +102,17 @@ int64_t make_integer(const decimal& number) {
 }
 
 value make_date(__int128_t local_micros) {
-  const auto time = format_rfc3339(make_time(local_micros).micros);
+  const auto time = types::format_rfc3339(make_time(local_micros).micros);
   return time.substr(0, time.find('T'));
 }
 
 std::string spelt_day(const std::string& text) {
-  if (parse_calendar_time(text)) return text.substr(0, text.find_first_of("Tt "));
+  if (types::parse_calendar_time(text)) return text.substr(0, text.find_first_of("Tt "));
   const auto standard = as_standard_time(text);
-  return standard && parse_calendar_time(*standard) ? spelt_day(*standard) : text;
+  return standard && types::parse_calendar_time(*standard) ? spelt_day(*standard) : text;
 }
 
-value convert(const value& from, type to, const time_zone& zone) {
+value convert(const value& from, type to, const types::time_zone& zone) {
   if (is_null(from) || !is_typed(to)) return from;
   if (to == type::text) return to_text(from);
   if (const auto* text = std::get_if<std::string>(&from); text != nullptr && text->empty()) return {};
@@ -143,9 +143,9 @@ std::string to_text(const value& of) {
   if (const auto* truth = std::get_if<bool>(&of)) return *truth ? "true" : "false";
   if (const auto* whole = std::get_if<int64_t>(&of)) return std::to_string(*whole);
   if (const auto* number = std::get_if<decimal>(&of)) return number->to_string();
-  if (const auto* time = std::get_if<time_value>(&of)) return format_rfc3339(time->micros);
-  const auto* span = std::get_if<interval_value>(&of);
-  return span != nullptr ? format_interval(*span) : std::string{};
+  if (const auto* time = std::get_if<time_value>(&of)) return types::format_rfc3339(time->micros);
+  const auto* span = std::get_if<types::interval_value>(&of);
+  return span != nullptr ? types::format_interval(*span) : std::string{};
 }
 
 void append_json(std::string& out, const value& of) {
@@ -153,7 +153,7 @@ void append_json(std::string& out, const value& of) {
     append_json_string(out, *text_in(of));
   else if (const auto* json = text_in(of))
     out += *json;
-  else if (std::holds_alternative<time_value>(of) || std::holds_alternative<interval_value>(of))
+  else if (std::holds_alternative<time_value>(of) || std::holds_alternative<types::interval_value>(of))
     append_json_string(out, to_text(of));
   else
     out += is_null(of) ? "null" : to_text(of);

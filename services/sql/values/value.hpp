@@ -1,10 +1,10 @@
 // The types and values of SQL, and the conversions between them (docs/reference/sql.md).
 #pragma once
 
-#include "services/sql/text/time_text.hpp"
-#include "services/sql/text/time_zone.hpp"
 #include "services/sql/values/data_error.hpp"
 #include "services/sql/values/decimal.hpp"
+#include "services/types/time_text.hpp"
+#include "services/types/time_zone.hpp"
 
 #include <variant>
 #include <vector>
@@ -52,8 +52,8 @@ struct respelt_text {
 };
 
 // std::monostate is NULL.
-using value = std::variant<std::monostate, bool, int64_t, decimal, std::string, time_value, interval_value,
-                           json_number, json_tree, respelt_text>;
+using value = std::variant<std::monostate, bool, int64_t, decimal, std::string, time_value,
+                           types::interval_value, json_number, json_tree, respelt_text>;
 using values = std::vector<value>;
 
 // Of one text, and of one row.
@@ -80,7 +80,7 @@ value make_date(__int128_t local_micros);
 std::string spelt_day(const std::string& text);
 
 // Empty text becomes NULL, unless `to` is text. Throws data_error.
-value convert(const value& from, type to, const time_zone& zone);
+value convert(const value& from, type to, const types::time_zone& zone);
 
 // NULL gives empty text.
 std::string to_text(const value& of);

@@ -26,7 +26,7 @@ decimal take_narrow_decimal(std::string_view& in) {
 
 decimal take_wide_decimal(std::string_view& in) {
   const auto text = take_bytes(in);
-  const auto parts = split_number(text);
+  const auto parts = types::split_number(text);
   if (!parts) throw_damaged();
   return decimal{*parts};
 }
@@ -53,7 +53,7 @@ void append_value(std::string& out, const value& of) {
   }
   if (const auto* whole = std::get_if<int64_t>(&of)) return append_integer(out += 'i', *whole);
   if (const auto* time = std::get_if<time_value>(&of)) return append_integer(out += '@', time->micros);
-  if (const auto* span = std::get_if<interval_value>(&of)) {
+  if (const auto* span = std::get_if<types::interval_value>(&of)) {
     if (span->days == 0) return append_integer(out += 'v', span->micros);
     append_integer(out += 'c', span->micros);
     return append_integer(out, span->days);
@@ -109,9 +109,9 @@ value take_value(std::string_view& in) {
   case '@':
     return time_value{take_integer(in)};
   case 'v':
-    return interval_value{take_integer(in)};
+    return types::interval_value{take_integer(in)};
   case 'c':
-    return interval_value{take_integer(in), static_cast<int32_t>(take_integer(in))};
+    return types::interval_value{take_integer(in), static_cast<int32_t>(take_integer(in))};
   case 'x':
     return json_number{take_bytes(in)};
   case 'j':

@@ -1,9 +1,10 @@
 #include "tools/cli/access/access_values.hpp"
 
+#include "client/rule_text.hpp"
+#include "schema/base/text.hpp"
 #include "schema/base/units.hpp"
 #include "schema/internal_topics.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/rule_text.hpp"
+#include "services/program/values.hpp"
 
 #include <fmt/format.h>
 
@@ -24,7 +25,7 @@ result<access_operation> parse_operation(const std::string& text) {
 }
 
 result<double> parse_byte_rate(const std::string& text) {
-  PESSOA_TRY(const auto bytes, parse_amount(without_per_second(text), "bytes for each second"));
+  PESSOA_TRY(const auto bytes, program::parse_amount(without_per_second(text), "bytes for each second"));
   if (bytes == 0) return error{ec::invalid_argument, "a quota is above 0; 'pessoa quota remove' removes one"};
   return static_cast<double>(bytes);
 }
@@ -40,7 +41,7 @@ std::vector<access_rule> granted_rules(const std::string& user, const user_grant
   const auto grant = [&](const std::vector<std::string>& patterns, access_operation operation,
                          resource_kind kind) {
     for (const auto& pattern : patterns)
-      out.push_back(rule_for("User:" + user, operation, kind, pattern));
+      out.push_back(client::rule_for("User:" + user, operation, kind, pattern));
   };
   grant(grants.produce, access_operation::write, resource_kind::topic);
   grant(grants.consume, access_operation::read, resource_kind::topic);
@@ -60,7 +61,7 @@ std::vector<access_rule> rule_set::rules() const {
                                        {resource_kind::transactional_id, &transactional_ids},
                                        {resource_kind::cluster, &clusters}})
     for (const auto& pattern : *patterns) {
-      out.push_back(rule_for(user, operation, kind, pattern));
+      out.push_back(client::rule_for(user, operation, kind, pattern));
       out.back().deny = deny;
       out.back().host = host;
     }

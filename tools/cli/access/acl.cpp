@@ -1,14 +1,15 @@
 // pessoa acl add | remove | check | list
 #include "client/access_control.hpp"
+#include "client/rule_text.hpp"
 #include "schema/access/match_checks.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/reports/rule_text.hpp"
-#include "services/common/reports/state_json.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/json.hpp"
+#include "services/program/table.hpp"
+#include "services/reports/state_json.hpp"
 #include "tools/cli/access/access_values.hpp"
 #include "tools/cli/access/checked_change.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/view_check.hpp"
 
 namespace pessoa::cli {
@@ -16,87 +17,87 @@ namespace pessoa::cli {
 namespace {
 
 struct acl_options : rule_set {
-  connection_options connection;
+  program::connection_options connection;
   bool as_json = false;
 };
 
-int add_rules(console& term, const acl_options& o, const client::access_control& control) {
+int add_rules(program::console& term, const acl_options& o, const client::access_control& control) {
   if (const auto done = change_and_warn(term, control, {{}, o.rules()}); !done)
-    return fail(term, done.error());
+    return program::fail(term, done.error());
   for (const auto& rule : o.rules())
     term.say("added: " + to_string(rule));
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int remove_rules(console& term, const acl_options& o, const client::access_control& control) {
+int remove_rules(program::console& term, const acl_options& o, const client::access_control& control) {
   const auto all = control.list();
-  if (!all) return fail(term, all.error());
+  if (!all) return program::fail(term, all.error());
   for (const auto& rule : o.rules())
     if (std::ranges::count(all->rules, rule) == 0)
       return term.fail(
           {ec::not_found, "there is no rule \"" + to_string(rule) + "\"; 'pessoa acl list' shows all"});
-  if (const auto done = control.change({{}, {}, o.rules()}); !done) return fail(term, done.error());
+  if (const auto done = control.change({{}, {}, o.rules()}); !done) return program::fail(term, done.error());
   for (const auto& rule : o.rules())
     term.say("removed: " + to_string(rule));
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int check_rules(console& term, const acl_options& o, const client::access_control& control) {
-  int status = exit_ok;
+int check_rules(program::console& term, const acl_options& o, const client::access_control& control) {
+  int status = program::exit_ok;
   for (const auto& question : o.rules()) {
     // A stored rule for such a name would answer, although it matches no topic.
     if (question.kind == resource_kind::topic && question.name != "*" && !question.prefixed)
       if (const auto valid = check_topic_name(question.name); !valid) return term.fail(valid.error());
     const auto verdict = control.check(question);
-    if (!verdict) return fail(term, verdict.error());
+    if (!verdict) return program::fail(term, verdict.error());
     term.line((verdict->allowed ? "allowed: " : "denied: ") + verdict->reason);
-    if (!verdict->allowed) status = exit_denied;
+    if (!verdict->allowed) status = program::exit_denied;
   }
   return status;
 }
 
-int list_rules(console& term, const acl_options& o, const client::access_control& control) {
+int list_rules(program::console& term, const acl_options& o, const client::access_control& control) {
   const auto all = control.list();
-  if (!all) return fail(term, all.error());
-  json rows = json::array();
-  table text{{"principal", "permission", "operation", "resource", "name", "host"}};
+  if (!all) return program::fail(term, all.error());
+  program::json rows = program::json::array();
+  program::table text{{"principal", "permission", "operation", "resource", "name", "host"}};
   for (const auto& rule : all->rules) {
-    if (!o.user.empty() && rule.principal != principal_named(o.user)) continue;
+    if (!o.user.empty() && rule.principal != client::principal_named(o.user)) continue;
     if (const auto matches = check_can_match(rule, all->users); !matches) term.warn(matches.error().message);
-    rows.push_back(rule_as_json(rule));
+    rows.push_back(reports::rule_as_json(rule));
     text.row({rule.principal, rule.deny ? "deny" : "allow", std::string{name_of(rule.operation)},
-              std::string{name_of(rule.kind)}, pattern_of(rule), rule.host});
+              std::string{name_of(rule.kind)}, client::pattern_of(rule), rule.host});
   }
-  term.write(o.as_json ? print(rows) + '\n' : text.text());
-  return exit_ok;
+  term.write(o.as_json ? program::print(rows) + '\n' : text.text());
+  return program::exit_ok;
 }
 
-using acl_action = int (*)(console&, const acl_options&, const client::access_control&);
+using acl_action = int (*)(program::console&, const acl_options&, const client::access_control&);
 
-int run_acl(console& term, const acl_options& o, acl_action action) {
+int run_acl(program::console& term, const acl_options& o, acl_action action) {
   if (action != list_rules && o.rules().empty())
     return term.usage("name a resource: --topic, --group, --transactional-id or --cluster", "pessoa acl");
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   const auto act = [&] { return action(term, o, client::access_control{*cluster}); };
   if (action != add_rules && action != remove_rules) return show_checked_view(term, *cluster, act);
-  announce(term, *cluster);
+  program::announce(term, *cluster);
   return act();
 }
 
 } // namespace
 
-void add_acl(command root, invocation& inv) {
+void add_acl(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("acl", "Access rules of a secured cluster");
   app.require_subcommand();
   auto o = std::make_shared<acl_options>();
   const auto verb = [&](const char* name, const char* about, acl_action action) {
     auto sub = app.add_subcommand(name, about);
-    add_connection(sub, o->connection);
+    program::add_connection(sub, o->connection);
     sub.callback(
         [&inv, o, action] { inv.run = [&term = inv.term, o, action] { return run_acl(term, *o, action); }; });
     const auto user = sub.add_text("USER", o->user, "A user's name, or * for all");
-    if (action == list_rules) return add_output(sub, o->as_json);
+    if (action == list_rules) return program::add_output(sub, o->as_json);
     user.required();
     sub.add_parsed("OPERATION", o->operation, parse_operation, operation_list).required();
     sub.add_texts("--topic", o->topics, "A topic; 'pay*' is a prefix, '*' all");

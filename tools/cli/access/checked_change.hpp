@@ -2,11 +2,11 @@
 #pragma once
 
 #include "client/access_control.hpp"
-#include "services/common/program/console.hpp"
+#include "services/program/console.hpp"
 
 namespace pessoa::cli {
 
-client::result<void> change_and_warn(console& term, const client::access_control& control,
+client::result<void> change_and_warn(program::console& term, const client::access_control& control,
                                      const access_changed& change);
 
 } // namespace pessoa::cli

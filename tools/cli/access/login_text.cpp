@@ -4,8 +4,8 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/files.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/files.hpp"
+#include "services/program/values.hpp"
 
 #include <fmt/format.h>
 
@@ -57,12 +57,12 @@ result<std::string> plain_line(client_family family, std::string_view key, const
 }
 
 // librdkafka needs the line breaks of PEM, and kcat's file has neither escapes nor lines long enough for a certificate.
-std::string authority_file_lines(console& term, const std::string& cluster_id,
+std::string authority_file_lines(program::console& term, const std::string& cluster_id,
                                  const std::string& authorities) {
   constexpr std::string_view extract = "sed -n 's/^#ca //p' SETTINGS_FILE > pessoa-ca.pem";
-  auto path = base_directory(term.env(), "XDG_CONFIG_HOME", ".config") + "/pessoa/authorities/"
+  auto path = program::base_directory(term.env(), "XDG_CONFIG_HOME", ".config") + "/pessoa/authorities/"
               + to_hex(digest_of(digest_kind::sha256, cluster_id).substr(0, 8)) + ".pem";
-  if (const auto written = write_file(path, authorities); !written) {
+  if (const auto written = program::write_file(path, authorities); !written) {
     term.warn(joined("the certificate authority is not saved (", written.error().message,
                      "); where the client runs, take it from the settings with: ", extract));
     path = "pessoa-ca.pem";
@@ -84,20 +84,20 @@ result<client_family> parse_client_family(const std::string& text) {
   return error{ec::invalid_argument, pessoa::quoted(text) + " is not one of profile, librdkafka, java"};
 }
 
-std::string connection_text(console& term, client_family family, const client::cluster_info& cluster,
+std::string connection_text(program::console& term, client_family family, const client::cluster_info& cluster,
                             const std::string& authorities) {
   std::vector<std::string> addresses;
   for (const auto& node : cluster.nodes)
     if (const auto& address = family == client_family::profile ? node.rpc : node.kafka; !address.empty())
       addresses.push_back(address);
-  auto out = "bootstrap.servers=" + join(addresses, ",")
+  auto out = "bootstrap.servers=" + program::join(addresses, ",")
              + "\nsecurity.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\n";
   if (authorities.empty()) return out;
   if (family == client_family::librdkafka)
     return out + authority_file_lines(term, cluster.cluster_id, authorities);
   out +=
       family == client_family::java ? "ssl.truststore.type=PEM\nssl.truststore.certificates=" : "ssl.ca.pem=";
-  return out + join(split_at(authorities, '\n'), "\\n") + '\n';
+  return out + program::join(split_at(authorities, '\n'), "\\n") + '\n';
 }
 
 result<std::string> password_text(client_family family, const std::string& user,

@@ -1,10 +1,10 @@
 // pessoa security status | enforce | relax
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 
 namespace pessoa::cli {
 
-void add_security_mode(command security, invocation& inv);
+void add_security_mode(program::command security, program::invocation& inv);
 
 } // namespace pessoa::cli

@@ -1,16 +1,17 @@
 // pessoa user create | alter | delete | list
 #include "client/access_control.hpp"
+#include "client/rule_text.hpp"
 #include "schema/access/scram.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/program/files.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/rule_text.hpp"
-#include "services/common/reports/state_json.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/files.hpp"
+#include "services/program/json.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/state_json.hpp"
 #include "tools/cli/access/access_values.hpp"
 #include "tools/cli/access/checked_change.hpp"
 #include "tools/cli/access/login_text.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/view_check.hpp"
 
 namespace pessoa::cli {
@@ -18,7 +19,7 @@ namespace pessoa::cli {
 namespace {
 
 struct user_options : user_grants {
-  connection_options connection;
+  program::connection_options connection;
   std::string name;
   std::optional<std::string> password_file;
   client_family family = client_family::profile;
@@ -28,12 +29,12 @@ struct user_options : user_grants {
 // The file's first line, or a random one.
 result<std::string> choose_password(const user_options& o) {
   if (!o.password_file) return to_hex(secure_random(16));
-  PESSOA_TRY(auto text, read_file(*o.password_file));
+  PESSOA_TRY(auto text, program::read_file(*o.password_file));
   return parse_password(std::move(text), *o.password_file);
 }
 
 // The settings are made first: a generated password that cannot be printed would be lost.
-int store_user(console& term, const user_options& o, const client::cluster& cluster,
+int store_user(program::console& term, const user_options& o, const client::cluster& cluster,
                user_change::action action) {
   const client::access_control control{cluster};
   user_change user{o.name, action};
@@ -46,61 +47,61 @@ int store_user(console& term, const user_options& o, const client::cluster& clus
     if (!login) return term.fail(login.error());
     const auto all = control.list();
     const auto info = cluster.info();
-    if (!all || !info) return fail(term, all ? info.error() : all.error());
+    if (!all || !info) return program::fail(term, all ? info.error() : all.error());
     settings = connection_text(term, o.family, *info, all->authorities) + *login;
     user.verifiers = {make_verifier(digest_kind::sha256, *password),
                       make_verifier(digest_kind::sha512, *password)};
   }
   if (const auto done = change_and_warn(term, control, {{user}, granted_rules(o.name, o)}); !done)
-    return fail(term, done.error());
+    return program::fail(term, done.error());
   term.say("user " + pessoa::quoted(o.name)
            + (action == user_change::action::create ? " is created" : " is changed")
            + (settings.empty() ? "" : "; save these settings, which are shown only now"));
   if (action == user_change::action::create && !o.consume.empty() && o.groups.empty() && !o.admin)
     term.say("it may join no consumer group; allow one with 'pessoa acl add USER read --group NAME'");
   term.write(settings);
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int create_user(console& term, const user_options& o, const client::cluster& cluster) {
+int create_user(program::console& term, const user_options& o, const client::cluster& cluster) {
   return store_user(term, o, cluster, user_change::action::create);
 }
 
-int alter_user(console& term, const user_options& o, const client::cluster& cluster) {
+int alter_user(program::console& term, const user_options& o, const client::cluster& cluster) {
   return store_user(term, o, cluster, user_change::action::alter);
 }
 
-int delete_user(console& term, const user_options& o, const client::cluster& cluster) {
+int delete_user(program::console& term, const user_options& o, const client::cluster& cluster) {
   const client::access_control control{cluster};
   auto all = control.list();
-  if (!all) return fail(term, all.error());
-  const auto removal = user_removal(o.name, all->rules);
-  if (const auto done = control.change(removal); !done) return fail(term, done.error());
+  if (!all) return program::fail(term, all.error());
+  const auto removal = client::user_removal(o.name, all->rules);
+  if (const auto done = control.change(removal); !done) return program::fail(term, done.error());
   term.say("user " + pessoa::quoted(o.name) + " is deleted, with the rules that allowed it something: "
            + std::to_string(removal.removed.size()));
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int show_users(console& term, const user_options& o, const client::cluster& cluster) {
+int show_users(program::console& term, const user_options& o, const client::cluster& cluster) {
   const auto all = client::access_control{cluster}.list();
-  if (!all) return fail(term, all.error());
-  json rows = json::array();
-  table text{{"name", "admin", "mechanisms"}};
+  if (!all) return program::fail(term, all.error());
+  program::json rows = program::json::array();
+  program::table text{{"name", "admin", "mechanisms"}};
   for (const auto& user : all->users) {
-    rows.push_back(user_as_json(user));
+    rows.push_back(reports::user_as_json(user));
     const std::vector<std::string> mechanisms = rows.back()["mechanisms"];
-    text.row(
-        {user.name, user.admin == true ? "yes" : "no", mechanisms.empty() ? "-" : join(mechanisms, ",")});
+    text.row({user.name, user.admin == true ? "yes" : "no",
+              mechanisms.empty() ? "-" : program::join(mechanisms, ",")});
   }
-  term.write(o.as_json ? print(rows) + '\n' : text.text());
-  return exit_ok;
+  term.write(o.as_json ? program::print(rows) + '\n' : text.text());
+  return program::exit_ok;
 }
 
-int list_users(console& term, const user_options& o, const client::cluster& cluster) {
+int list_users(program::console& term, const user_options& o, const client::cluster& cluster) {
   return show_checked_view(term, cluster, [&] { return show_users(term, o, cluster); });
 }
 
-void add_grants(command app, user_options& o) {
+void add_grants(program::command app, user_options& o) {
   app.add_flag("--admin", o.admin, "May do everything");
   app.add_texts("--produce", o.produce, "May write this topic, and read schemas; 'pay*' is a prefix");
   app.add_texts("--consume", o.consume, "May read this topic, and schemas");
@@ -113,20 +114,20 @@ void add_grants(command app, user_options& o) {
 
 } // namespace
 
-void add_user(command root, invocation& inv) {
+void add_user(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("user", "Users of a secured cluster");
   app.require_subcommand();
   auto o = std::make_shared<user_options>();
   const auto verb = [&](const char* name, const char* about,
-                        int (*run)(console&, const user_options&, const client::cluster&)) {
+                        int (*run)(program::console&, const user_options&, const client::cluster&)) {
     auto sub = app.add_subcommand(name, about);
     if (run != list_users) sub.add_text("NAME", o->name, "The user").required();
-    add_connection(sub, o->connection);
+    program::add_connection(sub, o->connection);
     sub.callback([&inv, o, run] {
       inv.run = [&term = inv.term, o, run] {
-        const auto cluster = connect(o->connection, term);
-        if (cluster && run != list_users) announce(term, *cluster);
-        return cluster ? run(term, *o, *cluster) : fail(term, cluster.error());
+        const auto cluster = program::connect(o->connection, term);
+        if (cluster && run != list_users) program::announce(term, *cluster);
+        return cluster ? run(term, *o, *cluster) : program::fail(term, cluster.error());
       };
     });
     return sub;
@@ -141,7 +142,7 @@ void add_user(command root, invocation& inv) {
                  "Generate a password; connections with the former one end");
   alter.add_flag("--no-admin", o->not_admin, "Only the rules apply from now on");
   verb("delete", "Delete a user and the rules that allow it something; its connections end", delete_user);
-  add_output(verb("list", "All users", list_users), o->as_json);
+  program::add_output(verb("list", "All users", list_users), o->as_json);
 }
 
 } // namespace pessoa::cli

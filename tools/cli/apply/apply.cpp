@@ -1,9 +1,9 @@
 #include "tools/cli/apply/apply.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/formats/printable_text.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/program/values.hpp"
+#include "services/formats/printable_text.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/values.hpp"
 #include "tools/cli/apply/execution.hpp"
 #include "tools/cli/apply/plan_output.hpp"
 #include "tools/cli/apply/wanted_file.hpp"
@@ -19,7 +19,7 @@ namespace {
 constexpr std::chrono::milliseconds start_pause{250};
 
 struct apply_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string file;
   std::chrono::milliseconds wait = std::chrono::seconds{15};
   bool dry_run = false, allow_destructive = false, prune = false, as_json = false;
@@ -32,12 +32,12 @@ struct prepared_plan {
 
 class apply_run {
 public:
-  apply_run(console& term, const apply_options& options) : term_(term), o_(options) {}
+  apply_run(program::console& term, const apply_options& options) : term_(term), o_(options) {}
 
   int run() {
     auto file = read_wanted_file(o_.file, term_);
     if (!file)
-      return term_.refuse(status_of(file.error().code), file.error().message,
+      return term_.refuse(program::status_of(file.error().code), file.error().message,
                           "give a TOML file that this user can read");
     if (o_.prune && file->mistakes.empty() && !file->wanted.is_identified)
       file->mistakes.push_back(
@@ -50,14 +50,14 @@ public:
     if (file->is_empty) term_.warn(file_name() + " is empty");
     deadline_ = now() + o_.wait;
     const auto cluster = connect_patiently();
-    if (!cluster) return fail(term_, cluster.error());
-    announce(term_, *cluster);
+    if (!cluster) return program::fail(term_, cluster.error());
+    program::announce(term_, *cluster);
     auto prepared = prepare_patiently(*cluster, file->wanted);
-    if (!prepared) return fail_at_runtime(term_, prepared.error());
+    if (!prepared) return program::fail_at_runtime(term_, prepared.error());
     if (!prepared->planned.mistakes.empty()) return refuse(prepared->planned.mistakes);
     size_t done = 0;
     const int status = show_and_carry_out(*cluster, *prepared, done);
-    if (o_.as_json) term_.line(print(plan_as_json(prepared->planned, done, o_.dry_run)));
+    if (o_.as_json) term_.line(program::print(plan_as_json(prepared->planned, done, o_.dry_run)));
     return status;
   }
 
@@ -66,9 +66,9 @@ private:
 
   int refuse(const mistake_list& mistakes) {
     for (const auto& text : mistakes_as_text(file_name(), mistakes))
-      term_.say(term_.paint(colour::red, "error:") + ' ' + text);
+      term_.say(term_.paint(program::colour::red, "error:") + ' ' + text);
     term_.say("nothing was changed");
-    return exit_usage;
+    return program::exit_usage;
   }
 
   // Returns false when the time is over.
@@ -81,7 +81,7 @@ private:
 
   client::result<client::cluster> connect_patiently() {
     for (;;) {
-      auto cluster = connect(o_.connection, term_);
+      auto cluster = program::connect(o_.connection, term_);
       const bool may_be_starting =
           !cluster && (cluster.error().code == ec::disconnected || cluster.error().retriable());
       if (!may_be_starting || !wait_for("a node to answer")) return cluster;
@@ -112,14 +112,14 @@ private:
   int show_and_carry_out(const client::cluster& cluster, prepared_plan& prepared, size_t& done) {
     const auto& changes = prepared.planned.changes;
     for (const auto& note : prepared.planned.notes)
-      term_.warn(printable_text(note));
+      term_.warn(formats::printable_text(note));
     for (const auto& next : changes)
       if (!o_.as_json) term_.line(change_as_text(next));
     term_.flush();
     const auto destructive =
         std::ranges::find_if(changes, [](const change& next) { return !next.risks.empty(); });
     if (destructive != changes.end() && !o_.allow_destructive)
-      return term_.refuse(exit_failed,
+      return term_.refuse(program::exit_failed,
                           joined("nothing was changed, because the plan is destructive for ",
                                  destructive->what.text(), ": ", destructive->risks.front()),
                           "correct " + file_name() + ", or accept the whole plan with --allow-destructive");
@@ -127,7 +127,7 @@ private:
         o_.dry_run ? progress{} : carry_out(prepared.planned, cluster, prepared.log, now() + o_.wait);
     done = made.done;
     if (made.failure) {
-      const int status = fail_at_runtime(term_, *made.failure);
+      const int status = program::fail_at_runtime(term_, *made.failure);
       term_.say(
           joined(done, " of ", changes.size(), " changes are made; run the command again for the rest"));
       return status;
@@ -137,10 +137,10 @@ private:
     else
       term_.say(joined(changes.size(), changes.size() == 1 ? " change is " : " changes are ",
                        o_.dry_run ? "planned; this dry run has changed nothing" : "made"));
-    return exit_ok;
+    return program::exit_ok;
   }
 
-  console& term_;
+  program::console& term_;
   const apply_options& o_;
   std::chrono::steady_clock::time_point deadline_;
   std::string awaited_;
@@ -152,7 +152,7 @@ private:
 
 namespace pessoa::cli {
 
-void add_apply(command root, invocation& inv) {
+void add_apply(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("apply",
                                  "Make topics, queues, users, access rules, quotas and schemas match a file");
   auto o = std::make_shared<apply::apply_options>();
@@ -161,10 +161,10 @@ void add_apply(command root, invocation& inv) {
   app.add_flag("--allow-destructive", o->allow_destructive,
                "Allow changes that can delete records or move keys");
   app.add_flag("--prune", o->prune, "Remove what this file has created and no longer lists");
-  app.add_parsed("--wait", o->wait, parse_duration,
+  app.add_parsed("--wait", o->wait, program::parse_duration,
                  "How long to wait for a cluster that is still starting (15s)");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.footer(
       "The file's tables and their keys:\n"
       "  [topics.NAME]      partitions, replicas, config\n"

@@ -1,10 +1,10 @@
 // pessoa apply FILE: makes topics, queues, users, access rules, quotas and schemas match a file. docs/reference/apply.md
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 
 namespace pessoa::cli {
 
-void add_apply(command root, invocation& inv);
+void add_apply(program::command root, program::invocation& inv);
 
 } // namespace pessoa::cli

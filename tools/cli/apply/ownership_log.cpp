@@ -3,7 +3,7 @@
 #include "client/scan.hpp"
 #include "schema/apply_topic.hpp"
 #include "schema/base/joined.hpp"
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 
 #include "pessoa/admin.hpp"
 
@@ -14,21 +14,23 @@ namespace {
 constexpr std::chrono::seconds write_wait_max{30};
 
 client::record creator_record(const resource& of, const creator* by) {
-  client::record out{.key = print(json::array({"created", of.kind, of.name})), .partition = 0};
-  if (by != nullptr) out.value = print(json::array({by->file, by->id}));
+  client::record out{.key = program::print(program::json::array({"created", of.kind, of.name})),
+                     .partition = 0};
+  if (by != nullptr) out.value = program::print(program::json::array({by->file, by->id}));
   return out;
 }
 
 client::record listing_record(const std::pair<resource, std::string>& listing, bool is_listed) {
   const auto& [what, file] = listing;
-  client::record out{.key = print(json::array({"listed", what.kind, what.name, file})), .partition = 0};
+  client::record out{.key = program::print(program::json::array({"listed", what.kind, what.name, file})),
+                     .partition = 0};
   if (is_listed) out.value = "[]";
   return out;
 }
 
 // Empty unless the text is a JSON array of strings.
 std::vector<std::string> parse_string_array(std::optional<std::string_view> text) {
-  const auto parsed = json_io::try_parse<json>(text.value_or(""));
+  const auto parsed = json_io::try_parse<program::json>(text.value_or(""));
   std::vector<std::string> out;
   if (!parsed.is_array()) return out;
   for (const auto& each : parsed) {

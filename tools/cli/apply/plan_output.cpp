@@ -1,8 +1,8 @@
 #include "tools/cli/apply/plan_output.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/formats/printable_text.hpp"
-#include "services/common/program/values.hpp"
+#include "services/formats/printable_text.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
@@ -18,13 +18,13 @@ const char* word_for(verb action) {
 
 std::string change_as_text(const change& next) {
   auto out = joined(word_for(next.action), ' ', next.what.text());
-  if (!next.details.empty()) out += ": " + join(next.details, ", ");
-  if (!next.risks.empty()) out += " (destructive: " + join(next.risks, "; ") + ')';
-  return printable_text(out);
+  if (!next.details.empty()) out += ": " + program::join(next.details, ", ");
+  if (!next.risks.empty()) out += " (destructive: " + program::join(next.risks, "; ") + ')';
+  return formats::printable_text(out);
 }
 
-json plan_as_json(const plan& planned, size_t done, bool is_dry_run) {
-  auto changes = json::array();
+program::json plan_as_json(const plan& planned, size_t done, bool is_dry_run) {
+  auto changes = program::json::array();
   for (const auto& next : planned.changes) {
     const bool is_done = changes.size() < done;
     changes.push_back({{"action", word_for(next.action)},
@@ -42,8 +42,8 @@ std::vector<std::string> mistakes_as_text(const std::string& file, mistake_list 
   std::ranges::stable_sort(mistakes, {}, &mistake::line);
   std::vector<std::string> out;
   for (const auto& each : mistakes) {
-    auto text =
-        printable_text(joined(file, each.line > 0 ? joined(" line ", each.line) : "", ": ", each.text));
+    auto text = formats::printable_text(
+        joined(file, each.line > 0 ? joined(" line ", each.line) : "", ": ", each.text));
     if (out.empty() || out.back() != text) out.push_back(std::move(text));
   }
   return out;

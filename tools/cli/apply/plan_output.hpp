@@ -1,7 +1,7 @@
 // Plans and mistakes as the command prints them. The fields of the JSON never change.
 #pragma once
 
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 #include "tools/cli/apply/plan.hpp"
 
 namespace pessoa::cli::apply {
@@ -9,7 +9,7 @@ namespace pessoa::cli::apply {
 // One line: "alter topic clicks: retention.ms from 7d to 1d (destructive: older records are deleted)"
 std::string change_as_text(const change& next);
 // `done`: so many of the changes were made.
-json plan_as_json(const plan& planned, size_t done, bool is_dry_run);
+program::json plan_as_json(const plan& planned, size_t done, bool is_dry_run);
 // "shop.toml line 7: ...", in order of line, and each only once.
 std::vector<std::string> mistakes_as_text(const std::string& file, mistake_list mistakes);
 

@@ -2,7 +2,7 @@
 #include "client/queue_setup.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/records/queue_progress.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/cli/apply/planner.hpp"
 
 #include <algorithm>
@@ -40,7 +40,7 @@ void plan_new_queue(planner& p, const std::string& name, const wanted_queue& que
     p.refuse(queue.lines.first, joined("queue ", name, " has the name of a consumer group: choose another"));
   check_queue_topics(p, name, queue, {});
   change next{verb::create, {kinds::queue, name}, client::new_queue{name, queue.topics, queue.config}};
-  if (!queue.topics.empty()) next.details.push_back("reads " + join(queue.topics, " and "));
+  if (!queue.topics.empty()) next.details.push_back("reads " + program::join(queue.topics, " and "));
   const auto defaults = client::native_queue_defaults(name);
   for (const auto& [key, value] : queue.config)
     if (value != value_in(defaults, key)) next.details.push_back(joined(key, '=', value));
@@ -54,7 +54,8 @@ void plan_present_queue(planner& p, const client::queue_description& present, co
   std::vector<std::string> details;
   for (const auto& topic : queue.topics)
     if (std::ranges::count(topics, topic) == 0) update.new_topics.push_back(topic);
-  if (!update.new_topics.empty()) details.push_back("also reads " + join(update.new_topics, " and "));
+  if (!update.new_topics.empty())
+    details.push_back("also reads " + program::join(update.new_topics, " and "));
   for (const auto& topic : topics)
     if (!queue.topics.empty() && std::ranges::count(queue.topics, topic) == 0
         && !p.pruned_topics.contains(topic))

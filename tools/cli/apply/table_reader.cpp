@@ -3,7 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <fmt/format.h>
 
@@ -28,7 +28,7 @@ std::optional<std::string> setting_as_text(const toml::node& value) {
   std::vector<std::string> parts;
   for (const auto& each : *list)
     parts.push_back(each.as_string()->get());
-  return join(parts, ",");
+  return program::join(parts, ",");
 }
 
 std::string remedy_for_key(const std::string& key, const toml::node& value,
@@ -40,7 +40,7 @@ std::string remedy_for_key(const std::string& key, const toml::node& value,
   if (word.starts_with("replication") && knows("replicas")) return "did you mean replicas?";
   if (word == "settings" && knows("config")) return "did you mean config?";
   if (const auto near = nearest(word, known); !near.empty()) return "did you mean " + near + '?';
-  auto remedy = "its keys are " + join(known, ", ");
+  auto remedy = "its keys are " + program::join(known, ", ");
   const bool is_dotted = value.is_table() || key.find('.') != std::string::npos;
   if (is_dotted && knows("config")) remedy += "; settings belong into config";
   if (value.is_table() && !knows("name")) remedy += "; a name with a dot needs quotes";

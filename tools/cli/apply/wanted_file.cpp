@@ -8,9 +8,9 @@
 #include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
 #include "schema/setting_units.hpp"
-#include "services/common/formats/input_source.hpp"
-#include "services/common/formats/text_encoding.hpp"
-#include "services/common/program/values.hpp"
+#include "services/formats/input_source.hpp"
+#include "services/formats/text_encoding.hpp"
+#include "services/program/values.hpp"
 #include "services/registry/store/rules.hpp"
 #include "services/registry/store/topic_guards.hpp"
 #include "tools/cli/access/access_values.hpp"
@@ -29,8 +29,8 @@ constexpr size_t text_bytes_max = 16U << 20U, name_bytes_max = 255;
 
 // From UTF-8 or UTF-16, with or without a byte-order mark.
 result<std::string> read_decoded(int descriptor, const std::string& name) {
-  const auto raw = make_source(descriptor, name, {});
-  utf8_source decoded{*raw};
+  const auto raw = formats::make_source(descriptor, name, {});
+  formats::utf8_source decoded{*raw};
   std::string text, part(64U << 10U, '\0');
   while (text.size() <= text_bytes_max) {
     const auto count = decoded.read(part.data(), part.size());
@@ -42,7 +42,7 @@ result<std::string> read_decoded(int descriptor, const std::string& name) {
 }
 
 result<std::string> read_decoded(const std::string& path) {
-  PESSOA_TRY(const auto file, open_file::open(path));
+  PESSOA_TRY(const auto file, formats::open_file::open(path));
   return read_decoded(file.descriptor(), path);
 }
 
@@ -53,8 +53,9 @@ result<void> check_user_topic(const std::string& name) {
 }
 
 std::optional<int32_t> read_count(table_reader& in, const std::string& key, int64_t most) {
-  const auto count = in.parsed(
-      key, [&](const std::string& text) { return parse_integer(text, 1, most, "a number of " + key); });
+  const auto count = in.parsed(key, [&](const std::string& text) {
+    return program::parse_integer(text, 1, most, "a number of " + key);
+  });
   return count ? std::optional{static_cast<int32_t>(*count)} : std::nullopt;
 }
 
@@ -101,7 +102,7 @@ wanted_queue read_queue(const std::string& name, table_reader& in) {
 
 class file_reader {
 public:
-  file_reader(std::filesystem::path folder, const console& term, wanted_state& out)
+  file_reader(std::filesystem::path folder, const program::console& term, wanted_state& out)
       : folder_(std::move(folder)), term_(term), out_(out) {}
 
   void read(table_reader& top) {
@@ -206,7 +207,7 @@ private:
     };
     add("produce", quota_kind::produce_bytes, parse_byte_rate);
     add("consume", quota_kind::consume_bytes, parse_byte_rate);
-    add("mutations", quota_kind::mutations, parse_rate);
+    add("mutations", quota_kind::mutations, program::parse_rate);
   }
 
   void read_schema(table_reader& in, registry::schema_text& schema) {
@@ -240,7 +241,7 @@ private:
   }
 
   const std::filesystem::path folder_;
-  const console& term_;
+  const program::console& term_;
   wanted_state& out_;
 };
 
@@ -269,9 +270,9 @@ bool is_own_path(const std::string& path) {
 
 } // namespace
 
-result<wanted_file> read_wanted_file(const std::string& path, const console& term) {
+result<wanted_file> read_wanted_file(const std::string& path, const program::console& term) {
   PESSOA_TRY(auto text, path == "-" ? read_decoded(term.input(), "stdin") : read_decoded(path));
-  if (!is_utf8(text)) return {ec::invalid_argument, path + " is not UTF-8: " + name_encoding(text)};
+  if (!is_utf8(text)) return {ec::invalid_argument, path + " is not UTF-8: " + formats::name_encoding(text)};
   if (text.find('\n') == std::string::npos) std::ranges::replace(text, '\r', '\n');
   wanted_file out;
   const auto parsed = toml::parse(text);

@@ -1,7 +1,7 @@
 // Reads the file of `pessoa apply`, with the passwords and schemas that it names, and makes all checks that need no cluster.
 #pragma once
 
-#include "services/common/program/console.hpp"
+#include "services/program/console.hpp"
 #include "tools/cli/apply/wanted_state.hpp"
 
 namespace pessoa::cli::apply {
@@ -13,6 +13,6 @@ struct wanted_file {
 };
 
 // "-" is stdin. Errors: not_found (it cannot be read), invalid_argument (it is too large, or no text).
-result<wanted_file> read_wanted_file(const std::string& path, const console& term);
+result<wanted_file> read_wanted_file(const std::string& path, const program::console& term);
 
 } // namespace pessoa::cli::apply

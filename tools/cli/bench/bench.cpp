@@ -3,8 +3,9 @@
 #include "schema/limits.hpp"
 #include "schema/seams/random.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/records/produce_topic.hpp"
 #include "tools/cli/topic/topic.hpp"
 
@@ -19,7 +20,7 @@ namespace {
 
 double milliseconds(int64_t nanoseconds) { return static_cast<double>(nanoseconds) / 1e6; }
 
-json latency_json(const histogram& h) {
+program::json latency_json(const histogram& h) {
   auto at = [&](double share) { return milliseconds(h.quantile(share)); };
   return {{"p50", at(0.5)},
           {"p95", at(0.95)},
@@ -30,7 +31,7 @@ json latency_json(const histogram& h) {
 
 } // namespace
 
-void add_bench(command root, invocation& inv) {
+void add_bench(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("bench", "Measure a cluster: throughput and latency");
   app.require_subcommand();
   add_bench_produce(app, inv);
@@ -38,7 +39,7 @@ void add_bench(command root, invocation& inv) {
   add_bench_end_to_end(app, inv);
 }
 
-void add_bench_options(command app, bench_options& o, bool writes) {
+void add_bench_options(program::command app, bench_options& o, bool writes) {
   app.add_parsed(
          "--topic", o.topic,
          [](const std::string& t) -> result<std::string> {
@@ -50,7 +51,7 @@ void add_bench_options(command app, bench_options& o, bool writes) {
   app.add_parsed(
       "--records", o.records,
       [](const std::string& t) -> result<int64_t> {
-        const auto n = parse_amount(t, "a number of records"); // its errors speak of bytes
+        const auto n = program::parse_amount(t, "a number of records"); // its errors speak of bytes
         if (!n || *n < 1 || *n > bench_records_unbounded)
           return error{ec::invalid_argument,
                        pessoa::quoted(t) + " is not a number of records above 0, such as 500, 10k or 2M"};
@@ -59,24 +60,24 @@ void add_bench_options(command app, bench_options& o, bool writes) {
       "Number of records, such as 100k or 4M (100000)");
   app.add_parsed(
       "--clients", o.clients,
-      [](const std::string& t) { return parse_integer(t, 1, 1024, "a number of clients"); },
+      [](const std::string& t) { return program::parse_integer(t, 1, 1024, "a number of clients"); },
       "Clients with a connection and a thread each (1)");
   if (writes) {
     app.add_parsed(
         "--record-size", o.record_size,
         [](const std::string& t) -> result<uint64_t> {
-          PESSOA_TRY(auto n, parse_amount(t, "a size in bytes"));
+          PESSOA_TRY(auto n, program::parse_amount(t, "a size in bytes"));
           if (n > message_bytes_max)
             return error{ec::invalid_argument, pessoa::quoted(t) + " is more than a batch can hold"};
           return n;
         },
         "Bytes of a record's value (1024)");
-    app.add_parsed("--rate", o.rate, parse_rate,
+    app.add_parsed("--rate", o.rate, program::parse_rate,
                    "Records per second over all clients; latency is then measured from each record's "
                    "scheduled send time");
     app.add_parsed(
         "--partitions-touched", o.partitions_touched,
-        [](const std::string& t) { return parse_integer(t, 1, 10'000, "a number of partitions"); },
+        [](const std::string& t) { return program::parse_integer(t, 1, 10'000, "a number of partitions"); },
         "Spread records round-robin over exactly this many partitions");
     app.add_parsed(
         "--acks", o.acks,
@@ -96,8 +97,8 @@ void add_bench_options(command app, bench_options& o, bool writes) {
         "none, gzip, snappy, lz4 or zstd (none)");
     app.add_flag("--create", o.create, "Create the topic if it does not exist");
   }
-  add_output(app, o.as_json);
-  add_connection(app, o.connection);
+  program::add_output(app, o.as_json);
+  program::add_connection(app, o.connection);
 }
 
 void bench_progress::fail(const client::error& e) {
@@ -128,7 +129,7 @@ std::string_view payload::at(uint64_t index) const {
   return {bytes_.data() + (index * 7919) % (1 << 16), size_};
 }
 
-std::optional<int64_t> pace::await(int64_t index, const interrupts& signals) const {
+std::optional<int64_t> pace::await(int64_t index, const program::interrupts& signals) const {
   if (!rate_) return nanoseconds_now();
   auto due = begin_ + static_cast<int64_t>(static_cast<double>(index) / *rate_ * 1e9);
   const std::chrono::nanoseconds left{due - nanoseconds_now()};
@@ -140,14 +141,14 @@ std::optional<int64_t> pace::await(int64_t index, const interrupts& signals) con
   return signals.raised() ? std::nullopt : std::optional{due};
 }
 
-client::settings bench_settings(const target& to, const bench_options& o) {
-  auto settings = settings_for(to);
+client::settings bench_settings(const program::target& to, const bench_options& o) {
+  auto settings = program::settings_for(to);
   settings.set("acks", o.acks).value();
   settings.set("compression.type", o.codec).value();
   return settings;
 }
 
-client::result<client::topic_info> bench_topic(console& term, const bench_options& o,
+client::result<client::topic_info> bench_topic(program::console& term, const bench_options& o,
                                                const client::cluster& cluster) {
   auto topic = cluster.topic(o.topic);
   auto wanted = static_cast<int32_t>(std::max<int64_t>(1, o.partitions_touched));
@@ -161,7 +162,7 @@ client::result<client::topic_info> bench_topic(console& term, const bench_option
   return topic;
 }
 
-bench_reporter::bench_reporter(console& term, const bench_options& o, bench_progress& progress)
+bench_reporter::bench_reporter(program::console& term, const bench_options& o, bench_progress& progress)
     : term_(term), o_(o), progress_(progress) {
   if (term.error_is_terminal()) thread_ = std::thread{[this] { show(); }};
 }
@@ -183,10 +184,10 @@ void bench_reporter::show() {
     auto records = progress_.records.load();
     auto seconds = std::chrono::duration<double>(bench_clock::now() - begun).count();
     auto of = o_.records < bench_records_unbounded
-                  ? fmt::format(" of {}", format_count(static_cast<uint64_t>(o_.records)))
+                  ? fmt::format(" of {}", program::format_count(static_cast<uint64_t>(o_.records)))
                   : std::string{};
     term_.progress(fmt::format("{}{} records, {} in the last second, {}/s since the start",
-                               format_count(records), of, format_count(records - before),
+                               program::format_count(records), of, program::format_count(records - before),
                                format_bytes(static_cast<double>(progress_.bytes.load()) / seconds)));
     before = records;
   }
@@ -205,22 +206,22 @@ int bench_reporter::conclude(const bench_outcome& outcome) {
   double per_second = static_cast<double>(records) / seconds;
   double megabytes = static_cast<double>(progress_.bytes.load()) / 1e6 / seconds;
   auto& h = outcome.latency;
-  if (auto e = progress_.error()) return fail(term_, *e);
+  if (auto e = progress_.error()) return program::fail(term_, *e);
   if (o_.as_json) {
-    term_.line(print({{"records", records},
-                      {"seconds", outcome.seconds},
-                      {"recordsPerSecond", per_second},
-                      {"megabytesPerSecond", megabytes},
-                      {"latencyMs", latency_json(h)}}));
-    return exit_ok;
+    term_.line(program::print({{"records", records},
+                               {"seconds", outcome.seconds},
+                               {"recordsPerSecond", per_second},
+                               {"megabytesPerSecond", megabytes},
+                               {"latencyMs", latency_json(h)}}));
+    return program::exit_ok;
   }
-  term_.line(fmt::format("{} records in {:.3f} s: {:.0f} records/s, {:.1f} MB/s", format_count(records),
-                         outcome.seconds, per_second, megabytes));
+  term_.line(fmt::format("{} records in {:.3f} s: {:.0f} records/s, {:.1f} MB/s",
+                         program::format_count(records), outcome.seconds, per_second, megabytes));
   term_.line(fmt::format("latency ms: p50 {:.3f}, p95 {:.3f}, p99 {:.3f}, p99.9 {:.3f}, max {:.3f}",
                          milliseconds(h.quantile(0.5)), milliseconds(h.quantile(0.95)),
                          milliseconds(h.quantile(0.99)), milliseconds(h.quantile(0.999)),
                          milliseconds(h.max())));
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace pessoa::cli

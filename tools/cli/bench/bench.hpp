@@ -1,9 +1,9 @@
 // Shared by the commands of `pessoa bench`: options, workers, the result and its output.
 #pragma once
 
-#include "services/common/program/command.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/program/interrupt.hpp"
+#include "services/program/command.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/interrupt.hpp"
 #include "tools/cli/bench/histogram.hpp"
 
 #include <atomic>
@@ -14,7 +14,7 @@
 namespace pessoa::cli {
 
 struct bench_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string topic;
   int64_t records = 100'000;
   std::optional<std::chrono::milliseconds> duration; // produce: nothing is sent after it
@@ -31,10 +31,10 @@ struct bench_options {
 // The value of `records` with --duration alone: unreachable, but without overflow in calculations.
 constexpr int64_t bench_records_unbounded = INT64_MAX / 2;
 
-void add_bench_options(command app, bench_options& o, bool writes);
-void add_bench_produce(command bench, invocation& inv);
-void add_bench_consume(command bench, invocation& inv);
-void add_bench_end_to_end(command bench, invocation& inv);
+void add_bench_options(program::command app, bench_options& o, bool writes);
+void add_bench_produce(program::command bench, program::invocation& inv);
+void add_bench_consume(program::command bench, program::invocation& inv);
+void add_bench_end_to_end(program::command bench, program::invocation& inv);
 
 using bench_clock = std::chrono::steady_clock;
 inline int64_t nanoseconds_now() {
@@ -96,7 +96,7 @@ class pace {
 public:
   pace(int64_t begin_ns, std::optional<double> rate) : begin_(begin_ns), rate_(rate) {}
   // Waits until it is due; returns that moment. Without a rate: now. nullopt when a signal came.
-  std::optional<int64_t> await(int64_t index, const interrupts& signals) const;
+  std::optional<int64_t> await(int64_t index, const program::interrupts& signals) const;
 
 private:
   int64_t begin_;
@@ -104,20 +104,20 @@ private:
 };
 
 // The topic, created with --create (as many partitions as are touched).
-client::result<client::topic_info> bench_topic(console& term, const bench_options& o,
+client::result<client::topic_info> bench_topic(program::console& term, const bench_options& o,
                                                const client::cluster& cluster);
-client::settings bench_settings(const target& to, const bench_options& o);
+client::settings bench_settings(const program::target& to, const bench_options& o);
 
 // Shows a line per second until the workers are done (on a terminal), then prints the outcome and returns the status.
 class bench_reporter {
 public:
-  bench_reporter(console& term, const bench_options& o, bench_progress& progress);
+  bench_reporter(program::console& term, const bench_options& o, bench_progress& progress);
   ~bench_reporter();
   int conclude(const bench_outcome& outcome);
 
 private:
   void show();
-  console& term_;
+  program::console& term_;
   const bench_options& o_;
   bench_progress& progress_;
   std::mutex guard_;

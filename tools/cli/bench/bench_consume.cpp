@@ -1,8 +1,8 @@
 // pessoa bench consume: reads a topic from the start as fast as possible. Latency is the time of a poll that
 // returned records.
 #include "client/scan.hpp"
-#include "services/common/reports/open_transactions.hpp"
-#include "services/common/reports/partition_choice.hpp"
+#include "services/reports/open_transactions.hpp"
+#include "services/reports/partition_choice.hpp"
 #include "tools/cli/bench/bench.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/early_end.hpp"
@@ -73,40 +73,40 @@ private:
   int64_t last_ = 0;
 };
 
-int bench_consume(console& term, bench_options& o) {
-  auto to = resolve(o.connection, term);
+int bench_consume(program::console& term, bench_options& o) {
+  auto to = program::resolve(o.connection, term);
   if (!to) return term.fail(to.error());
-  auto settings = settings_for(*to);
+  auto settings = program::settings_for(*to);
   settings.set("max.poll.records", "100000").value();
   auto cluster = client::cluster::connect(settings);
-  if (!cluster) return fail(term, cluster.error());
+  if (!cluster) return program::fail(term, cluster.error());
   auto topic = cluster->topic(o.topic);
-  if (!topic) return fail(term, topic.error());
+  if (!topic) return program::fail(term, topic.error());
   auto clients = std::min<int64_t>(o.clients, static_cast<int64_t>(topic->partitions.size()));
   if (clients < o.clients)
     term.warn(
         fmt::format("{} has {} partitions: only that many clients have something to read", o.topic, clients));
-  const auto partitions = partitions_of({*topic});
+  const auto partitions = reports::partitions_of({*topic});
   const auto logs = find_readable_logs(*cluster, partitions, open_transaction_wait);
-  if (!logs) return fail(term, logs.error());
+  if (!logs) return program::fail(term, logs.error());
   bench_progress progress;
   std::vector<std::unique_ptr<consume_worker>> workers;
   for (int64_t c = 0; c < clients; ++c) {
     if (c > 0) cluster = client::cluster::connect(settings);
-    if (!cluster) return fail(term, cluster.error());
+    if (!cluster) return program::fail(term, cluster.error());
     auto reader = client::scan::open(*cluster, {.deleted = client::on_deleted::skip, .settings = {}});
-    if (!reader) return fail(term, reader.error());
+    if (!reader) return program::fail(term, reader.error());
     workers.push_back(std::make_unique<consume_worker>(*cluster, *reader, progress, o.records));
     if (auto taken = workers.back()->take(partitions, *logs, c, clients); !taken)
-      return fail(term, taken.error());
+      return program::fail(term, taken.error());
   }
-  interrupts signals;
+  program::interrupts signals;
   bench_reporter reporter{term, o, progress};
-  end_watch watch{signals, -1, [&] {
-                    progress.stop = true;
-                    for (auto& worker : workers)
-                      worker->stop();
-                  }};
+  program::end_watch watch{signals, -1, [&] {
+                             progress.stop = true;
+                             for (auto& worker : workers)
+                               worker->stop();
+                           }};
   const int status =
       reporter.conclude(run_all(workers, [](consume_worker& worker, int64_t) { worker.run(); }));
   for (auto& worker : workers)
@@ -123,7 +123,7 @@ int bench_consume(console& term, bench_options& o) {
 
 } // namespace
 
-void add_bench_consume(command bench, invocation& inv) {
+void add_bench_consume(program::command bench, program::invocation& inv) {
   auto app = bench.add_subcommand(
       "consume", "Read records from the start; latency is that of polls that return records");
   auto o = std::make_shared<bench_options>();

@@ -42,7 +42,7 @@ public:
     return {};
   }
 
-  void send_all(const interrupts& signals) {
+  void send_all(const program::interrupts& signals) {
     pace due{nanoseconds_now(), o_.rate.value_or(default_rate)};
     payload values{o_.record_size};
     std::string value(o_.record_size, '\0');
@@ -102,29 +102,30 @@ private:
   int64_t last_ = 0;
 };
 
-int bench_end_to_end(console& term, const bench_options& o) {
-  auto to = resolve(o.connection, term);
+int bench_end_to_end(program::console& term, const bench_options& o) {
+  auto to = program::resolve(o.connection, term);
   if (!to) return term.fail(to.error());
   auto settings = bench_settings(*to, o);
   // A connection each, as two programs would have.
   auto writing = client::cluster::connect(settings);
-  if (!writing) return fail(term, writing.error());
-  announce(term, *writing);
-  if (auto topic = bench_topic(term, o, *writing); !topic) return fail(term, topic.error());
+  if (!writing) return program::fail(term, writing.error());
+  program::announce(term, *writing);
+  if (auto topic = bench_topic(term, o, *writing); !topic) return program::fail(term, topic.error());
   auto reading = client::cluster::connect(settings);
-  if (!reading) return fail(term, reading.error());
+  if (!reading) return program::fail(term, reading.error());
   auto producer = client::producer::create(*writing, settings);
-  if (!producer) return fail(term, producer.error());
+  if (!producer) return program::fail(term, producer.error());
   auto consumer = create_lone_consumer(*reading);
-  if (!consumer) return fail(term, consumer.error());
+  if (!consumer) return program::fail(term, consumer.error());
 
   bench_progress progress;
   end_to_end_run run{o, *producer, *consumer, progress};
-  if (auto ready = run.prepare(); !ready) return fail(term, ready.error());
-  interrupts signals;
+  if (auto ready = run.prepare(); !ready) return program::fail(term, ready.error());
+  program::interrupts signals;
   bench_reporter reporter{term, o, progress};
-  end_watch watch{signals, -1, [&run] { run.stop(); }};
-  termination_watch termination{signals, [&producer] { producer->close(std::chrono::milliseconds{0}); }};
+  program::end_watch watch{signals, -1, [&run] { run.stop(); }};
+  program::termination_watch termination{signals,
+                                         [&producer] { producer->close(std::chrono::milliseconds{0}); }};
   auto begin = nanoseconds_now();
   std::thread sender{[&] { run.send_all(signals); }};
   run.receive_all();
@@ -139,7 +140,7 @@ int bench_end_to_end(console& term, const bench_options& o) {
 
 } // namespace
 
-void add_bench_end_to_end(command bench, invocation& inv) {
+void add_bench_end_to_end(program::command bench, program::invocation& inv) {
   auto app = bench.add_subcommand(
       "end-to-end", "Latency from a record's scheduled send time to its consumption (1000/s unless --rate)");
   auto o = std::make_shared<bench_options>();

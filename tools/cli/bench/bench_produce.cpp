@@ -2,7 +2,7 @@
 #include "tools/cli/bench/bench.hpp"
 
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <thread>
 #include <vector>
@@ -19,7 +19,7 @@ public:
       : o_(o), cluster_(std::move(cluster)), producer_(std::move(producer)), values_(values),
         progress_(progress), first_(first), count_(count) {}
 
-  void run(int64_t begin_ns, const interrupts& signals) {
+  void run(int64_t begin_ns, const program::interrupts& signals) {
     pace due{begin_ns, o_.rate ? std::optional{*o_.rate / static_cast<double>(o_.clients)} : std::nullopt};
     client::record_ref record;
     auto end_ns = o_.duration ? begin_ns + std::chrono::nanoseconds{*o_.duration}.count() : INT64_MAX;
@@ -67,8 +67,8 @@ private:
   int64_t last_answer_ = 0;
 };
 
-int bench_produce(console& term, const bench_options& o) {
-  auto to = resolve(o.connection, term);
+int bench_produce(program::console& term, const bench_options& o) {
+  auto to = program::resolve(o.connection, term);
   if (!to) return term.fail(to.error());
   auto settings = bench_settings(*to, o);
   payload values{o.record_size};
@@ -77,32 +77,32 @@ int bench_produce(console& term, const bench_options& o) {
   int64_t first = 0;
   for (int64_t c = 0; c < o.clients; ++c) {
     auto cluster = client::cluster::connect(settings);
-    if (!cluster) return fail(term, cluster.error());
+    if (!cluster) return program::fail(term, cluster.error());
     if (c == 0) {
-      announce(term, *cluster);
-      if (auto topic = bench_topic(term, o, *cluster); !topic) return fail(term, topic.error());
+      program::announce(term, *cluster);
+      if (auto topic = bench_topic(term, o, *cluster); !topic) return program::fail(term, topic.error());
     }
     auto producer = client::producer::create(*cluster, settings);
-    if (!producer) return fail(term, producer.error());
+    if (!producer) return program::fail(term, producer.error());
     auto count = o.records / o.clients + (c < o.records % o.clients ? 1 : 0);
     workers.push_back(
         std::make_unique<produce_worker>(o, *cluster, *producer, values, progress, first, count));
     first += count;
   }
-  interrupts signals;
+  program::interrupts signals;
   bench_reporter reporter{term, o, progress};
-  end_watch watch{signals, -1, [&progress] { progress.stop = true; }};
-  const termination_watch termination{signals, [&workers] {
-                                        for (const auto& worker : workers)
-                                          worker->give_up();
-                                      }};
+  program::end_watch watch{signals, -1, [&progress] { progress.stop = true; }};
+  const program::termination_watch termination{signals, [&workers] {
+                                                 for (const auto& worker : workers)
+                                                   worker->give_up();
+                                               }};
   return reporter.conclude(
       run_all(workers, [&signals](produce_worker& worker, int64_t begin) { worker.run(begin, signals); }));
 }
 
 } // namespace
 
-void add_bench_produce(command bench, invocation& inv) {
+void add_bench_produce(program::command bench, program::invocation& inv) {
   auto app =
       bench.add_subcommand("produce", "Write random records; the clock stops at the last acknowledgement");
   auto o = std::make_shared<bench_options>();
@@ -110,7 +110,7 @@ void add_bench_produce(command bench, invocation& inv) {
   app.add_parsed(
       "--duration", o->duration,
       [](const std::string& t) -> result<std::chrono::milliseconds> {
-        PESSOA_TRY(auto d, parse_duration(t));
+        PESSOA_TRY(auto d, program::parse_duration(t));
         if (d <= std::chrono::milliseconds{0})
           return error{ec::invalid_argument, pessoa::quoted(t) + " is too short to send records"};
         return d;

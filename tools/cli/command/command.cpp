@@ -1,22 +1,24 @@
-#include "services/common/program/command.hpp"
+#include "tools/cli/command/command.hpp"
 
+#include "services/backup/commands.hpp"
 #include "services/mirror/mirror.hpp"
 #include "tools/cli/apply/apply.hpp"
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/schema/schema.hpp"
 #include "tools/cli/status.hpp"
 #include "tools/cli/top.hpp"
+#include "tools/dev/dev.hpp"
 #include "tools/kubernetes/kubernetes.hpp"
 
 #include <algorithm>
 
 namespace pessoa::cli {
 
-void add_commands(command root, invocation& inv) {
+void add_commands(program::command root, program::invocation& inv) {
   root.require_subcommand();
   add_simulate(root, inv);
   add_start(root, inv);
-  add_dev(root, inv);
+  dev::add_dev(root, inv);
   add_status(root, inv);
   add_top(root, inv);
   add_topic(root, inv);
@@ -37,11 +39,11 @@ void add_commands(command root, invocation& inv) {
   add_console(root, inv);
   add_cluster(root, inv);
   add_node(root, inv);
-  add_kubernetes(root, inv);
+  kubernetes::add_kubernetes(root, inv);
   add_bucket(root, inv);
-  add_backup(root, inv);
-  add_restore(root, inv);
-  add_mirror(root, inv);
+  backup::add_backup(root, inv);
+  backup::add_restore(root, inv);
+  mirror::add_mirror(root, inv);
   add_recover(root, inv);
   add_set_aside(root, inv);
   add_bench(root, inv);
@@ -50,17 +52,18 @@ void add_commands(command root, invocation& inv) {
   add_version(root, inv);
 }
 
-int run_command(const std::vector<std::string>& arguments, console& term) {
+int run_command(const std::vector<std::string>& arguments, program::console& term) {
   auto words = arguments;
   if (!words.empty() && words.front() == "help") {
     words.erase(words.begin());
     // Before any --, behind which it would be an argument of a program to run.
     words.insert(std::ranges::find(words, "--"), "--help");
   }
-  return run_program("pessoa",
-                     "Pessoa stores streams of events durably, and lets you query, process and queue them. "
-                     "Kafka's clients work with it.",
-                     add_commands, words, term);
+  return program::run_program(
+      "pessoa",
+      "Pessoa stores streams of events durably, and lets you query, process and queue them. "
+      "Kafka's clients work with it.",
+      add_commands, words, term);
 }
 
 } // namespace pessoa::cli

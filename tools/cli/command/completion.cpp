@@ -1,9 +1,9 @@
 // pessoa completion bash|zsh|fish: scripts made from the command tree itself, so that they cannot fall behind
 // it.
-#include "services/common/program/command.hpp"
+#include "tools/cli/command/command.hpp"
 
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 namespace pessoa::cli {
 
@@ -15,7 +15,7 @@ struct words {
   std::vector<std::string> flags;
 };
 
-void collect(command at, const std::string& path, std::vector<words>& out) {
+void collect(program::command at, const std::string& path, std::vector<words>& out) {
   words here{path, {}, at.flags()};
   auto below = at.subcommands();
   for (auto sub : below)
@@ -42,8 +42,8 @@ std::string bash_script(const std::vector<words>& tree) {
          "  local flags=\"\" commands=\"\"\n"
          "  case \"$path\" in\n";
   for (auto& w : tree)
-    out += "    \"" + w.path + "\") commands=\"" + join(w.commands, " ") + "\"; flags=\"" + join(w.flags, " ")
-           + "\" ;;\n";
+    out += "    \"" + w.path + "\") commands=\"" + program::join(w.commands, " ") + "\"; flags=\""
+           + program::join(w.flags, " ") + "\" ;;\n";
   out += "  esac\n"
          "  if [[ ${COMP_WORDS[COMP_CWORD]} == -* ]]; then\n"
          "    COMPREPLY=($(compgen -W \"$flags\" -- \"${COMP_WORDS[COMP_CWORD]}\"))\n"
@@ -71,9 +71,10 @@ std::string fish_script(const std::vector<words>& tree) {
     }
     if (when.empty()) when = "__fish_use_subcommand";
     if (!w.commands.empty()) {
-      auto condition =
-          depth == 0 ? when : when + "; and not __fish_seen_subcommand_from " + join(w.commands, " ");
-      out += "complete -c pessoa -f -n '" + condition + "' -a '" + join(w.commands, " ") + "'\n";
+      auto condition = depth == 0
+                           ? when
+                           : when + "; and not __fish_seen_subcommand_from " + program::join(w.commands, " ");
+      out += "complete -c pessoa -f -n '" + condition + "' -a '" + program::join(w.commands, " ") + "'\n";
     }
     for (auto& flag : w.flags)
       out += "complete -c pessoa -n '" + when + "' -l " + flag.substr(2) + "\n";
@@ -83,7 +84,7 @@ std::string fish_script(const std::vector<words>& tree) {
 
 } // namespace
 
-void add_completion(command root, invocation& inv) {
+void add_completion(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("completion", "Print a completion script: bash, zsh or fish");
   auto shell = std::make_shared<std::string>();
   app.add_parsed(
@@ -104,7 +105,7 @@ void add_completion(command root, invocation& inv) {
         term.write(bash_script(tree));
       else
         term.write("#compdef pessoa\nautoload -U +X bashcompinit && bashcompinit\n" + bash_script(tree));
-      return exit_ok;
+      return program::exit_ok;
     };
   });
 }

@@ -1,14 +1,14 @@
 // The question before a deletion.
 #pragma once
 
-#include "services/common/program/console.hpp"
+#include "services/program/console.hpp"
 
 #include <unistd.h>
 
 namespace pessoa::cli {
 
 // Whether the next line of input is `name`. For terminals only.
-inline bool confirmed_by_name(console& term, const std::string& question, const std::string& name) {
+inline bool confirmed_by_name(program::console& term, const std::string& question, const std::string& name) {
   term.say(question);
   std::string answer;
   char c = 0;

@@ -1,7 +1,7 @@
 #include "tools/cli/command/input_file.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/files.hpp"
+#include "services/program/files.hpp"
 
 #include <cerrno>
 #include <fcntl.h>
@@ -17,7 +17,7 @@ result<std::string> read_within_limit(int descriptor, const std::string& name, s
   for (size_t size = 0; size < text.size();) {
     const auto got = ::read(descriptor, text.data() + size, text.size() - size);
     if (got == 0) return text.substr(0, size);
-    if (got < 0 && errno != EINTR) return file_error("cannot read", name, errno);
+    if (got < 0 && errno != EINTR) return program::file_error("cannot read", name, errno);
     if (got > 0) size += static_cast<size_t>(got);
   }
   return error{ec::message_too_large,
@@ -26,11 +26,11 @@ result<std::string> read_within_limit(int descriptor, const std::string& name, s
 
 } // namespace
 
-result<std::string> read_file_or_input(console& term, const std::string& file, size_t bytes_max,
+result<std::string> read_file_or_input(program::console& term, const std::string& file, size_t bytes_max,
                                        std::string_view what) {
   if (file == "-") return read_within_limit(term.input(), "stdin", bytes_max, what);
   const int descriptor = ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
-  if (descriptor < 0) return file_error("cannot open", file, errno);
+  if (descriptor < 0) return program::file_error("cannot open", file, errno);
   auto text = read_within_limit(descriptor, file, bytes_max, what);
   ::close(descriptor);
   return text;

@@ -1,7 +1,7 @@
 // A subcommand that is a program of its own, in the directory of this binary.
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 
 namespace pessoa::cli {
 
@@ -12,6 +12,6 @@ struct sibling_program {
 };
 
 // The subcommand executes the program with all further arguments.
-void add_sibling(command root, invocation& inv, const sibling_program& program);
+void add_sibling(program::command root, program::invocation& inv, const sibling_program& program);
 
 } // namespace pessoa::cli

@@ -1,9 +1,9 @@
 // pessoa group describe GROUP: its members, offsets and lag. With -w as it changes.
 #include "schema/base/joined.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/reports/group_progress.hpp"
-#include "services/common/reports/record_counts.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/table.hpp"
+#include "services/reports/group_progress.hpp"
+#include "services/reports/record_counts.hpp"
 #include "tools/cli/group/group.hpp"
 #include "tools/cli/queue/queue.hpp"
 
@@ -19,7 +19,8 @@ std::string or_unknown(const std::optional<int64_t>& number) {
   return number ? std::to_string(*number) : "?";
 }
 
-std::string as_text(const client::group_description& group, const std::vector<partition_progress>& offsets) {
+std::string as_text(const client::group_description& group,
+                    const std::vector<reports::partition_progress>& offsets) {
   std::string out = "id     " + without_control_characters(group.group.id) + "\nstate  " + group.group.state
                     + "\nepoch  " + std::to_string(group.epoch) + "\n";
   std::map<client::topic_partition, std::string> owners;
@@ -27,27 +28,27 @@ std::string as_text(const client::group_description& group, const std::vector<pa
     for (auto& part : member.assignment)
       owners[part] = member.id;
   if (!group.members.empty()) {
-    table members{{"member", "client", "host", ">partitions"}};
+    program::table members{{"member", "client", "host", ">partitions"}};
     for (auto& member : group.members)
       members.row({member.id, member.client_id, member.host, std::to_string(member.assignment.size())});
     out += "\n" + members.text();
   }
   if (offsets.empty()) return out;
-  table places{{"topic", ">partition", ">committed", ">end", ">lag", ">seconds", "member"}};
+  program::table places{{"topic", ">partition", ">committed", ">end", ">lag", ">seconds", "member"}};
   bool has_bound = false;
   for (auto& each : offsets) {
     const auto lag = each.lag();
     has_bound = has_bound || (lag > 0 && !each.is_counted);
     places.row({each.offset.at.topic, std::to_string(each.offset.at.partition),
                 each.offset.committed < 0 ? "-" : std::to_string(each.offset.committed),
-                or_unknown(each.log_end), lag ? count_as_text(*lag, each.is_counted) : "?",
+                or_unknown(each.log_end), lag ? reports::count_as_text(*lag, each.is_counted) : "?",
                 or_unknown(each.lag_seconds), owners[each.offset.at]});
   }
-  return out + "\n" + places.text() + (has_bound ? upper_bound_note : "");
+  return out + "\n" + places.text() + (has_bound ? reports::upper_bound_note : "");
 }
 
 client::result<std::string> look(const client::cluster& cluster, const group_options& o,
-                                 const warning_sink& warn) {
+                                 const reports::warning_sink& warn) {
   auto group = client::admin{cluster}.describe_group(o.id);
   if (!group) return group.error();
   if (group->group.protocol_type == "share")
@@ -56,23 +57,24 @@ client::result<std::string> look(const client::cluster& cluster, const group_opt
     warn(joined("no member reads ", client::to_string(unread.front()),
                 unread.size() > 1 ? joined(" and ", unread.size() - 1, " more") : "",
                 ", although the group subscribes to it: restart one of its members"));
-  PESSOA_TRY(const auto offsets, measure_progress(cluster, *group, warn));
+  PESSOA_TRY(const auto offsets, reports::measure_progress(cluster, *group, warn));
   for (const auto& each : offsets)
     if (const auto next = each.offset.committed;
-        next >= 0 && next < each.log_start && !proves_only_ownership(o.id, each.offset.at.topic))
+        next >= 0 && next < each.log_start && !reports::proves_only_ownership(o.id, each.offset.at.topic))
       warn(joined(client::to_string(each.offset.at), " now begins at offset ", each.log_start,
                   ": the records from offset ", next,
                   " up to there were deleted unread, and do not count as lag"));
-  return o.as_json ? print(group_as_json(*group, offsets)) + "\n" : as_text(*group, offsets);
+  return o.as_json ? program::print(reports::group_as_json(*group, offsets)) + "\n"
+                   : as_text(*group, offsets);
 }
 
 } // namespace
 
 client::result<void>
-show_changes(console& term, bool watch, bool as_json,
-             const std::function<client::result<std::string>(const warning_sink&)>& look) {
+show_changes(program::console& term, bool watch, bool as_json,
+             const std::function<client::result<std::string>(const reports::warning_sink&)>& look) {
   constexpr std::chrono::milliseconds between_looks{500};
-  std::optional<interrupts> signals;
+  std::optional<program::interrupts> signals;
   if (watch) signals.emplace();
   std::set<std::string> warned; // by the look before
   for (std::string shown;;) {
@@ -91,12 +93,12 @@ show_changes(console& term, bool watch, bool as_json,
   }
 }
 
-int describe_group(console& term, const group_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int describe_group(program::console& term, const group_options& o) {
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   const auto shown = show_changes(term, o.watch, o.as_json,
-                                  [&](const warning_sink& warn) { return look(*cluster, o, warn); });
-  return shown ? exit_ok : fail(term, shown.error());
+                                  [&](const reports::warning_sink& warn) { return look(*cluster, o, warn); });
+  return shown ? program::exit_ok : program::fail(term, shown.error());
 }
 
 } // namespace pessoa::cli

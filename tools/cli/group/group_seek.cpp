@@ -1,6 +1,6 @@
 // pessoa group seek GROUP --to PLACE: lets a group without members go on somewhere else.
 #include "client/accepted_deletions.hpp"
-#include "services/common/program/table.hpp"
+#include "services/program/table.hpp"
 #include "tools/cli/group/group.hpp"
 
 #include <algorithm>
@@ -11,17 +11,18 @@ namespace pessoa::cli {
 namespace {
 
 // Leaves only the offsets of workers in the plan, each at its present place. Returns an exit status.
-int plan_acceptance(console& term, const group_options& o, const client::group_description& group,
-                    seek_plan& plan) {
+int plan_acceptance(program::console& term, const group_options& o, const client::group_description& group,
+                    reports::seek_plan& plan) {
   const auto name = "consumer group " + o.id;
   const auto* see_offsets = "'pessoa group describe' shows the partitions that it reads";
   std::erase_if(plan, [](const auto& each) { return !each.second.before; });
   for (const auto& topic : o.topics)
     if (std::none_of(group.offsets.begin(), group.offsets.end(),
                      [&topic](const auto& each) { return each.at.topic == topic; }))
-      return term.refuse(exit_failed, name + " has no committed offsets in topic " + topic, see_offsets);
+      return term.refuse(program::exit_failed, name + " has no committed offsets in topic " + topic,
+                         see_offsets);
   if (plan.empty())
-    return term.refuse(exit_failed,
+    return term.refuse(program::exit_failed,
                        name + " has no committed offsets"
                            + (group.offsets.empty() ? "" : " in those partitions"),
                        see_offsets);
@@ -29,7 +30,7 @@ int plan_acceptance(console& term, const group_options& o, const client::group_d
   for (const auto& each : group.offsets)
     if (!client::has_worker_mark(each.metadata) && plan.erase(each.at) > 0) unmarked.push_back(each.at);
   if (plan.empty())
-    return term.refuse(exit_failed,
+    return term.refuse(program::exit_failed,
                        name
                            + " has no offsets of a sink or stream application: a Kafka client has committed "
                              "them, and its metadata would be lost",
@@ -39,35 +40,35 @@ int plan_acceptance(console& term, const group_options& o, const client::group_d
     term.warn("left out " + client::to_string(at) + ", whose offset a Kafka client has committed");
   for (auto& [at, change] : plan)
     change.after = change.before.value_or(0);
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-void show_seek_plan(console& term, const seek_plan& all, bool as_json) {
-  table text{{"topic", ">partition", ">old", ">new", ">difference"}};
+void show_seek_plan(program::console& term, const reports::seek_plan& all, bool as_json) {
+  program::table text{{"topic", ">partition", ">old", ">new", ">difference"}};
   for (auto& [at, moved] : all) {
     text.row({at.topic, std::to_string(at.partition), moved.before ? std::to_string(*moved.before) : "-",
               std::to_string(moved.after), moved.before ? std::to_string(moved.after - *moved.before) : "-"});
   }
-  as_json ? static_cast<void>(term.line(print(seek_plan_as_json(all))))
+  as_json ? static_cast<void>(term.line(program::print(reports::seek_plan_as_json(all))))
           : static_cast<void>(term.write(text.text()));
 }
 
-std::map<client::topic_partition, int64_t> new_offsets(const seek_plan& plan) {
+std::map<client::topic_partition, int64_t> new_offsets(const reports::seek_plan& plan) {
   std::map<client::topic_partition, int64_t> offsets;
   for (const auto& [at, moved] : plan)
     offsets[at] = moved.after;
   return offsets;
 }
 
-int seek_group(console& term, const group_options& o) {
+int seek_group(program::console& term, const group_options& o) {
   if (o.to.has_value() == o.accepts_missed_deletions)
     return term.usage(o.to ? "--to cannot be used with --accept-missed-deletions, which keeps the offsets"
                            : "--to is required",
                       "pessoa group seek");
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   client::admin admin{*cluster};
   auto group = admin.describe_group(o.id);
   // A group may be given its place before it begins.
@@ -77,39 +78,40 @@ int seek_group(console& term, const group_options& o) {
     auto why = group.error();
     if (why.code == ec::not_found && o.to)
       why.hint = "name its topics with --topic, to say where a new group begins";
-    return fail(term, why);
+    return program::fail(term, why);
   }
   if (group->group.protocol_type == "share")
-    return term.refuse(exit_failed, o.id + " is a queue (a share group), not a consumer group",
+    return term.refuse(program::exit_failed, o.id + " is a queue (a share group), not a consumer group",
                        "reset it with pessoa queue seek");
   if (!group->members.empty()) {
     std::string names;
     for (auto& member : group->members)
       names += (names.empty() ? "" : ", ") + member.id + " (" + member.host + ")";
-    return term.refuse(exit_failed, "consumer group " + o.id + " has members: " + names,
+    return term.refuse(program::exit_failed, "consumer group " + o.id + " has members: " + names,
                        "stop them first, or their commits would overwrite the new offsets");
   }
-  auto planned = plan_seek(
-      *cluster, *group, {o.to.value_or(place{}), o.topics, o.partitions},
+  auto planned = reports::plan_seek(
+      *cluster, *group, {o.to.value_or(formats::place{}), o.topics, o.partitions},
       [&term](const std::string& text) { term.warn(text); }, [] { return false; });
-  if (!planned) return fail(term, planned.error());
+  if (!planned) return program::fail(term, planned.error());
   std::vector<client::topic_partition> kept;
   if (!o.to) {
-    if (const auto status = plan_acceptance(term, o, *group, *planned); status != exit_ok) return status;
+    if (const auto status = plan_acceptance(term, o, *group, *planned); status != program::exit_ok)
+      return status;
     for (const auto& [at, change] : *planned)
       kept.push_back(at);
   }
   if (planned->empty())
-    return term.refuse(exit_failed, "consumer group " + o.id + " has no committed offsets",
+    return term.refuse(program::exit_failed, "consumer group " + o.id + " has no committed offsets",
                        "name one with --topic");
   if (!o.dry_run) {
-    announce(term, *cluster);
+    program::announce(term, *cluster);
     const auto done = o.to ? admin.seek_group(o.id, new_offsets(*planned))
                            : client::accept_missed_deletions(*cluster, o.id, kept);
     if (!done) return refuse_change(term, o, done.error());
   }
   show_seek_plan(term, *planned, o.as_json);
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace pessoa::cli

@@ -1,8 +1,8 @@
 #include "tools/cli/queue/empty_watch.hpp"
 
 #include "client/scan.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/open_transactions.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/open_transactions.hpp"
 #include "tools/cli/queue/queue.hpp"
 
 #include <algorithm>
@@ -18,7 +18,7 @@ client::result<client::queue_description> empty_watch::describe_own_topics() con
 
 // Markers and aborted records have offsets too, and only reading tells them from jobs.
 bool empty_watch::has_only_gaps_left() const {
-  const auto report = measure_queue(cluster_, queue_);
+  const auto report = reports::measure_queue(cluster_, queue_);
   return report && std::ranges::all_of(report->lags, [&](const auto& each) {
            return each.second.records == 0 || std::ranges::count(topics_, each.first.topic) == 0;
          });
@@ -48,7 +48,7 @@ client::result<std::string> empty_watch::explain_unread(const client::queue_desc
                          client::scan::no_end};
     }
   if (const auto logs = find_readable_logs(cluster_, unread); logs && !logs->blocked.empty())
-    return describe_blocked(client::admin{cluster_}, logs->blocked);
+    return reports::describe_blocked(client::admin{cluster_}, logs->blocked);
   // Seldom, because it counts against the worker's quota.
   if (clock::now() < read_again_at_) return std::string{};
   read_again_at_ = clock::now() + reading_interval;
@@ -117,7 +117,7 @@ void empty_watch::tell_of_scheduled_jobs() const {
   const auto queue = describe_own_topics();
   if (const auto due = queue ? queue->next_due_ms() : std::nullopt)
     term_.say("not due yet: " + number_of(queue->counts().scheduled, "scheduled job") + ", the next for "
-              + format_time(timestamp{*due}));
+              + program::format_time(timestamp{*due}));
 }
 
 void empty_watch::tell_of_unread_records() {

@@ -1,14 +1,15 @@
 // For `queue work`: whether a worker's topics have work left, and why an idle worker still waits.
 #pragma once
 
-#include "services/common/program/console.hpp"
-#include "services/common/reports/queue_report.hpp"
+#include "services/program/console.hpp"
+#include "services/reports/queue_report.hpp"
 
 namespace pessoa::cli {
 
 class empty_watch {
 public:
-  empty_watch(console& term, client::cluster cluster, std::string queue, std::vector<std::string> topics)
+  empty_watch(program::console& term, client::cluster cluster, std::string queue,
+              std::vector<std::string> topics)
       : term_(term), cluster_(std::move(cluster)), queue_(std::move(queue)), topics_(std::move(topics)) {}
 
   // True if no record is unfinished or unread. Errors: those of queue_admin::describe() that do not pass; timed_out (only
@@ -30,7 +31,7 @@ private:
   void note_obstacle(const client::queue_description& queue);
   client::result<void> tell(const client::queue_description& queue);
 
-  console& term_;
+  program::console& term_;
   client::cluster cluster_;
   std::string queue_;
   std::vector<std::string> topics_;

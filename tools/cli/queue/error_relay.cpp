@@ -2,8 +2,8 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/records/queue_progress.hpp"
-#include "services/common/formats/printable_text.hpp"
-#include "services/common/program/console.hpp"
+#include "services/formats/printable_text.hpp"
+#include "services/program/console.hpp"
 
 #include <array>
 #include <cerrno>
@@ -37,7 +37,7 @@ bool job_errors::pass_on() {
     const auto count = ::read(pipe_.get(), buffer.data(), buffer.size());
     if (count <= 0) return count < 0 && (errno == EAGAIN || errno == EINTR);
     const std::string_view piece{buffer.data(), static_cast<size_t>(count)};
-    (void)write_all(STDERR_FILENO, piece);
+    (void)program::write_all(STDERR_FILENO, piece);
     last_ += piece;
     if (last_.size() > kept_error_bytes) last_.erase(0, last_.size() - kept_error_bytes);
     left -= count;
@@ -49,13 +49,14 @@ std::string job_errors::tail(size_t bytes_max) {
   constexpr std::string_view omission = "...";
   pass_on();
   const std::lock_guard lock{mutex_};
-  auto text = printable_text(std::string_view{last_}.substr(0, last_.find_last_not_of(" \t\r\n") + 1));
+  auto text =
+      formats::printable_text(std::string_view{last_}.substr(0, last_.find_last_not_of(" \t\r\n") + 1));
   if (text.size() <= bytes_max) return text;
-  return joined(omission, last_characters(text, bytes_max - omission.size()));
+  return joined(omission, formats::last_characters(text, bytes_max - omission.size()));
 }
 
 result<std::unique_ptr<error_relay>> error_relay::create() {
-  owned_descriptor event{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  program::owned_descriptor event{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
   if (!event) return no_error_pipe();
   return std::make_unique<error_relay>(std::move(event));
 }
@@ -63,7 +64,8 @@ result<std::unique_ptr<error_relay>> error_relay::create() {
 result<error_relay::job_pipe> error_relay::open() {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return no_error_pipe();
-  job_pipe out{owned_descriptor{ends[1]}, std::make_shared<job_errors>(owned_descriptor{ends[0]})};
+  job_pipe out{program::owned_descriptor{ends[1]},
+               std::make_shared<job_errors>(program::owned_descriptor{ends[0]})};
   if (::fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0) return no_error_pipe();
   const std::lock_guard lock{mutex_};
   added_.push_back(out.errors);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "schema/base/result.hpp"
-#include "services/common/program/descriptor.hpp"
+#include "services/program/descriptor.hpp"
 
 #include <memory>
 #include <mutex>
@@ -15,7 +15,7 @@ namespace pessoa::cli {
 // The reading end of one job's pipe. Thread-safe.
 class job_errors {
 public:
-  explicit job_errors(owned_descriptor pipe) : pipe_(std::move(pipe)) {}
+  explicit job_errors(program::owned_descriptor pipe) : pipe_(std::move(pipe)) {}
 
   [[nodiscard]] int descriptor() const { return pipe_.get(); }
   // Passes on what the pipe has now. Returns false once it has no writer left.
@@ -24,7 +24,7 @@ public:
   std::string tail(size_t bytes_max);
 
 private:
-  const owned_descriptor pipe_;
+  const program::owned_descriptor pipe_;
   std::mutex mutex_; // for reading the pipe, and for last_
   std::string last_;
 };
@@ -33,7 +33,7 @@ private:
 class error_relay {
 public:
   struct job_pipe {
-    owned_descriptor writing_end;
+    program::owned_descriptor writing_end;
     std::shared_ptr<job_errors> errors;
   };
 
@@ -41,7 +41,8 @@ public:
   static result<std::unique_ptr<error_relay>> create();
   result<job_pipe> open();
 
-  explicit error_relay(owned_descriptor event) : event_(std::move(event)), thread_([this] { run(); }) {}
+  explicit error_relay(program::owned_descriptor event)
+      : event_(std::move(event)), thread_([this] { run(); }) {}
   error_relay(const error_relay&) = delete;
   error_relay& operator=(const error_relay&) = delete;
   // Passes on what the pipes have now.
@@ -50,8 +51,8 @@ public:
 private:
   void run();
 
-  const owned_descriptor event_; // wakes the thread
-  std::mutex mutex_;             // for the next two
+  const program::owned_descriptor event_; // wakes the thread
+  std::mutex mutex_;                      // for the next two
   std::vector<std::shared_ptr<job_errors>> added_;
   bool stops_ = false;
   std::thread thread_;

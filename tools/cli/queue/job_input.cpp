@@ -1,8 +1,8 @@
 #include "tools/cli/queue/job_input.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/formats/record_json.hpp"
-#include "services/common/program/values.hpp"
+#include "services/formats/record_json.hpp"
+#include "services/program/values.hpp"
 
 #include <cerrno>
 #include <cstring>
@@ -13,9 +13,9 @@ namespace pessoa::cli {
 namespace {
 
 // Reading begins at its start.
-result<owned_descriptor> file_in_memory(std::string_view content) {
-  owned_descriptor file{::memfd_create("job", MFD_CLOEXEC)};
-  const int failure = file ? write_all(file.get(), content) : errno;
+result<program::owned_descriptor> file_in_memory(std::string_view content) {
+  program::owned_descriptor file{::memfd_create("job", MFD_CLOEXEC)};
+  const int failure = file ? program::write_all(file.get(), content) : errno;
   if (failure != 0)
     return error{ec::internal, joined("cannot keep a job in memory: ", std::strerror(failure))};
   (void)::lseek(file.get(), 0, SEEK_SET);
@@ -24,7 +24,7 @@ result<owned_descriptor> file_in_memory(std::string_view content) {
 
 std::string job_bytes_as_json(const std::optional<std::string_view>& bytes) {
   std::string out;
-  append_json_bytes(out, bytes ? std::optional{as_bytes(*bytes)} : std::nullopt);
+  formats::append_json_bytes(out, bytes ? std::optional{as_bytes(*bytes)} : std::nullopt);
   return out;
 }
 
@@ -34,12 +34,13 @@ std::string job_headers_as_json(const client::received& record) {
   for (const auto& [key, value] : record.headers)
     headers.push_back(
         joined("{\"key\":", job_bytes_as_json(key), ",\"value\":", job_bytes_as_json(value), "}"));
-  return "[" + join(headers, ",") + "]";
+  return "[" + program::join(headers, ",") + "]";
 }
 
 } // namespace
 
-job_inputs::job_inputs(std::string queue, environment inherited, const std::vector<std::string>& arguments)
+job_inputs::job_inputs(std::string queue, program::environment inherited,
+                       const std::vector<std::string>& arguments)
     : queue_(std::move(queue)), inherited_(std::move(inherited)) {
   // A worker may be the program of another one's job.
   std::erase_if(inherited_, [](const auto& each) { return each.first.starts_with("PESSOA_JOB_"); });
@@ -83,7 +84,7 @@ result<job_input> job_inputs::make(const client::received& job, int64_t deliveri
   if (job.key) set_if_it_fits("PESSOA_JOB_KEY", *job.key);
   set_if_it_fits("PESSOA_JOB_HEADERS", headers);
   out.omits_variables = !omitted.empty();
-  if (out.omits_variables) out.variables["PESSOA_JOB_OMITTED"] = join(omitted, " ");
+  if (out.omits_variables) out.variables["PESSOA_JOB_OMITTED"] = program::join(omitted, " ");
   return out;
 }
 

@@ -55,7 +55,7 @@ pid_t fork_with_signals_blocked() {
 
 } // namespace
 
-result<std::string> find_job_program(const std::string& name, const environment& variables) {
+result<std::string> find_job_program(const std::string& name, const program::environment& variables) {
   const bool is_path = name.find('/') != std::string::npos;
   if (is_path && is_runnable_file(name)) return name;
   if (!is_path) {
@@ -82,8 +82,8 @@ job_processes::create(std::string path, std::vector<std::string> arguments, size
   std::unique_ptr<job_processes> out{new job_processes{std::move(path), std::move(arguments), slots}};
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return no_job_process();
-  const owned_descriptor reading_end{ends[0]};
-  out->lives_ = owned_descriptor{ends[1]};
+  const program::owned_descriptor reading_end{ends[0]};
+  out->lives_ = program::owned_descriptor{ends[1]};
   out->guardian_ = fork_with_signals_blocked();
   if (out->guardian_ == 0) out->guard(reading_end.get());
   if (out->guardian_ < 0) return no_job_process();
@@ -91,7 +91,7 @@ job_processes::create(std::string path, std::vector<std::string> arguments, size
 }
 
 job_processes::~job_processes() {
-  lives_ = owned_descriptor{};
+  lives_ = program::owned_descriptor{};
   if (guardian_ > 0) (void)::waitpid(guardian_, nullptr, 0);
   ::munmap(slots_.data(), slots_.size_bytes());
 }
@@ -113,7 +113,7 @@ void job_processes::guard(int worker_lives) const {
 }
 
 // After a fork beside other threads, only async-signal-safe functions may be called.
-void job_processes::execute(slot& own, const job_input& input, const exec_list& variables,
+void job_processes::execute(slot& own, const job_input& input, const dev::exec_list& variables,
                             pid_t worker) const {
   own.session = ::getpid();
   ::setsid();
@@ -141,7 +141,7 @@ job_processes::slot* job_processes::slot_of(pid_t session) {
 result<pid_t> job_processes::start(const job_input& input) {
   auto* unused = slot_of(0);
   PESSOA_ASSERT(unused != nullptr);
-  const exec_list variables{input.variables};
+  const dev::exec_list variables{input.variables};
   const pid_t worker = ::getpid();
   const pid_t child = fork_with_signals_blocked();
   if (child == 0) execute(*unused, input, variables, worker);

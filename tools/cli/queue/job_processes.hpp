@@ -13,7 +13,7 @@
 namespace pessoa::cli {
 
 // The file that a shell would run for this name. Errors: not_found, invalid_argument (it cannot be run).
-result<std::string> find_job_program(const std::string& name, const environment& variables);
+result<std::string> find_job_program(const std::string& name, const program::environment& variables);
 
 struct job_exit {
   pid_t process = 0;
@@ -50,13 +50,13 @@ private:
       : path_(std::move(path)), arguments_(std::move(arguments)), slots_(slots) {}
   slot* slot_of(pid_t session);
   [[noreturn]] void guard(int worker_lives) const;
-  [[noreturn]] void execute(slot& own, const job_input& input, const exec_list& variables,
+  [[noreturn]] void execute(slot& own, const job_input& input, const dev::exec_list& variables,
                             pid_t worker) const;
 
   std::string path_;
-  exec_list arguments_;
+  dev::exec_list arguments_;
   std::span<slot> slots_;
-  owned_descriptor lives_; // the guardian reads the other end of this pipe
+  program::owned_descriptor lives_; // the guardian reads the other end of this pipe
   pid_t guardian_ = 0;
 };
 

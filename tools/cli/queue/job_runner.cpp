@@ -130,7 +130,8 @@ result<pid_t> job_runner::start(const job& next, job_input& input) {
 }
 
 void job_runner::take(const job& next) {
-  const auto passes = passes_repeat_policy(*next, limits_.repeated_rows, repeated_rows_flag);
+  const auto passes =
+      program::passes_repeat_policy(*next, limits_.repeated_rows, program::repeated_rows_flag);
   if (!passes) {
     const std::lock_guard lock{mutex_};
     return refuse_to_start(next, passes.error());

@@ -3,8 +3,8 @@
 // The thread of run() takes jobs and starts processes. A second one collects and ends processes, and attends to signals.
 #pragma once
 
-#include "services/common/program/repeated_rows.hpp"
-#include "services/common/schemas/record_decoding.hpp"
+#include "services/program/repeated_rows.hpp"
+#include "services/schemas/record_decoding.hpp"
 #include "tools/cli/queue/error_relay.hpp"
 #include "tools/cli/queue/job_processes.hpp"
 #include "tools/cli/queue/work_signals.hpp"
@@ -20,7 +20,7 @@ struct job_limits {
   int64_t parallel = 1;
   std::optional<int64_t> count;
   std::optional<std::chrono::milliseconds> timeout;
-  repeat_policy repeated_rows = repeat_policy::stop;
+  program::repeat_policy repeated_rows = program::repeat_policy::stop;
 };
 
 class job_runner {
@@ -31,8 +31,9 @@ public:
   };
 
   // The references outlive it. `program` is for messages. Without `relay`, no reason has any of a job's error output.
-  job_runner(console& term, client::queue_worker& worker, job_processes& processes, job_inputs inputs,
-             std::string program, job_limits limits, const decoding_setup& decoding, error_relay* relay)
+  job_runner(program::console& term, client::queue_worker& worker, job_processes& processes,
+             job_inputs inputs, std::string program, job_limits limits,
+             const schemas::decoding_setup& decoding, error_relay* relay)
       : term_(term), worker_(worker), processes_(processes), inputs_(std::move(inputs)),
         program_(std::move(program)), limits_(limits), relay_(relay),
         decoding_(decoding, [&term](const std::string& text) { term.warn(text); }) {}
@@ -69,7 +70,7 @@ private:
   void finish(const running_job& done, const job_exit& exit);
   void end_overdue_processes();
 
-  console& term_;
+  program::console& term_;
   client::queue_worker& worker_;
   job_processes& processes_;
   const job_inputs inputs_;
@@ -77,7 +78,7 @@ private:
   const job_limits limits_;
   error_relay* const relay_;
   const work_signals signals_;
-  record_decoding decoding_; // the first thread's
+  schemas::record_decoding decoding_; // the first thread's
 
   // -- the second thread's ---
   clock::time_point tell_trouble_at_ = clock::time_point::max(); // max: all goes well

@@ -4,9 +4,9 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/queue_report.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/queue_report.hpp"
 #include "tools/cli/group/group_list.hpp"
 #include "tools/cli/queue/queue_settings.hpp"
 #include "tools/cli/queue/queue_topics.hpp"
@@ -18,7 +18,7 @@ namespace pessoa::cli {
 namespace {
 
 struct queue_options {
-  connection_options connection;
+  program::connection_options connection;
   client::new_queue queue;
   bool as_json = false, yes = false, if_not_exists = false;
 };
@@ -41,12 +41,12 @@ constexpr const char* queue_settings_help =
     "  errors.deadletterqueue.copy.record.enable  whether a letter has the key, value and headers (true)\n"
     "Example: -c share.order=key -c share.retry.backoff.ms=5s";
 
-void add_queue_config(command app, std::map<std::string, std::string>& target) {
+void add_queue_config(program::command app, std::map<std::string, std::string>& target) {
   app.footer(queue_settings_help);
   app.add_each_taken(
       "-c,--config",
       [&target](const std::string& entry) -> result<void> {
-        PESSOA_TRY(const auto setting, parse_pair(entry, "a setting"));
+        PESSOA_TRY(const auto setting, program::parse_pair(entry, "a setting"));
         const auto& [key, value] = setting;
         PESSOA_TRY(target[key], queue_setting_without_unit(key, value));
         return {};
@@ -54,51 +54,51 @@ void add_queue_config(command app, std::map<std::string, std::string>& target) {
       "KEY=VALUE of the queue's settings; may be repeated; an empty value takes Kafka's default");
 }
 
-int create_queue(console& term, const queue_options& o) {
+int create_queue(program::console& term, const queue_options& o) {
   const auto& name = o.queue.name;
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   const auto is_new = client::queue_admin{*cluster}.create(o.queue);
   if (!is_new) return fail_for_queue(term, is_new.error());
   if (!*is_new && !o.if_not_exists)
-    return term.refuse(exit_failed, "queue " + name + " exists already",
+    return term.refuse(program::exit_failed, "queue " + name + " exists already",
                        "pessoa queue alter changes its settings, and --if-not-exists accepts it as it is");
   term.say("queue " + name + (*is_new ? " is created" : " exists already, and is not changed"));
   if (*is_new) warn_of_compacted_jobs(term, *cluster, o.queue.topics);
-  if (!o.as_json) return exit_ok;
-  const auto report = measure_queue(*cluster, name);
+  if (!o.as_json) return program::exit_ok;
+  const auto report = reports::measure_queue(*cluster, name);
   if (!report) return fail_for_queue(term, report.error());
-  term.line(print(queue_as_json(*report)));
-  return exit_ok;
+  term.line(program::print(reports::queue_as_json(*report)));
+  return program::exit_ok;
 }
 
-std::string queues_as_text(const group_list& list) {
-  table text{{"name", ">workers", ">lag", ">held", ">delayed", ">dead", "topics"}};
+std::string queues_as_text(const reports::group_list& list) {
+  program::table text{{"name", ">workers", ">lag", ">held", ">delayed", ">dead", "topics"}};
   for (const auto& row : list.rows) {
     const auto count = [&row](int64_t client::queue_counts::*field) -> std::string {
       return row.counts ? std::to_string((*row.counts).*field) : "?";
     };
     text.row({without_control_characters(row.group.id), members_text(row), lag_text(row),
               count(&client::queue_counts::held), count(&client::queue_counts::delayed),
-              count(&client::queue_counts::dead), row.topics.empty() ? "-" : join(row.topics, ",")});
+              count(&client::queue_counts::dead), row.topics.empty() ? "-" : program::join(row.topics, ",")});
   }
   return text.text();
 }
 
-int list_queues(console& term, const queue_options& o) {
+int list_queues(program::console& term, const queue_options& o) {
   return show_group_list(term, o.connection,
-                         {"queue", true, queues_as_text, queue_row_as_json,
+                         {"queue", true, queues_as_text, reports::queue_row_as_json,
                           "there are no queues; one is created by pessoa queue create or pessoa queue work"},
                          o.as_json);
 }
 
-int alter_queue(console& term, const queue_options& o) {
+int alter_queue(program::console& term, const queue_options& o) {
   if (o.queue.config.empty())
     return term.usage("nothing to alter: name a setting with -c KEY=VALUE", "pessoa queue alter");
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   const client::queue_admin admin{*cluster};
   const auto before = admin.describe(o.queue.name);
   if (auto altered = admin.alter(o.queue.name, o.queue.config); !altered)
@@ -106,7 +106,7 @@ int alter_queue(console& term, const queue_options& o) {
   term.say("queue " + o.queue.name + " is altered");
   // A user may have the right to alter it, and not to describe it.
   const auto queue = admin.describe(o.queue.name);
-  if (!queue) return exit_ok;
+  if (!queue) return program::exit_ok;
   for (const auto& [key, value] : queue->config)
     if (o.queue.config.contains(key)) term.say("  " + key + " is " + (value.empty() ? "not set" : value));
   if (const auto earlier = before ? letter_topic_of(*before) : "";
@@ -114,32 +114,33 @@ int alter_queue(console& term, const queue_options& o) {
     term.warn(joined("the queue has ", number_of(queue->counts().dead, "dead job"),
                      "; those with a letter in ", earlier,
                      " can be listed and retried only after -c errors.deadletterqueue.topic.name=", earlier));
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int delete_queue(console& term, const queue_options& o) {
+int delete_queue(program::console& term, const queue_options& o) {
   const auto& [name, topics, config] = o.queue;
-  const auto deleted =
-      topics.empty() ? "queue " + name : "the progress of queue " + name + " in " + join(topics, ", ");
+  const auto deleted = topics.empty()
+                           ? "queue " + name
+                           : "the progress of queue " + name + " in " + program::join(topics, ", ");
   if (!o.yes)
     return term.usage("deleting " + deleted + " forgets which records are finished: confirm with --yes",
                       "pessoa queue delete");
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   if (auto done = client::queue_admin{*cluster}.remove(name, topics); !done)
     return fail_for_queue(term, done.error());
   term.say(deleted + " is deleted; records and dead letters stay in their topics");
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_queue_name(command app, std::string& target) {
+void add_queue_name(program::command app, std::string& target) {
   app.add_text("NAME,--queue", target, "The queue").required();
 }
 
-void add_queue_topics(command app, std::vector<std::string>& target, std::string about) {
+void add_queue_topics(program::command app, std::vector<std::string>& target, std::string about) {
   app.add_each_taken(
       "--from,--topic",
       [&target](const std::string& text) -> result<void> {
@@ -152,12 +153,12 @@ void add_queue_topics(command app, std::vector<std::string>& target, std::string
       std::move(about));
 }
 
-void add_queue_letters(command app, std::set<int64_t>& target, std::string about) {
+void add_queue_letters(program::command app, std::set<int64_t>& target, std::string about) {
   app.add_each_taken(
       "--letter",
       [&target](const std::string& text) -> result<void> {
         for (const auto& part : split_at(text, ',')) {
-          PESSOA_TRY(const auto letter, parse_integer(part, 0, INT64_MAX, "the number of a letter"));
+          PESSOA_TRY(const auto letter, program::parse_integer(part, 0, INT64_MAX, "the number of a letter"));
           target.insert(letter);
         }
         return {};
@@ -165,8 +166,8 @@ void add_queue_letters(command app, std::set<int64_t>& target, std::string about
       std::move(about));
 }
 
-int fail_for_queue(console& term, const client::error& why) {
-  return why.code == ec::invalid_argument ? fail_at_runtime(term, why) : fail(term, why);
+int fail_for_queue(program::console& term, const client::error& why) {
+  return why.code == ec::invalid_argument ? program::fail_at_runtime(term, why) : program::fail(term, why);
 }
 
 std::string number_of(int64_t count, std::string_view thing) {
@@ -184,7 +185,7 @@ std::string without_control_characters(const std::string& text) {
   return is_plain ? text : pessoa::quoted(text, escaped_bytes_max);
 }
 
-void add_queue(command root, invocation& inv) {
+void add_queue(program::command root, program::invocation& inv) {
   auto app =
       root.add_subcommand("queue", "Queues: run a program for each record, with retries and dead letters");
   app.require_subcommand();
@@ -200,16 +201,16 @@ void add_queue(command root, invocation& inv) {
   add_queue_topics(creation, o->queue.topics, "TOPIC[,TOPIC]... of the jobs; workers may add more");
   add_queue_config(creation, o->queue.config);
   creation.add_flag("--if-not-exists", o->if_not_exists, "Succeed if the queue already exists");
-  add_output(creation, o->as_json);
-  add_connection(creation, o->connection);
+  program::add_output(creation, o->as_json);
+  program::add_connection(creation, o->connection);
   auto listing = add_verb("list", "All queues, with their workers, lag and dead jobs", list_queues);
-  add_output(listing, o->as_json);
-  add_connection(listing, o->connection);
+  program::add_output(listing, o->as_json);
+  program::add_connection(listing, o->connection);
   add_queue_describe(app, inv);
   auto change = add_verb("alter", "Change a queue's settings", alter_queue);
   add_queue_name(change, o->queue.name);
   add_queue_config(change, o->queue.config);
-  add_connection(change, o->connection);
+  program::add_connection(change, o->connection);
   add_queue_dead(app, inv);
   add_queue_retry(app, inv);
   add_queue_discard(app, inv);
@@ -218,7 +219,7 @@ void add_queue(command root, invocation& inv) {
   add_queue_name(deletion, o->queue.name);
   add_queue_topics(deletion, o->queue.topics, "Only its progress in this topic; may be repeated");
   deletion.add_flag("--yes", o->yes, "Do not ask");
-  add_connection(deletion, o->connection);
+  program::add_connection(deletion, o->connection);
 }
 
 } // namespace pessoa::cli

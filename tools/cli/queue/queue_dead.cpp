@@ -1,9 +1,9 @@
 // pessoa queue dead NAME: the jobs that are dead now, and why.
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
-#include "services/common/formats/printable_text.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/dead_job_json.hpp"
+#include "services/formats/printable_text.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/dead_job_json.hpp"
 #include "tools/cli/queue/queue.hpp"
 
 #include <memory>
@@ -14,7 +14,7 @@ namespace pessoa::cli {
 namespace {
 
 struct queue_dead_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string name;
   int64_t first = 0, limit = INT64_MAX;
   bool as_json = false;
@@ -25,7 +25,7 @@ std::string labelled_lines(std::string_view label, const std::string& bytes) {
   constexpr size_t label_width = 10;
   auto margin = joined("  ", label);
   std::string out;
-  for (const auto& line : split_at(printable_text(bytes), '\n')) {
+  for (const auto& line : split_at(formats::printable_text(bytes), '\n')) {
     margin.resize(label_width, ' ');
     out += std::exchange(margin, {}) + line + "\n";
   }
@@ -34,19 +34,19 @@ std::string labelled_lines(std::string_view label, const std::string& bytes) {
 
 std::string dead_job_as_text(const client::dead_job& job) {
   auto out = joined("letter ", job.letter, ": ", client::to_string(job.at), " offset ", job.offset, ", died ",
-                    format_time(timestamp{job.died_ms}), " at delivery ", job.deliveries, "\n");
+                    program::format_time(timestamp{job.died_ms}), " at delivery ", job.deliveries, "\n");
   if (job.key_start) out += labelled_lines("key", *job.key_start);
   if (job.value_start) out += labelled_lines("value", *job.value_start);
   return out + labelled_lines("reason", job.reason);
 }
 
-int show_dead_jobs(console& term, const queue_dead_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int show_dead_jobs(program::console& term, const queue_dead_options& o) {
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   const auto page = client::list_dead_jobs(*cluster, o.name, o.first, static_cast<size_t>(o.limit));
   if (!page) return fail_for_queue(term, page.error());
   if (o.as_json)
-    term.line(print(dead_jobs_as_json(*page)));
+    term.line(program::print(reports::dead_jobs_as_json(*page)));
   else
     for (const auto& job : page->jobs)
       term.write(dead_job_as_text(job));
@@ -63,26 +63,28 @@ int show_dead_jobs(console& term, const queue_dead_options& o) {
     term.say("found no dead jobs");
   if (!page->jobs.empty() && !o.as_json)
     term.say("'pessoa queue retry NAME' delivers all dead jobs again, and with --letter NUMBER only one");
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_queue_dead(command queue, invocation& inv) {
+void add_queue_dead(program::command queue, program::invocation& inv) {
   auto app = queue.add_subcommand("dead", "The jobs that are dead now, oldest first, and why they died");
   auto o = std::make_shared<queue_dead_options>();
   app.footer("Retry one of them with: pessoa queue retry NAME --letter NUMBER");
   add_queue_name(app, o->name);
   app.add_parsed(
       "-n,--count", o->limit,
-      [](const std::string& text) { return parse_integer(text, 1, INT64_MAX, "a number of jobs"); },
+      [](const std::string& text) { return program::parse_integer(text, 1, INT64_MAX, "a number of jobs"); },
       "Show at most this many (all)");
   app.add_parsed(
       "--from-letter", o->first,
-      [](const std::string& text) { return parse_integer(text, 0, INT64_MAX, "the number of a letter"); },
+      [](const std::string& text) {
+        return program::parse_integer(text, 0, INT64_MAX, "the number of a letter");
+      },
       "Leave out the letters before this one");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return show_dead_jobs(term, *o); }; });
 }
 

@@ -1,8 +1,8 @@
 // pessoa queue describe NAME: its lag, workers and settings. With -w as it changes.
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/queue_report.hpp"
-#include "services/common/reports/record_counts.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/queue_report.hpp"
+#include "services/reports/record_counts.hpp"
 #include "tools/cli/group/group.hpp"
 #include "tools/cli/queue/queue.hpp"
 
@@ -13,18 +13,18 @@ namespace pessoa::cli {
 namespace {
 
 struct queue_describe_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string name;
   bool as_json = false, watch = false;
 };
 
-std::string queue_lag_text(const queue_lag& lag) {
-  return lag.records ? count_as_text(*lag.records, lag.is_exact) : "?";
+std::string queue_lag_text(const reports::queue_lag& lag) {
+  return lag.records ? reports::count_as_text(*lag.records, lag.is_exact) : "?";
 }
 
-std::string queue_partitions_text(const queue_report& report) {
-  table text{{"topic", ">partition", ">start", ">end", ">lag", ">ready", ">delayed", ">held", ">dying",
-              ">dead", ">expired"}};
+std::string queue_partitions_text(const reports::queue_report& report) {
+  program::table text{{"topic", ">partition", ">start", ">end", ">lag", ">ready", ">delayed", ">held",
+                       ">dying", ">dead", ">expired"}};
   bool has_bound = false;
   for (const auto& each : report.queue.partitions) {
     const auto& lag = report.lags.at(each.at);
@@ -37,32 +37,33 @@ std::string queue_partitions_text(const queue_report& report) {
       cells.push_back(std::to_string(count));
     text.row(std::move(cells));
   }
-  return text.text() + (has_bound ? upper_bound_note : "");
+  return text.text() + (has_bound ? reports::upper_bound_note : "");
 }
 
-std::string queue_as_text(const queue_report& report) {
+std::string queue_as_text(const reports::queue_report& report) {
   const auto& queue = report.queue;
   const auto n = queue.counts();
-  auto out = fmt::format(
-      "name     {}\ntopics   {}\nworkers  {}\nlag      {}\nready    {}\ndelayed  {}\n"
-      "held     {}\ndying    {}\ndead     {}\nexpired  {}\n",
-      without_control_characters(queue.name), queue.partitions.empty() ? "-" : join(queue.topics(), ", "),
-      queue.workers, queue_lag_text(report.lag()), n.ready, n.delayed, n.held, n.dying, n.dead, n.expired);
+  auto out =
+      fmt::format("name     {}\ntopics   {}\nworkers  {}\nlag      {}\nready    {}\ndelayed  {}\n"
+                  "held     {}\ndying    {}\ndead     {}\nexpired  {}\n",
+                  without_control_characters(queue.name),
+                  queue.partitions.empty() ? "-" : program::join(queue.topics(), ", "), queue.workers,
+                  queue_lag_text(report.lag()), n.ready, n.delayed, n.held, n.dying, n.dead, n.expired);
   if (const auto due = queue.next_due_ms())
-    out += fmt::format("scheduled {}, the next for {}\n", n.scheduled, format_time(timestamp{*due}));
-  table settings{{"setting", "value"}};
+    out += fmt::format("scheduled {}, the next for {}\n", n.scheduled, program::format_time(timestamp{*due}));
+  program::table settings{{"setting", "value"}};
   for (const auto& [key, value] : queue.config)
     settings.row({key, value.empty() ? "-" : without_control_characters(value)});
   out += "\n" + settings.text();
   return queue.partitions.empty() ? out : out + "\n" + queue_partitions_text(report);
 }
 
-int describe_queue(console& term, const queue_describe_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  const auto shown =
-      show_changes(term, o.watch, o.as_json, [&](const warning_sink& warn) -> client::result<std::string> {
-        PESSOA_TRY(const auto report, measure_queue(*cluster, o.name));
+int describe_queue(program::console& term, const queue_describe_options& o) {
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  const auto shown = show_changes(
+      term, o.watch, o.as_json, [&](const reports::warning_sink& warn) -> client::result<std::string> {
+        PESSOA_TRY(const auto report, reports::measure_queue(*cluster, o.name));
         if (report.queue.hidden_topics > 0)
           warn("the numbers leave out " + number_of(report.queue.hidden_topics, "topic")
                + " that you may not describe");
@@ -73,20 +74,20 @@ int describe_queue(console& term, const queue_describe_options& o) {
                     : !partition.has_counted_jobs ? ": its index has not counted the scheduled jobs"
                                                   : ": no worker has begun there")
                  + ", so its lag is unknown");
-        return o.as_json ? print(queue_as_json(report)) + "\n" : queue_as_text(report);
+        return o.as_json ? program::print(reports::queue_as_json(report)) + "\n" : queue_as_text(report);
       });
-  return shown ? exit_ok : fail_for_queue(term, shown.error());
+  return shown ? program::exit_ok : fail_for_queue(term, shown.error());
 }
 
 } // namespace
 
-void add_queue_describe(command queue, invocation& inv) {
+void add_queue_describe(program::command queue, program::invocation& inv) {
   auto app = queue.add_subcommand("describe", "One queue: its lag, workers, dead records and settings");
   auto o = std::make_shared<queue_describe_options>();
   add_queue_name(app, o->name);
   app.add_flag("-w,--watch", o->watch, "Keep running, and print every change");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return describe_queue(term, *o); }; });
 }
 

@@ -2,10 +2,10 @@
 #include "pessoa/dead_jobs.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/queue_report.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/queue_report.hpp"
 #include "tools/cli/queue/queue.hpp"
 
 #include <set>
@@ -15,18 +15,18 @@ namespace pessoa::cli {
 namespace {
 
 struct queue_retry_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string name;
   std::chrono::milliseconds timeout = client::retry_options{}.timeout;
   std::set<int64_t> letters; // empty: all
   bool as_json = false;
 };
 
-void show_retry(console& term, const client::retry_report& report, bool as_json) {
+void show_retry(program::console& term, const client::retry_report& report, bool as_json) {
   if (as_json) {
-    term.line(print(retry_as_json(report)));
+    term.line(program::print(reports::retry_as_json(report)));
   } else if (!report.expired.empty()) {
-    table text{{">letter", "topic", ">partition", ">offset"}};
+    program::table text{{">letter", "topic", ">partition", ">offset"}};
     for (const auto& each : report.expired)
       text.row({std::to_string(each.letter), each.at.topic, std::to_string(each.at.partition),
                 std::to_string(each.offset)});
@@ -42,10 +42,10 @@ void show_retry(console& term, const client::retry_report& report, bool as_json)
              + " of a deleted topic, or of an earlier queue with this name");
 }
 
-int refuse_expired_letters(console& term, const client::retry_report& report) {
+int refuse_expired_letters(program::console& term, const client::retry_report& report) {
   const auto& first = report.expired.front();
   return term.refuse(
-      exit_failed,
+      program::exit_failed,
       "cannot put back " + number_of(std::ssize(report.expired), "letter")
           + ": retention or compaction has removed the records. A later retry does not list them again",
       joined("write a letter's copy of its record to the topic again, where all its readers see it: ",
@@ -53,19 +53,19 @@ int refuse_expired_letters(console& term, const client::retry_report& report) {
              " -f json | pessoa produce ", first.at.topic, " -p ", first.at.partition, " -f json"));
 }
 
-void warn_of_lost_letters(console& term, const std::string& letter_topic, int64_t count) {
+void warn_of_lost_letters(program::console& term, const std::string& letter_topic, int64_t count) {
   term.warn(
       "found no letter in " + letter_topic + " for " + number_of(count, "dead record")
       + "; records whose letters are gone stay dead, and only 'pessoa queue seek' delivers them again, "
         "with all later jobs. If the queue had another dead-letter topic, set that again instead, and retry");
 }
 
-int retry_queue(console& term, const queue_retry_options& o) {
+int retry_queue(program::console& term, const queue_retry_options& o) {
   using clock = std::chrono::steady_clock;
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
-  const interrupts signals;
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
+  const program::interrupts signals;
   std::optional<client::retry_report> report;
   auto advanced_at = clock::now();
   bool told_of_wait = false;
@@ -85,7 +85,7 @@ int retry_queue(console& term, const queue_retry_options& o) {
           ? admin.retry(o.name, options)
           : client::retry_dead_jobs(*cluster, o.name, {o.letters.begin(), o.letters.end()}, options);
   if (outcome) report = *outcome;
-  int status = exit_ok;
+  int status = program::exit_ok;
   // Also after an error, because expired letters are listed only once.
   if (report) show_retry(term, *report, o.as_json);
   if (report && !report->expired.empty()) status = refuse_expired_letters(term, *report);
@@ -104,14 +104,15 @@ int retry_queue(console& term, const queue_retry_options& o) {
     warn_of_lost_letters(term, outcome->letter_topic, rest);
   if (outcome->left == 0) return status;
   const auto left = number_of(outcome->left, "letter") + " left";
-  if (signals.raised()) return term.refuse(exit_failed, "interrupted with " + left, "run the command again");
-  return term.refuse(exit_unhealthy, "the queue has no room for the " + left,
+  if (signals.raised())
+    return term.refuse(program::exit_failed, "interrupted with " + left, "run the command again");
+  return term.refuse(program::exit_unhealthy, "the queue has no room for the " + left,
                      "start workers or raise share.partition.max.record.locks, and run the command again");
 }
 
 } // namespace
 
-void add_queue_retry(command queue, invocation& inv) {
+void add_queue_retry(program::command queue, program::invocation& inv) {
   auto app = queue.add_subcommand("retry", "Deliver the records of a queue's dead letters again");
   auto o = std::make_shared<queue_retry_options>();
   app.footer(
@@ -120,9 +121,10 @@ void add_queue_retry(command queue, invocation& inv) {
   add_queue_name(app, o->name);
   add_queue_letters(app, o->letters,
                     "NUMBER[,NUMBER]... of the letters, as 'pessoa queue dead' shows them (all)");
-  app.add_parsed("--timeout", o->timeout, parse_duration, "How long to wait for room in the queue (30s)");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  app.add_parsed("--timeout", o->timeout, program::parse_duration,
+                 "How long to wait for room in the queue (30s)");
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return retry_queue(term, *o); }; });
 }
 

@@ -15,18 +15,19 @@ namespace pessoa::cli {
 namespace {
 
 struct queue_seek_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string name;
-  seek_target target;
+  reports::seek_target target;
   bool as_json = false, dry_run = false, keeps_scheduled = false, drops_scheduled = false;
 };
 
 // A queue's old offset is that of its first unfinished record. Scheduled jobs do not count.
-client::result<seek_plan> plan_queue_seek(console& term, const client::cluster& cluster,
-                                          const client::queue_description& queue, seek_target target) {
+client::result<reports::seek_plan> plan_queue_seek(program::console& term, const client::cluster& cluster,
+                                                   const client::queue_description& queue,
+                                                   reports::seek_target target) {
   if (target.topics.empty()) target.topics = queue.topics();
   const auto warn = [&term](const std::string& text) { term.warn(text); };
-  PESSOA_TRY(auto plan, plan_seek(cluster, {}, target, warn, [] { return false; }));
+  PESSOA_TRY(auto plan, reports::plan_seek(cluster, {}, target, warn, [] { return false; }));
   for (const auto& each : queue.partitions)
     if (const auto change = plan.find(each.at); change != plan.end() && each.start >= 0)
       change->second.before = each.counts.unfinished() > 0 ? each.start : each.end;
@@ -54,7 +55,8 @@ client::result<int64_t> retry_covered_letters(const client::cluster& cluster, co
   return retried;
 }
 
-void revive_dead_jobs(console& term, const client::cluster& cluster, const client::queue_description& queue,
+void revive_dead_jobs(program::console& term, const client::cluster& cluster,
+                      const client::queue_description& queue,
                       const std::map<client::topic_partition, int64_t>& offsets) {
   const auto has_dead_jobs = [&offsets](const client::queue_partition_description& each) {
     return each.counts.dead > 0 && offsets.contains(each.at);
@@ -90,33 +92,37 @@ std::string describe_passed_jobs(const client::queue_description& queue,
 }
 
 // After a seek to a time, the queue is as it was then. The node takes its own clock for any later time.
-int64_t keeping_time_of(const place& to) { return to.of == place::kind::time ? to.number : INT64_MAX; }
+int64_t keeping_time_of(const formats::place& to) {
+  return to.of == formats::place::kind::time ? to.number : INT64_MAX;
+}
 
-int seek_queue(console& term, const queue_seek_options& o) {
+int seek_queue(program::console& term, const queue_seek_options& o) {
   if (o.keeps_scheduled && o.drops_scheduled)
-    return term.refuse(exit_usage, "--keep-scheduled contradicts --drop-scheduled", "leave out one of them");
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+    return term.refuse(program::exit_usage, "--keep-scheduled contradicts --drop-scheduled",
+                       "leave out one of them");
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   const client::queue_admin admin{*cluster};
   const auto queue = admin.describe(o.name);
   if (!queue) return fail_for_queue(term, queue.error());
   if (queue->workers > 0)
-    return term.refuse(exit_failed, "queue " + o.name + " has " + number_of(queue->workers, "worker"),
+    return term.refuse(program::exit_failed,
+                       "queue " + o.name + " has " + number_of(queue->workers, "worker"),
                        "stop its workers first");
   if (queue->hidden_topics > 0 && o.target.topics.empty())
-    return term.refuse(exit_denied, "queue " + o.name + " has topics that you may not describe",
+    return term.refuse(program::exit_denied, "queue " + o.name + " has topics that you may not describe",
                        "name the others with --topic");
   const auto plan = plan_queue_seek(term, *cluster, *queue, o.target);
-  if (!plan) return fail(term, plan.error());
+  if (!plan) return program::fail(term, plan.error());
   if (plan->empty())
-    return term.refuse(exit_failed, "queue " + o.name + " has no topics", "name one with --topic");
+    return term.refuse(program::exit_failed, "queue " + o.name + " has no topics", "name one with --topic");
   const auto offsets = new_offsets(*plan);
   const auto dropped = o.keeps_scheduled ? "" : describe_passed_jobs(*queue, offsets);
   if (!dropped.empty() && !o.drops_scheduled)
-    return term.refuse(exit_failed, "the seek would drop " + dropped,
+    return term.refuse(program::exit_failed, "the seek would drop " + dropped,
                        "add --keep-scheduled or --drop-scheduled");
   if (!o.dry_run) {
-    announce(term, *cluster);
+    program::announce(term, *cluster);
     const auto done = o.keeps_scheduled
                           ? admin.seek_keeping_jobs(o.name, offsets, keeping_time_of(o.target.to))
                           : admin.seek(o.name, offsets);
@@ -125,19 +131,20 @@ int seek_queue(console& term, const queue_seek_options& o) {
   }
   if (!dropped.empty()) term.warn((o.dry_run ? "the seek would drop " : "the seek drops ") + dropped);
   show_seek_plan(term, *plan, o.as_json);
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_queue_seek(command queue, invocation& inv) {
+void add_queue_seek(program::command queue, program::invocation& inv) {
   auto app = queue.add_subcommand("seek", "Reset the offsets of a queue without workers");
   auto o = std::make_shared<queue_seek_options>();
   app.footer(
       "Records before the new offset count as finished, and all from it on are delivered, also dead ones.\n"
-      + std::string{offset_help} + "Example: pessoa queue seek mail --to @-1h --dry-run");
+      + std::string{formats::offset_help} + "Example: pessoa queue seek mail --to @-1h --dry-run");
   add_queue_name(app, o->name);
-  app.add_parsed("--to", o->target.to, parse_place_now, "The new offset, for every selected partition")
+  app.add_parsed("--to", o->target.to, reports::parse_place_now,
+                 "The new offset, for every selected partition")
       .required();
   app.add_texts("--topic", o->target.topics, "Only this topic; may be repeated (all of the queue)");
   add_partitions(app, o->target.partitions);
@@ -145,8 +152,8 @@ void add_queue_seek(command queue, invocation& inv) {
                "Jobs before the offset still run if they are due after now, or after the time in --to");
   app.add_flag("--drop-scheduled", o->drops_scheduled, "Scheduled jobs before the offset never run");
   app.add_flag("--dry-run", o->dry_run, "Only show what would change");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return seek_queue(term, *o); }; });
 }
 

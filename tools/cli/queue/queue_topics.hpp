@@ -2,7 +2,7 @@
 #pragma once
 
 #include "pessoa/queue_admin.hpp"
-#include "services/common/program/console.hpp"
+#include "services/program/console.hpp"
 
 #include <string>
 #include <vector>
@@ -15,7 +15,7 @@ inline std::string letter_topic_of(const client::queue_description& queue) {
   return found == queue.config.end() ? "" : found->second;
 }
 
-inline void warn_of_compacted_jobs(console& term, const client::cluster& cluster,
+inline void warn_of_compacted_jobs(program::console& term, const client::cluster& cluster,
                                    const std::vector<std::string>& topics) {
   for (const auto& name : topics)
     if (auto topic = cluster.topic(name);

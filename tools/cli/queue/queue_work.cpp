@@ -1,8 +1,8 @@
 // pessoa queue work NAME -- PROGRAM: runs a program once for each job.
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/schemas/record_schemas.hpp"
+#include "services/program/values.hpp"
+#include "services/schemas/record_schemas.hpp"
 #include "tools/cli/queue/empty_watch.hpp"
 #include "tools/cli/queue/job_runner.hpp"
 #include "tools/cli/queue/queue.hpp"
@@ -14,11 +14,11 @@ namespace pessoa::cli {
 namespace {
 
 struct queue_work_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string name;
   std::vector<std::string> topics, program;
   job_limits limits;
-  schema_flags schemas;
+  schemas::schema_flags schemas;
   bool until_empty = false, keeps_stderr = false;
 };
 
@@ -34,13 +34,14 @@ constexpr const char* queue_work_help =
     "Example: pessoa queue work mail --from jobs -j 8 -- ./send";
 
 result<std::chrono::milliseconds> parse_job_timeout(const std::string& text) {
-  PESSOA_TRY(const auto timeout, parse_duration(text));
+  PESSOA_TRY(const auto timeout, program::parse_duration(text));
   if (timeout.count() > 0) return timeout;
   return error{ec::invalid_argument, pessoa::quoted(text) + " leaves a job no time"};
 }
 
-int run_jobs(console& term, const queue_work_options& o, const client::cluster& cluster,
-             client::queue_worker& worker, job_processes& processes, const decoding_setup& decoding) {
+int run_jobs(program::console& term, const queue_work_options& o, const client::cluster& cluster,
+             client::queue_worker& worker, job_processes& processes,
+             const schemas::decoding_setup& decoding) {
   using enum job_runner::stop_cause::kind;
   constexpr std::chrono::milliseconds empty_check_interval{100}, idle_check_interval{2000};
   std::unique_ptr<error_relay> relay;
@@ -51,7 +52,7 @@ int run_jobs(console& term, const queue_work_options& o, const client::cluster& 
   }
   job_runner runner{term,     worker,   processes,  {o.name, term.env(), o.program}, o.program.front(),
                     o.limits, decoding, relay.get()};
-  term.say(joined("working on queue ", o.name, ": ", join(worker.topics(), ", ")));
+  term.say(joined("working on queue ", o.name, ": ", program::join(worker.topics(), ", ")));
   warn_of_compacted_jobs(term, cluster, worker.topics());
   empty_watch watch{term, cluster, o.name, worker.topics()};
   std::optional<periodic_request> checks;
@@ -76,32 +77,33 @@ int run_jobs(console& term, const queue_work_options& o, const client::cluster& 
                   " rejected", counts.lost > 0 ? joined(", ", counts.lost, " lost") : ""));
   if (cause.is == empty) watch.tell_of_scheduled_jobs();
   if (cause.is == failed && cause.failure.code == ec::invalid_config)
-    return fail_at_runtime(term, cause.failure);
+    return program::fail_at_runtime(term, cause.failure);
   if (cause.is == failed) return fail_for_queue(term, cause.failure);
-  if (!closed) return fail(term, closed.error());
+  if (!closed) return program::fail(term, closed.error());
   if (cause.is == interrupted && o.until_empty)
-    return term.refuse(exit_failed, "stopped before queue " + o.name + " was empty", "run the command again");
+    return term.refuse(program::exit_failed, "stopped before queue " + o.name + " was empty",
+                       "run the command again");
   // Others have long since taken the jobs that a worker without an end lost earlier.
   if (const auto lost = counts.lost - (cause.is == counted ? 0 : runner.lost_before_stop()); lost > 0)
-    return term.refuse(exit_failed,
+    return term.refuse(program::exit_failed,
                        "the cluster has not confirmed " + number_of(static_cast<int64_t>(lost), "lost job"),
                        "run a worker again, which gets the jobs that are not finished");
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int work_on_queue(console& term, const queue_work_options& o) {
+int work_on_queue(program::console& term, const queue_work_options& o) {
   if (const auto why = o.schemas.find_contradiction()) return term.usage(*why, "pessoa queue work");
   const auto path = find_job_program(o.program.front(), term.env());
   if (!path)
-    return term.refuse(status_of(path.error().code), path.error().message,
+    return term.refuse(program::status_of(path.error().code), path.error().message,
                        "name an executable file after --; for a line of shell code: -- sh -c 'CODE'");
   // Before the connection, which has a thread.
   const auto processes = job_processes::create(*path, o.program, static_cast<size_t>(o.limits.parallel));
   if (!processes) return term.fail(processes.error());
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  const auto schemas = open_record_schemas(o.schemas, *cluster, term);
-  if (!schemas) return fail(term, schemas.error());
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  const auto schemas = schemas::open_record_schemas(o.schemas, *cluster, term);
+  if (!schemas) return program::fail(term, schemas.error());
   auto worker = client::queue_worker::create(*cluster, o.name, o.topics);
   if (worker) return run_jobs(term, o, *cluster, *worker, **processes, schemas->decoding);
   auto why = worker.error();
@@ -111,7 +113,7 @@ int work_on_queue(console& term, const queue_work_options& o) {
 
 } // namespace
 
-void add_queue_work(command queue, invocation& inv) {
+void add_queue_work(program::command queue, program::invocation& inv) {
   auto app = queue.add_subcommand("work", "Run a program once for each job; creates a missing queue");
   auto o = std::make_shared<queue_work_options>();
   app.footer(queue_work_help);
@@ -120,7 +122,7 @@ void add_queue_work(command queue, invocation& inv) {
   add_queue_topics(app, o->topics, "TOPIC[,TOPIC]... of the jobs (those that the queue has)");
   app.add_parsed(
       "-j,--jobs", o->limits.parallel,
-      [](const std::string& text) { return parse_integer(text, 1, 10'000, "a number of jobs"); },
+      [](const std::string& text) { return program::parse_integer(text, 1, 10'000, "a number of jobs"); },
       "Run up to this many jobs at a time (1)");
   app.add_parsed("--timeout", o->limits.timeout, parse_job_timeout,
                  "End and release a job that runs longer (no limit)");
@@ -129,13 +131,13 @@ void add_queue_work(command queue, invocation& inv) {
   app.add_flag("-e,--until-empty", o->until_empty, "Stop once no record is unfinished or unread");
   app.add_parsed(
       "-n,--count", o->limits.count,
-      [](const std::string& text) { return parse_integer(text, 1, INT64_MAX, "a number of jobs"); },
+      [](const std::string& text) { return program::parse_integer(text, 1, INT64_MAX, "a number of jobs"); },
       "Stop after the program has run this often");
-  app.add_parsed(repeated_rows_flag, o->limits.repeated_rows, parse_repeat_policy,
+  app.add_parsed(program::repeated_rows_flag, o->limits.repeated_rows, program::parse_repeat_policy,
                  "For rows that a snapshot sends again: stop (default), skip or keep");
-  add_decode_option(app, o->schemas.decode);
-  add_registry_options(app, o->schemas.registry);
-  add_connection(app, o->connection);
+  schemas::add_decode_option(app, o->schemas.decode);
+  schemas::add_registry_options(app, o->schemas.registry);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return work_on_queue(term, *o); }; });
 }
 

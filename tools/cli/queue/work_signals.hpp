@@ -1,7 +1,7 @@
 // The signals of a worker: SIGCHLD, and SIGINT or SIGTERM to stop it.
 #pragma once
 
-#include "services/common/program/descriptor.hpp"
+#include "services/program/descriptor.hpp"
 
 #include <chrono>
 
@@ -22,7 +22,7 @@ public:
   void wake() const;
 
 private:
-  owned_descriptor event_;
+  program::owned_descriptor event_;
 };
 
 } // namespace pessoa::cli

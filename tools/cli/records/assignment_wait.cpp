@@ -1,6 +1,6 @@
 #include "tools/cli/records/assignment_wait.hpp"
 
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 #include <set>
@@ -33,7 +33,7 @@ wait_reason explain_wait(const client::group_description& group, const std::stri
   if (owners.empty() || has_partitions) return out;
   auto more = owners.size() > names_max ? " and " + std::to_string(owners.size() - names_max) + " more" : "";
   owners.resize(std::min(owners.size(), names_max));
-  auto names = join(owners, ", ") + more;
+  auto names = program::join(owners, ", ") + more;
   out.text = out.rebalancing ? "consumer group " + group.group.id
                                    + " is rebalancing, and waits for partitions from " + names
                              : "consumer group " + group.group.id

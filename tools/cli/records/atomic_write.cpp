@@ -1,7 +1,7 @@
 #include "tools/cli/records/atomic_write.hpp"
 
 #include "schema/seams/seams_posix.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <fmt/format.h>
 
@@ -13,7 +13,7 @@ constexpr std::chrono::milliseconds default_transaction_timeout = std::chrono::m
 constexpr size_t given_id_bytes_max = 1024;
 
 result<std::chrono::milliseconds> parse_transaction_timeout(const std::string& text) {
-  PESSOA_TRY(const auto time, parse_duration(text));
+  PESSOA_TRY(const auto time, program::parse_duration(text));
   if (time.count() < 1 || time > std::chrono::hours{7 * 24})
     return error{ec::invalid_argument, "the transaction timeout must be between 1ms and 7d"};
   return time;
@@ -41,7 +41,7 @@ void atomic_options::apply(client::settings& settings) const {
       .value();
 }
 
-void add_atomic_options(command app, atomic_options& target) {
+void add_atomic_options(program::command app, atomic_options& target) {
   app.add_flag("--atomic", target.enabled, "Write all of the input or nothing, in one transaction");
   app.add_text("--transactional-id", target.id,
                "With --atomic: aborts what an earlier run with this id has left open (a random one)");

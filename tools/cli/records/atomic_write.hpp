@@ -2,7 +2,7 @@
 #pragma once
 
 #include "pessoa/producer.hpp"
-#include "services/common/program/connection.hpp"
+#include "services/program/connection.hpp"
 
 namespace pessoa::cli {
 
@@ -16,7 +16,7 @@ struct atomic_options {
   void apply(client::settings& settings) const;
 };
 
-void add_atomic_options(command app, atomic_options& target);
+void add_atomic_options(program::command app, atomic_options& target);
 
 // Commits if the input was stored completely; else aborts, which is an error.
 client::result<void> end_atomic_write(client::producer& producer, bool complete);

@@ -1,14 +1,14 @@
 #include "tools/cli/records/conditional_write.hpp"
 
 #include "schema/limits.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 namespace pessoa::cli {
 
-void add_condition_options(command app, condition_options& target) {
+void add_condition_options(program::command app, condition_options& target) {
   app.add_parsed(
       "--if-offset", target.offset,
-      [](const std::string& text) { return parse_integer(text, 0, INT64_MAX, "an offset"); },
+      [](const std::string& text) { return program::parse_integer(text, 0, INT64_MAX, "an offset"); },
       "Write all records, of one key, only if its newest record has this offset; else exit with 6");
   app.add_flag("--if-absent", target.absent, "The same, only if the key has no record or is deleted");
 }

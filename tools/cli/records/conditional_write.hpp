@@ -3,7 +3,7 @@
 
 #include "pessoa/keyed_topic.hpp"
 #include "pessoa/producer.hpp"
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 
 namespace pessoa::cli {
 
@@ -14,7 +14,7 @@ struct condition_options {
   [[nodiscard]] bool is_given() const { return offset || absent; }
 };
 
-void add_condition_options(command app, condition_options& target);
+void add_condition_options(program::command app, condition_options& target);
 
 class conditional_write {
 public:

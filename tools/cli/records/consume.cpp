@@ -1,8 +1,8 @@
 // pessoa consume TOPIC...: prints records. Follows, unless -e, -n or an end in -o says where to stop.
 #include "tools/cli/records/consume.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/values.hpp"
 #include "tools/cli/records/consume_plan.hpp"
 #include "tools/cli/records/early_end.hpp"
 #include "tools/cli/records/growth_watch.hpp"
@@ -32,7 +32,7 @@ void set_reading_options(client::settings& settings, const consume_options& o) {
   if (o.rack) settings.set("client.rack", *o.rack).value();
 }
 
-void warn_of_unknown_rack(console& term, const client::cluster& cluster, const consume_options& o) {
+void warn_of_unknown_rack(program::console& term, const client::cluster& cluster, const consume_options& o) {
   if (!o.rack) return;
   const auto described = cluster.info();
   if (described && std::ranges::count(described->nodes, *o.rack, &client::node_info::rack) == 0)
@@ -46,15 +46,16 @@ constexpr std::chrono::milliseconds trouble_interval{1000};
 
 class consume_run {
 public:
-  consume_run(console& term, const consume_options& o, client::scan reader, const decoding_setup& decoding)
+  consume_run(program::console& term, const consume_options& o, client::scan reader,
+              const schemas::decoding_setup& decoding)
       : term_(term), o_(o), reader_(std::move(reader)), printer_(term, o.output, decoding) {}
 
   // Decides where each partition begins and ends.
-  client::result<void> prepare(const opened_topics& opened, const interrupts& signals) {
+  client::result<void> prepare(const opened_topics& opened, const program::interrupts& signals) {
     for (auto& topic : opened.topics)
       sizes_.push_back(topic.partitions.size());
     const client::cancel_check is_cancelled = [&signals] { return signals.raised(); };
-    PESSOA_TRY(auto all, select_partitions(opened.topics, o_.partitions));
+    PESSOA_TRY(auto all, reports::select_partitions(opened.topics, o_.partitions));
     PESSOA_TRY(plan_, plan_consume(opened.cluster, o_, all, is_cancelled));
     if (printer_.takes_samples() && !plan_.waits && !o_.latest)
       PESSOA_CHECK(sample_ranges(opened.cluster, is_cancelled));
@@ -62,7 +63,7 @@ public:
     auto ranges = plan_.ranges;
     // Retention may move the start before the first fetch.
     for (auto& [at, range] : ranges)
-      if (o_.range.from == place{} && range.start < range.end) range.start = client::scan::log_start;
+      if (o_.range.from == formats::place{} && range.start < range.end) range.start = client::scan::log_start;
     follows_ = !o_.range.to && !o_.stop_at_end;
     return reader_.add(ranges);
   }
@@ -70,7 +71,7 @@ public:
   // Prints until it is done, is told to stop, or stdout is closed. The signals' watch calls stop().
   client::result<void> print_all(const growth_watch* growth) {
     if (follows_ && term_.error_is_terminal() && !o_.count)
-      term_.say("following " + join(o_.topics, ", ") + "; Ctrl-C stops, -e would stop at the end");
+      term_.say("following " + program::join(o_.topics, ", ") + "; Ctrl-C stops, -e would stop at the end");
     while (!reader_.is_done() && !stopped_ && !enough()) {
       for (size_t topic = 0; growth != nullptr && topic < sizes_.size(); ++topic)
         if (auto size = growth->partitions(topic); size > sizes_[topic]) PESSOA_CHECK(take_in(topic, size));
@@ -108,7 +109,7 @@ public:
       });
     latest_.for_each([this](const client::received& r) { return print(r) && !enough() && !stopped_; });
     if (auto count = latest_.without_key(); count > 0)
-      term_.warn("--latest leaves out records without a key: " + format_count(count));
+      term_.warn("--latest leaves out records without a key: " + program::format_count(count));
     return outcome_;
   }
 
@@ -185,7 +186,7 @@ private:
     }
   }
 
-  console& term_;
+  program::console& term_;
   const consume_options& o_;
   client::scan reader_;
   consume_printer printer_;
@@ -201,47 +202,48 @@ private:
 
 } // namespace
 
-int consume_alone(console& term, const consume_options& o) {
-  auto to = resolve(o.connection, term);
+int consume_alone(program::console& term, const consume_options& o) {
+  auto to = program::resolve(o.connection, term);
   if (!to) return term.fail(to.error());
-  auto settings = settings_for(*to);
+  auto settings = program::settings_for(*to);
   if (!settings.get("group.id").value().empty())
     term.warn("the group.id of the client settings is ignored; give -g to read in a group");
   set_reading_options(settings, o);
   auto opened = open_topics(settings, o.topics);
-  if (!opened) return fail(term, opened.error());
+  if (!opened) return program::fail(term, opened.error());
   warn_of_unknown_rack(term, opened->cluster, o);
-  const auto schemas = open_record_schemas(o.schemas, opened->cluster, term);
-  if (!schemas) return fail(term, schemas.error());
+  const auto schemas = schemas::open_record_schemas(o.schemas, opened->cluster, term);
+  if (!schemas) return program::fail(term, schemas.error());
   // Compaction may replace the only record of a key in the range by one beyond it.
   const auto compaction =
       o.latest && !o.range.to ? client::on_compaction::read_past : client::on_compaction::ignore;
   const auto reader = client::scan::open(opened->cluster, {.deleted = client::on_deleted::fail,
                                                            .compaction = compaction,
                                                            .settings = {{"max.poll.records", "10000"}}});
-  if (!reader) return fail(term, reader.error());
+  if (!reader) return program::fail(term, reader.error());
 
-  interrupts signals;
+  program::interrupts signals;
   consume_run run{term, o, *reader, schemas->decoding};
   const auto succeed = [&] {
     if (signals.raised() && (o.stop_at_end || o.range.to)) term.warn(interrupted_warning);
-    return exit_ok;
+    return program::exit_ok;
   };
   const auto ready = [&] {
-    const auto watch = exit_soon_after_signal(signals); // a leader may need the controller to confirm its end
+    const auto watch =
+        program::exit_soon_after_signal(signals); // a leader may need the controller to confirm its end
     return run.prepare(*opened, signals);
   }();
-  if (!ready) return signals.raised() ? succeed() : fail(term, ready.error());
+  if (!ready) return signals.raised() ? succeed() : program::fail(term, ready.error());
   auto ended = [&] {
     std::optional<growth_watch> growth;
     if (run.grows()) growth.emplace(opened->cluster, o.topics);
     std::optional<transaction_watch> transactions;
     if (run.waits() && !o.uncommitted) transactions.emplace(term, opened->cluster, o.topics, o.partitions);
-    end_watch watch{signals, term.output(), [&run] { run.stop(); }};
+    program::end_watch watch{signals, term.output(), [&run] { run.stop(); }};
     if (o.latest) return run.print_latest();
     return run.print_all(growth ? &*growth : nullptr);
   }();
-  if (!ended && !signals.raised()) return fail(term, ended.error());
+  if (!ended && !signals.raised()) return program::fail(term, ended.error());
   run.conclude();
   return succeed();
 }

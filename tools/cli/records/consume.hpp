@@ -2,10 +2,10 @@
 #pragma once
 
 #include "pessoa/consumer.hpp"
-#include "services/common/formats/offset_expression.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/reports/partition_choice.hpp"
-#include "services/common/schemas/record_schemas.hpp"
+#include "services/formats/offset_expression.hpp"
+#include "services/program/connection.hpp"
+#include "services/reports/partition_choice.hpp"
+#include "services/schemas/record_schemas.hpp"
 #include "tools/cli/records/consume_printer.hpp"
 
 #include <optional>
@@ -15,9 +15,9 @@
 namespace pessoa::cli {
 
 struct consume_options {
-  connection_options connection;
+  program::connection_options connection;
   std::vector<std::string> topics; // no name twice
-  reading_range range;
+  formats::reading_range range;
   std::vector<int64_t> partitions;
   std::optional<int64_t> count;
   bool stop_at_end = false;
@@ -26,7 +26,7 @@ struct consume_options {
   std::optional<std::string> group;
   std::optional<std::string> rack;
   print_options output;
-  schema_flags schemas;
+  schemas::schema_flags schemas;
 };
 
 // A transaction that is open when the command starts gets this long to end. Those of stream applications do.
@@ -41,12 +41,12 @@ client::result<opened_topics> open_topics(const client::settings& settings,
 
 // Sets what --uncommitted and --rack ask for.
 void set_reading_options(client::settings& settings, const consume_options& o);
-void warn_of_unknown_rack(console& term, const client::cluster& cluster, const consume_options& o);
+void warn_of_unknown_rack(program::console& term, const client::cluster& cluster, const consume_options& o);
 
 // -p,--partition, which may be repeated.
-void add_partitions(command app, std::vector<int64_t>& target);
+void add_partitions(program::command app, std::vector<int64_t>& target);
 
-int consume_alone(console& term, const consume_options& o);
-int consume_in_group(console& term, const consume_options& o);
+int consume_alone(program::console& term, const consume_options& o);
+int consume_in_group(program::console& term, const consume_options& o);
 
 } // namespace pessoa::cli

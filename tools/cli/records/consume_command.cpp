@@ -1,6 +1,7 @@
 // pessoa consume TOPIC...: its options, and which of them go together.
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/records/consume.hpp"
 
 #include <algorithm>
@@ -41,7 +42,7 @@ result<void> choose_format(const consume_arguments& typed, print_options& output
   return {};
 }
 
-int run_consume(console& term, const consume_arguments& typed) {
+int run_consume(program::console& term, const consume_arguments& typed) {
   auto refuse = [&](std::string_view why) { return term.usage(why, "pessoa consume"); };
   auto o = typed.options;
   for (auto& name : std::exchange(o.topics, {})) {
@@ -60,37 +61,37 @@ int run_consume(console& term, const consume_arguments& typed) {
 
 } // namespace
 
-void add_partitions(command app, std::vector<int64_t>& target) {
+void add_partitions(program::command app, std::vector<int64_t>& target) {
   app.add_each_taken(
       "-p,--partition",
       [&target](const std::string& text) -> result<void> {
-        PESSOA_TRY(auto index, parse_integer(text, 0, INT32_MAX, "a partition"));
+        PESSOA_TRY(auto index, program::parse_integer(text, 0, INT32_MAX, "a partition"));
         target.push_back(index);
         return {};
       },
       "Only this partition; may be repeated (all)");
 }
 
-void add_consume(command parent, invocation& inv) {
+void add_consume(program::command parent, program::invocation& inv) {
   auto app = parent.add_subcommand("consume", "Print records of topics");
   app.footer("Formats: %t topic, %p partition, %o offset, %k key, %v value, %h headers, %d timestamp in "
              "milliseconds;\n"
              "\\n \\t \\r \\0 \\\\ and %% stand for themselves. json prints each record as an object.\n"
              "jsonl prints values that are JSON objects, one per line. csv prints their fields as a table.\n"
-             + std::string{offset_help}
+             + std::string{formats::offset_help}
              + "A:B reads from A up to, not including, B; B is taken as it is at the start.\n"
                "Example: pessoa consume orders -o @-1h -e -f '%o %k %v\\n'");
   auto typed = std::make_shared<consume_arguments>();
   auto& o = typed->options;
   app.add_words("TOPIC,--topic", o.topics, "One or more topics").required();
   app.add_parsed(
-      "-o,--offset", o.range, [](const std::string& t) { return parse_offset(t, wall_clock()); },
+      "-o,--offset", o.range, [](const std::string& t) { return formats::parse_offset(t, wall_clock()); },
       "Start offset, or range of offsets (start)");
   app.add_flag("--from-beginning", typed->from_beginning, "The same as -o start");
   add_partitions(app, o.partitions);
   app.add_parsed(
       "-n,--count,--max-messages", o.count,
-      [](const std::string& t) { return parse_integer(t, 1, INT64_MAX, "a number of records"); },
+      [](const std::string& t) { return program::parse_integer(t, 1, INT64_MAX, "a number of records"); },
       "Stop after this many records");
   app.add_flag("-e,--end", o.stop_at_end, "Stop at the current end of the topic");
   app.add_flag(
@@ -103,7 +104,7 @@ void add_consume(command parent, invocation& inv) {
       "-f,--format", typed->format, [](const std::string& t) { return output_format::parse(t); },
       "How to print a record, or json, jsonl or csv ('%v\\n')");
   app.add_parsed(
-      "--columns", o.output.columns, [](const std::string& t) { return parse_columns(t); },
+      "--columns", o.output.columns, [](const std::string& t) { return formats::parse_columns(t); },
       "The columns of CSV: fields of the value, and %k, %o and so on, with commas (all fields)");
   app.add_flag("--exact-cells", o.output.exact_cells,
                "Do not put an apostrophe before CSV cells that a spreadsheet would take for formulas");
@@ -111,10 +112,10 @@ void add_consume(command parent, invocation& inv) {
                "Print this text for null keys, values and CSV cells, such as those of tombstones");
   app.add_flag("--embed-json", typed->embed_json,
                "Print JSON, with values that are JSON as they are, not as strings");
-  add_decode_option(app, o.schemas.decode);
-  add_registry_options(app, o.schemas.registry);
-  add_output(app, typed->output_json);
-  add_connection(app, o.connection);
+  schemas::add_decode_option(app, o.schemas.decode);
+  schemas::add_registry_options(app, o.schemas.registry);
+  program::add_output(app, typed->output_json);
+  program::add_connection(app, o.connection);
   app.callback([&inv, app, typed] {
     typed->has_offset = app.given("--offset");
     inv.run = [&term = inv.term, typed] { return run_consume(term, *typed); };

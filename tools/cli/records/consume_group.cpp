@@ -2,10 +2,10 @@
 //
 // An offset is committed only when the reader of stdout has taken its record (tools/cli/records/output_queue.hpp).
 #include "client/core/scan_plan.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/open_transactions.hpp"
-#include "services/common/reports/place_offsets.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/open_transactions.hpp"
+#include "services/reports/place_offsets.hpp"
 #include "tools/cli/records/assignment_wait.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/output_queue.hpp"
@@ -25,8 +25,9 @@ namespace {
 
 class member_run {
 public:
-  member_run(console& term, const consume_options& o, const opened_topics& opened, client::consumer member,
-             const interrupts& signals, const decoding_setup& decoding)
+  member_run(program::console& term, const consume_options& o, const opened_topics& opened,
+             client::consumer member, const program::interrupts& signals,
+             const schemas::decoding_setup& decoding)
       : term_(term), o_(o), signals_(signals), cluster_(opened.cluster), consumer_(std::move(member)),
         topics_(opened.topics), printer_(term, o.output, decoding), output_(term.output()),
         wait_(opened.cluster, *o.group, o.topics) {}
@@ -36,7 +37,7 @@ public:
 
   client::result<void> join() {
     if (o_.stop_at_end) {
-      auto all = partitions_of(topics_);
+      auto all = reports::partitions_of(topics_);
       PESSOA_TRY(const auto logs, find_readable_logs(cluster_, all, open_transaction_wait));
       PESSOA_CHECK(check_right_to_read(cluster_, all));
       for (size_t i = 0; i < all.size(); ++i)
@@ -49,8 +50,8 @@ public:
     output_.push_header(printer_.take_header());
     consumer_.begin_at([this](const client::topic_partition& at) -> client::result<int64_t> {
       PESSOA_TRY(const auto log, consumer_.offsets(at));
-      PESSOA_TRY(const auto found, offsets_of_place(cluster_, o_.range.from, {at}, {log},
-                                                    [this] { return signals_.raised(); }));
+      PESSOA_TRY(const auto found, reports::offsets_of_place(cluster_, o_.range.from, {at}, {log},
+                                                             [this] { return signals_.raised(); }));
       return found.front();
     });
     auto release = [this](const std::vector<client::topic_partition>& partitions) {
@@ -65,7 +66,7 @@ public:
   client::result<void> print_all() {
     constexpr std::chrono::milliseconds output_timeout{100}; // then the group is served
     if (!o_.stop_at_end && !o_.count && term_.error_is_terminal())
-      term_.say("reading " + cli::join(o_.topics, ", ") + " as a member of " + *o_.group
+      term_.say("reading " + program::join(o_.topics, ", ") + " as a member of " + *o_.group
                 + "; Ctrl-C leaves it");
     while (!stopped_ && !output_.closed()) {
       bool written = output_.write(output_timeout);
@@ -234,9 +235,9 @@ private:
     term_.say("waiting for the reader of the pipe: records are committed when it has taken them");
   }
 
-  console& term_;
+  program::console& term_;
   const consume_options& o_;
-  const interrupts& signals_;
+  const program::interrupts& signals_;
   client::cluster cluster_;
   client::consumer consumer_;
   std::vector<client::topic_info> topics_;
@@ -256,42 +257,42 @@ private:
 
 } // namespace
 
-int consume_in_group(console& term, const consume_options& o) {
+int consume_in_group(program::console& term, const consume_options& o) {
   if (o.group->empty()) return term.usage("-g names no group", "pessoa consume");
   if (!o.partitions.empty())
     return term.usage("-p cannot be used with -g: the group assigns the partitions", "pessoa consume");
   if (o.range.to)
     return term.usage("-o A:B cannot be used with -g: give only the start offset, and stop with -n or -e",
                       "pessoa consume");
-  auto to = resolve(o.connection, term);
+  auto to = program::resolve(o.connection, term);
   if (!to) return term.fail(to.error());
-  auto settings = settings_for(*to);
+  auto settings = program::settings_for(*to);
   for (auto& [key, value] : std::map<std::string, std::string>{
            {"group.id", *o.group}, {"auto.offset.reset", "earliest"}, {"max.poll.records", "10000"}})
-    if (auto set = settings.set(key, value); !set) return fail(term, set.error());
+    if (auto set = settings.set(key, value); !set) return program::fail(term, set.error());
   set_reading_options(settings, o);
   auto opened = open_topics(settings, o.topics);
-  if (!opened) return fail(term, opened.error());
+  if (!opened) return program::fail(term, opened.error());
   const auto member = client::consumer::create(opened->cluster);
-  if (!member) return fail(term, member.error());
+  if (!member) return program::fail(term, member.error());
   warn_of_unknown_rack(term, opened->cluster, o);
-  const auto schemas = open_record_schemas(o.schemas, opened->cluster, term);
-  if (!schemas) return fail(term, schemas.error());
+  const auto schemas = schemas::open_record_schemas(o.schemas, opened->cluster, term);
+  if (!schemas) return program::fail(term, schemas.error());
 
-  interrupts signals;
+  program::interrupts signals;
   member_run run{term, o, *opened, *member, signals, schemas->decoding};
-  if (auto joined = run.join(); !joined) return fail(term, joined.error());
+  if (auto joined = run.join(); !joined) return program::fail(term, joined.error());
   auto ended = [&] {
-    end_watch watch{signals, term.output(), [&run] { run.stop(); }};
+    program::end_watch watch{signals, term.output(), [&run] { run.stop(); }};
     return run.print_all();
   }();
   auto left = run.leave();
-  if (!ended && !signals.raised()) return fail(term, ended.error());
-  if (!left) return fail(term, left.error());
-  if (run.output_error() == 0) return exit_ok;
-  term.say(term.paint(colour::red, "error:")
+  if (!ended && !signals.raised()) return program::fail(term, ended.error());
+  if (!left) return program::fail(term, left.error());
+  if (run.output_error() == 0) return program::exit_ok;
+  term.say(term.paint(program::colour::red, "error:")
            + " cannot write to standard output: " + std::strerror(run.output_error()));
-  return exit_failed;
+  return program::exit_failed;
 }
 
 } // namespace pessoa::cli

@@ -1,7 +1,7 @@
 #include "tools/cli/records/consume_plan.hpp"
 
-#include "services/common/reports/open_transactions.hpp"
-#include "services/common/reports/place_offsets.hpp"
+#include "services/reports/open_transactions.hpp"
+#include "services/reports/place_offsets.hpp"
 #include "tools/cli/records/transaction_watch.hpp"
 
 #include <fmt/format.h>
@@ -14,27 +14,29 @@ namespace {
 
 client::error outside_of_log(const client::cluster& cluster, const client::topic_partition& at,
                              int64_t offset, const client::offset_range& log,
-                             const std::vector<blocked_partition>& blocked) {
+                             const std::vector<reports::blocked_partition>& blocked) {
   client::error why{ec::offset_out_of_range,
                     fmt::format("offset {} is not in partition {} of {}, which holds {} to {}", offset,
                                 at.partition, at.topic, log.start, log.end)};
-  if (const auto held = std::ranges::find(blocked, at, &blocked_partition::at);
+  if (const auto held = std::ranges::find(blocked, at, &reports::blocked_partition::at);
       held != blocked.end() && offset > log.end) {
-    why.message += ", and " + describe_blocked(client::admin{cluster}, {*held});
+    why.message += ", and " + reports::describe_blocked(client::admin{cluster}, {*held});
     why.hint = "wait for the transaction, or read past it with --uncommitted";
   }
   return why;
 }
 
 // The blocked offsets that would have been read, or counted from the end, if their transactions had ended.
-std::vector<blocked_partition> missed_offsets(const std::vector<blocked_partition>& blocked,
-                                              const client::partition_ranges& ranges,
-                                              const reading_range& wanted) {
+std::vector<reports::blocked_partition> missed_offsets(const std::vector<reports::blocked_partition>& blocked,
+                                                       const client::partition_ranges& ranges,
+                                                       const formats::reading_range& wanted) {
   const auto& to = wanted.to;
-  if (to && (to->of == place::kind::from_end || wanted.from.of == place::kind::from_end)) return blocked;
-  std::vector<blocked_partition> out;
+  if (to && (to->of == formats::place::kind::from_end || wanted.from.of == formats::place::kind::from_end))
+    return blocked;
+  std::vector<reports::blocked_partition> out;
   for (auto each : blocked) {
-    if (to && to->of == place::kind::exact) each.missing.end = std::min(each.missing.end, to->number);
+    if (to && to->of == formats::place::kind::exact)
+      each.missing.end = std::min(each.missing.end, to->number);
     if (ranges.at(each.at).end == each.missing.start && each.missing.start < each.missing.end)
       out.push_back(std::move(each));
   }
@@ -49,7 +51,7 @@ client::result<consume_plan> plan_consume(const client::cluster& cluster, const 
   consume_plan out;
   const bool has_end = o.range.to || o.stop_at_end;
   // The end is not asked for: a leader that has lost its followers cannot report it, and still serves records.
-  if (o.range.from == place{} && !has_end) {
+  if (o.range.from == formats::place{} && !has_end) {
     for (const auto& at : partitions)
       out.ranges[at] = {0, client::scan::no_end};
     out.waits = true;
@@ -59,10 +61,10 @@ client::result<consume_plan> plan_consume(const client::cluster& cluster, const 
                                                  has_end ? open_transaction_wait : std::chrono::seconds{0}));
   if (has_end) PESSOA_CHECK(check_right_to_read(cluster, partitions));
   PESSOA_TRY(const auto begins,
-             offsets_of_place(cluster, o.range.from, partitions, logs.ranges, is_cancelled));
+             reports::offsets_of_place(cluster, o.range.from, partitions, logs.ranges, is_cancelled));
   std::vector<int64_t> ends(partitions.size(), client::scan::no_end);
   if (o.range.to) {
-    PESSOA_TRY(ends, offsets_of_place(cluster, *o.range.to, partitions, logs.ranges, is_cancelled));
+    PESSOA_TRY(ends, reports::offsets_of_place(cluster, *o.range.to, partitions, logs.ranges, is_cancelled));
   }
   for (size_t i = 0; i < partitions.size(); ++i) {
     const auto& log = logs.ranges[i];

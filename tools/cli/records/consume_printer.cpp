@@ -1,7 +1,7 @@
 #include "tools/cli/records/consume_printer.hpp"
 
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <fmt/format.h>
 
@@ -27,20 +27,22 @@ client::error locate(client::error why, const client::received& r) {
 } // namespace
 
 result<output_format> output_format::parse(std::string_view spec) {
-  PESSOA_CHECK(check_not_bare_word(spec, {"json", "jsonl", "csv"}));
+  PESSOA_CHECK(formats::check_not_bare_word(spec, {"json", "jsonl", "csv"}));
   if (spec == "jsonl") return output_format{syntax::jsonl};
   if (spec == "csv") return output_format{syntax::csv};
-  PESSOA_TRY(auto printer, record_printer::parse(spec));
+  PESSOA_TRY(auto printer, formats::record_printer::parse(spec));
   return output_format{syntax::records, std::move(printer)};
 }
 
-consume_printer::consume_printer(console& term, const print_options& o, const decoding_setup& decoding)
+consume_printer::consume_printer(program::console& term, const print_options& o,
+                                 const schemas::decoding_setup& decoding)
     : term_(term), o_(o), decoding_(decoding, [&term](const std::string& text) { term.warn(text); }),
       explain_tombstone_(term.error_is_terminal() && !o.null_text && o.format.printer.has_verb('v')),
       explain_frame_(!decoding_.parts().any()
                      && (term.error_is_terminal() || o.format.is == output_format::syntax::csv)) {
   if (o.format.is == output_format::syntax::csv)
-    table_.emplace(o.columns, o.null_text, o.exact_cells ? csv_cells::exact : csv_cells::guarded);
+    table_.emplace(o.columns, o.null_text,
+                   o.exact_cells ? formats::csv_cells::exact : formats::csv_cells::guarded);
 }
 
 void consume_printer::add_sample(const client::received& record) {
@@ -50,7 +52,7 @@ void consume_printer::add_sample(const client::received& record) {
 }
 
 client::result<void> consume_printer::decode(const client::received& record, record_view& view,
-                                             placed_record& placed) {
+                                             formats::placed_record& placed) {
   const auto key = registry::record_part::of(record, true), value = registry::record_part::of(record, false);
   if (table_ && record.key) {
     PESSOA_TRY(const auto cell, decoding_.to_text(key));
@@ -84,7 +86,7 @@ client::result<bool> consume_printer::append(std::string& out, const client::rec
   record_view view{timestamp{r.timestamp_ms}, bytes_or(r.key, null), bytes_or(r.value, null), {}};
   for (auto& h : r.headers)
     view.headers.push_back({h.key, bytes_or(h.value, std::nullopt)});
-  placed_record placed{r.topic, partition_id{r.partition}, offset{r.offset}, &view};
+  formats::placed_record placed{r.topic, partition_id{r.partition}, offset{r.offset}, &view};
   if (decoding_.parts().any())
     if (const auto decoded = decode(r, view, placed); !decoded) return locate(decoded.error(), r);
   const auto appended = append_view(out, placed);
@@ -106,11 +108,11 @@ client::result<bool> consume_printer::append(std::string& out, const client::rec
   return why;
 }
 
-result<void> consume_printer::append_view(std::string& out, const placed_record& placed) {
+result<void> consume_printer::append_view(std::string& out, const formats::placed_record& placed) {
   if (table_) return table_->append_row(out, placed);
   if (o_.format.is == output_format::syntax::jsonl) {
     const auto text = as_text(placed.record->value.value_or(byte_view{}));
-    if (!placed.has_decoded_value || !text.starts_with('{')) return append_json_line(out, text);
+    if (!placed.has_decoded_value || !text.starts_with('{')) return formats::append_json_line(out, text);
     out.append(text).push_back('\n');
   } else {
     o_.format.printer.append(out, placed);
@@ -123,7 +125,7 @@ void consume_printer::warn_of_omissions() {
     term_.warn(
         fmt::format("tombstones have no value, and were left out: {}; -f json prints them, and --latest "
                     "leaves out the keys that they delete",
-                    format_count(omitted_tombstones_)));
+                    program::format_count(omitted_tombstones_)));
   if (!table_ || !has_printed_) return;
   for (const auto& name : table_->unseen_fields())
     term_.warn("no record has the field " + pessoa::quoted(name)

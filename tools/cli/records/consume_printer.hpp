@@ -3,15 +3,15 @@
 
 #include "pessoa/error.hpp"
 #include "pessoa/record.hpp"
-#include "services/common/formats/value_output.hpp"
-#include "services/common/program/console.hpp"
-#include "services/common/schemas/record_decoding.hpp"
+#include "services/formats/value_output.hpp"
+#include "services/program/console.hpp"
+#include "services/schemas/record_decoding.hpp"
 
 namespace pessoa::cli {
 
 struct output_format {
   enum class syntax : uint8_t { records, jsonl, csv } is = syntax::records;
-  record_printer printer = {}; // of records
+  formats::record_printer printer = {}; // of records
 
   // A format string, or the word json, jsonl or csv. Error: invalid_argument.
   static result<output_format> parse(std::string_view spec);
@@ -20,13 +20,13 @@ struct output_format {
 struct print_options {
   output_format format;
   std::optional<std::string> null_text;
-  std::vector<csv_column> columns;
+  std::vector<formats::csv_column> columns;
   bool exact_cells = false;
 };
 
 class consume_printer {
 public:
-  consume_printer(console& term, const print_options& o, const decoding_setup& decoding);
+  consume_printer(program::console& term, const print_options& o, const schemas::decoding_setup& decoding);
 
   // Waits for the record's schemas, unless `goes_on` ends the wait. Call it before a record is sampled or appended.
   bool await(const client::received& record, const std::function<bool()>& goes_on) {
@@ -45,13 +45,14 @@ public:
   void warn_of_omissions();
 
 private:
-  client::result<void> decode(const client::received& record, record_view& view, placed_record& placed);
-  result<void> append_view(std::string& out, const placed_record& placed);
+  client::result<void> decode(const client::received& record, record_view& view,
+                              formats::placed_record& placed);
+  result<void> append_view(std::string& out, const formats::placed_record& placed);
 
-  console& term_;
+  program::console& term_;
   const print_options& o_;
-  record_decoding decoding_;
-  std::optional<csv_writer> table_;
+  schemas::record_decoding decoding_;
+  std::optional<formats::csv_writer> table_;
   bool explain_tombstone_; // the first one that looks like an empty value
   bool explain_frame_;     // the first value with a schema id that is not decoded
   bool has_printed_ = false;

@@ -16,7 +16,8 @@ std::optional<byte_view> view(const std::optional<std::string>& text) {
 
 } // namespace
 
-delivery_log::delivery_log(console& term, std::string topic, std::optional<record_printer> report)
+delivery_log::delivery_log(program::console& term, std::string topic,
+                           std::optional<formats::record_printer> report)
     : term_(term), topic_(std::move(topic)), report_(std::move(report)), stop_(::eventfd(0, EFD_CLOEXEC)) {
   PESSOA_ASSERT(stop_ >= 0, errno);
   if (!report_) return;

@@ -5,8 +5,8 @@
 // holds up the client.
 #pragma once
 
-#include "services/common/formats/record_format.hpp"
-#include "services/common/program/console.hpp"
+#include "services/formats/record_format.hpp"
+#include "services/program/console.hpp"
 
 #include "pessoa/producer.hpp"
 
@@ -24,7 +24,7 @@ class delivery_log {
 public:
   // `report`: how to print acknowledgements; none: they are only counted. Requires: `term` outlives this, and
   // nothing else writes to its stdout until finish().
-  delivery_log(console& term, std::string topic, std::optional<record_printer> report);
+  delivery_log(program::console& term, std::string topic, std::optional<formats::record_printer> report);
   delivery_log(const delivery_log&) = delete;
   delivery_log& operator=(const delivery_log&) = delete;
   ~delivery_log();
@@ -49,9 +49,9 @@ private:
   void stop();
   void write_report();
 
-  console& term_;
+  program::console& term_;
   std::string topic_;
-  std::optional<record_printer> report_;
+  std::optional<formats::record_printer> report_;
   bool keeps_bytes_ = false;
   int stop_; // an eventfd
   std::atomic<bool> stopped_{false};

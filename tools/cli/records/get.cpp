@@ -4,10 +4,11 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/json_io.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/schemas/record_schemas.hpp"
-#include "services/common/schemas/text_encoder.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
+#include "services/schemas/record_schemas.hpp"
+#include "services/schemas/text_encoder.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/records/consume_printer.hpp"
 #include "tools/cli/topic/topic.hpp"
 
@@ -16,14 +17,14 @@ namespace pessoa::cli {
 namespace {
 
 struct get_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string topic;
   std::vector<std::string> keys;
   std::vector<std::pair<std::string, std::string>> fields;
   std::optional<int64_t> from;
-  std::optional<record_printer> format;
+  std::optional<formats::record_printer> format;
   std::optional<std::string> null_text;
-  schema_flags schemas;
+  schemas::schema_flags schemas;
   bool all = false, encodes_keys = false, as_json = false;
 };
 
@@ -32,8 +33,9 @@ std::string key_of_fields(const std::vector<std::pair<std::string, std::string>>
   std::vector<std::string> members;
   members.reserve(fields.size());
   for (const auto& [name, value] : fields)
-    members.push_back(print(json(name)) + ':' + (json_io::is_valid(value) ? value : print(json(value))));
-  return '{' + join(members, ",") + '}';
+    members.push_back(program::print(program::json(name)) + ':'
+                      + (json_io::is_valid(value) ? value : program::print(program::json(value))));
+  return '{' + program::join(members, ",") + '}';
 }
 
 // That of one of the first records; empty if none was found soon.
@@ -67,7 +69,7 @@ std::string advise_on_key(const client::cluster& cluster, const get_options& o) 
 
 class key_printer {
 public:
-  key_printer(console& term, const get_options& o, const decoding_setup& decoding)
+  key_printer(program::console& term, const get_options& o, const schemas::decoding_setup& decoding)
       : term_(term), o_(o), options_{.format = {.printer = o.format.value_or(default_format(o))},
                                      .null_text = o.null_text},
         printer_(term, options_, decoding) {}
@@ -99,28 +101,28 @@ public:
   }
 
 private:
-  static record_printer default_format(const get_options& o) {
-    return record_printer::parse(o.as_json           ? "json"
-                                 : o.keys.size() > 1 ? R"(%k\t%v\n)"
-                                 : o.all             ? R"(%o\t%v\n)"
-                                                     : R"(%v\n)")
+  static formats::record_printer default_format(const get_options& o) {
+    return formats::record_printer::parse(o.as_json           ? "json"
+                                          : o.keys.size() > 1 ? R"(%k\t%v\n)"
+                                          : o.all             ? R"(%o\t%v\n)"
+                                                              : R"(%v\n)")
         .value();
   }
 
-  console& term_;
+  program::console& term_;
   const get_options& o_;
   const print_options options_;
   consume_printer printer_;
 };
 
 // Returns the keys that have no record, as they were typed.
-client::result<std::vector<std::string>> print_keys(console& term, const client::cluster& cluster,
+client::result<std::vector<std::string>> print_keys(program::console& term, const client::cluster& cluster,
                                                     const get_options& o) {
   PESSOA_TRY(const auto topic, client::keyed_topic::open(cluster, o.topic));
-  PESSOA_TRY(const auto schemas, open_record_schemas(o.schemas, cluster, term, o.topic));
+  PESSOA_TRY(const auto schemas, schemas::open_record_schemas(o.schemas, cluster, term, o.topic));
   auto keys = o.keys;
   for (size_t i = 0; schemas.encoders.keys && i < keys.size(); ++i)
-    PESSOA_CHECK(encode_key(*schemas.encoders.keys, o.keys[i], keys[i]));
+    PESSOA_CHECK(schemas::encode_key(*schemas.encoders.keys, o.keys[i], keys[i]));
   key_printer printer{term, o, schemas.decoding};
   PESSOA_TRY(const auto newest, topic.get_many(o.all ? std::vector<std::string>{} : keys));
   std::vector<std::string> missing;
@@ -135,7 +137,7 @@ client::result<std::vector<std::string>> print_keys(console& term, const client:
   return missing;
 }
 
-int get_keys(console& term, get_options o) {
+int get_keys(program::console& term, get_options o) {
   const auto refuse = [&term](std::string_view why) { return term.usage(why, "pessoa get"); };
   if (o.keys.empty() == o.fields.empty())
     return refuse("give one or more keys, or the fields of one with --field");
@@ -146,25 +148,25 @@ int get_keys(console& term, get_options o) {
   if (!o.fields.empty()) o.keys.push_back(key_of_fields(o.fields));
   if (o.encodes_keys) o.schemas.encode.keys = "";
   if (const auto why = o.schemas.find_contradiction()) return refuse(*why);
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   const auto missing = print_keys(term, *cluster, o);
   term.flush();
-  if (!missing) return fail(term, missing.error());
-  if (missing->empty()) return exit_ok;
+  if (!missing) return program::fail(term, missing.error());
+  if (missing->empty()) return program::exit_ok;
   if (o.from > 0)
-    return term.refuse(exit_not_found,
-                       joined("topic ", o.topic, " has no record with the key ", join(*missing, ", "),
-                              " from offset ", *o.from, " on"),
+    return term.refuse(program::exit_not_found,
+                       joined("topic ", o.topic, " has no record with the key ",
+                              program::join(*missing, ", "), " from offset ", *o.from, " on"),
                        "lower --from");
-  return term.refuse(exit_not_found,
-                     joined("topic ", o.topic, " has no record with the key ", join(*missing, ", ")),
+  return term.refuse(program::exit_not_found,
+                     joined("topic ", o.topic, " has no record with the key ", program::join(*missing, ", ")),
                      advise_on_key(*cluster, o));
 }
 
 } // namespace
 
-void add_get(command parent, invocation& inv) {
+void add_get(program::command parent, program::invocation& inv) {
   auto app = parent.add_subcommand("get", "Print the newest record of a key");
   app.footer("The topic needs index.keys=true. The exit status is 4 if a key has no record, or is deleted.\n"
              "Formats are those of 'pessoa consume'. Example: pessoa get accounts ana -f '%o %v\\n'");
@@ -174,7 +176,7 @@ void add_get(command parent, invocation& inv) {
   app.add_each_taken(
       "--field",
       [o](const std::string& text) -> result<void> {
-        PESSOA_TRY(auto field, parse_pair(text, "a field"));
+        PESSOA_TRY(auto field, program::parse_pair(text, "a field"));
         o->fields.push_back(std::move(field));
         return {};
       },
@@ -184,16 +186,16 @@ void add_get(command parent, invocation& inv) {
   app.add_flag("--all", o->all, R"(Print all records of the key, oldest first ('%o\t%v\n'))");
   app.add_parsed(
       "--from", o->from,
-      [](const std::string& text) { return parse_integer(text, 0, INT64_MAX, "an offset"); },
+      [](const std::string& text) { return program::parse_integer(text, 0, INT64_MAX, "an offset"); },
       "With --all: from this offset on");
   app.add_parsed(
-      "-f,--format", o->format, [](const std::string& text) { return record_printer::parse(text); },
+      "-f,--format", o->format, [](const std::string& text) { return formats::record_printer::parse(text); },
       R"(How to print a record, or json ('%v\n'))");
   app.add_text("-Z,--null", o->null_text, "Print this text for the values of tombstones");
-  add_decode_option(app, o->schemas.decode);
-  add_registry_options(app, o->schemas.registry);
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  schemas::add_decode_option(app, o->schemas.decode);
+  schemas::add_registry_options(app, o->schemas.registry);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return get_keys(term, *o); }; });
 }
 

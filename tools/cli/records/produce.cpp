@@ -4,13 +4,14 @@
 #include "schema/id_headers.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/formats/document_sniffer.hpp"
-#include "services/common/formats/input_source.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/schemas/record_schemas.hpp"
-#include "services/common/schemas/text_encoder.hpp"
+#include "services/formats/document_sniffer.hpp"
+#include "services/formats/input_source.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
+#include "services/schemas/record_schemas.hpp"
+#include "services/schemas/text_encoder.hpp"
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/records/atomic_write.hpp"
 #include "tools/cli/records/conditional_write.hpp"
 #include "tools/cli/records/delivery_log.hpp"
@@ -31,12 +32,12 @@ namespace {
 using steady = std::chrono::steady_clock;
 
 struct produce_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string topic;
-  std::optional<input_format> format;
+  std::optional<formats::input_format> format;
   std::optional<std::string> key;
   std::vector<std::pair<std::string, std::string>> headers;
-  input_options input;
+  formats::input_options input;
   int64_t skip = 0;
   std::optional<int64_t> partition;
   std::string acks = "all";
@@ -46,9 +47,9 @@ struct produce_options {
   condition_options condition;
   std::optional<std::chrono::milliseconds> delay;
   std::optional<timestamp> due;
-  schema_flags schemas;
+  schemas::schema_flags schemas;
   std::optional<double> rate;
-  std::optional<record_printer> report;
+  std::optional<formats::record_printer> report;
   std::optional<std::chrono::milliseconds> delivery_timeout;
   std::vector<std::string> files;
   bool as_json = false;
@@ -56,31 +57,33 @@ struct produce_options {
 };
 
 // Without -f every line is a record, which is hardly meant for a table or a JSON document.
-void warn_of_lines(console& term, const produce_options& o, const std::string& name, document_kind kind) {
+void warn_of_lines(program::console& term, const produce_options& o, const std::string& name,
+                   formats::document_kind kind) {
   term.warn(fmt::format("each line of {} is {}{}; -f '%v\\n' says that lines are meant", name,
                         o.schemas.encode.values ? "encoded as one record" : "stored as it is",
-                        kind == document_kind::json ? "; -f jsonl stores each JSON object"
-                                                    : ", its header too; -f csv reads it as a table"));
+                        kind == formats::document_kind::json
+                            ? "; -f jsonl stores each JSON object"
+                            : ", its header too; -f csv reads it as a table"));
 }
 
 // One run: reads, sends, and knows how far it came.
 class produce_run {
 public:
-  produce_run(console& term, const produce_options& o, const client::cluster& cluster,
-              client::producer producer, const client::topic_info& topic, topic_encoders encoders)
+  produce_run(program::console& term, const produce_options& o, const client::cluster& cluster,
+              client::producer producer, const client::topic_info& topic, schemas::topic_encoders encoders)
       : term_(term), o_(o), producer_(std::move(producer)), partitions_(topic.partitions.size()),
         spread_(topic), log_(term, o.topic, o.report), encoders_(std::move(encoders)),
         description_(term, cluster, topic, o.input.declared) {}
 
   // Sends everything. The error: of the input; failures of records are in log().
-  result<void> send_all(const interrupts& signals) {
+  result<void> send_all(const program::interrupts& signals) {
     for (auto& file : o_.files) {
       if (signals.raised() || log_.stopped()) return {};
       if (file == "-") {
         PESSOA_CHECK(send_from(term_.input(), "standard input", signals));
         continue;
       }
-      const auto opened = open_file::open(file);
+      const auto opened = formats::open_file::open(file);
       if (!opened && (o_.schemas.encode.values == "" || o_.schemas.encode.keys == ""))
         return error{opened.error().code, opened.error().message + "; a subject is named as --encode=SUBJECT",
                      opened.error().reason};
@@ -103,10 +106,10 @@ public:
   }
 
 private:
-  result<void> send_from(int descriptor, const std::string& name, const interrupts& signals) {
-    auto source = make_source(descriptor, name, {signals.descriptor(), log_.stop_descriptor()});
-    record_input input{*o_.format, *source, o_.input};
-    document_sniffer sniffer;
+  result<void> send_from(int descriptor, const std::string& name, const program::interrupts& signals) {
+    auto source = formats::make_source(descriptor, name, {signals.descriptor(), log_.stop_descriptor()});
+    formats::record_input input{*o_.format, *source, o_.input};
+    formats::document_sniffer sniffer;
     while (!signals.raised() && !log_.stopped()) {
       auto next = input.next();
       if (!warned_of_bytes_ && input.keeps_unusual_bytes()) warn_of_kept_bytes(name, input);
@@ -116,7 +119,7 @@ private:
       if (!next) return error{next.error().code, name + ": " + next.error().message, next.error().reason};
       if (!*next) return {};
       if (o_.doubts_lines) sniff(name, sniffer, **next);
-      if (input.count() == 1 && o_.format->is(input_format::syntax::csv)) begin_table(name, input);
+      if (input.count() == 1 && o_.format->is(formats::input_format::syntax::csv)) begin_table(name, input);
       if (is_blank_line(**next)) continue;
       if (skipped_ < o_.skip) {
         ++skipped_;
@@ -134,14 +137,14 @@ private:
     return {};
   }
 
-  void begin_table(const std::string& name, const record_input& input) {
+  void begin_table(const std::string& name, const formats::record_input& input) {
     if (term_.error_is_terminal())
-      term_.say(
-          fmt::format("{} has the columns {}", name, pessoa::quoted(join(input.column_names(), ", "), 400)));
+      term_.say(fmt::format("{} has the columns {}", name,
+                            pessoa::quoted(program::join(input.column_names(), ", "), 400)));
     if (!encoders_.values) description_.add_file(input.column_names());
   }
 
-  void sniff(const std::string& name, document_sniffer& sniffer, const input_record& line) {
+  void sniff(const std::string& name, formats::document_sniffer& sniffer, const formats::input_record& line) {
     if (warned_of_lines_ || !line.record.value) return;
     const auto kind = sniffer.add_line(as_text(*line.record.value));
     warned_of_lines_ = kind.has_value();
@@ -149,14 +152,14 @@ private:
   }
 
   // Between lines of JSON it is no record.
-  [[nodiscard]] bool is_blank_line(const input_record& line) const {
+  [[nodiscard]] bool is_blank_line(const formats::input_record& line) const {
     const auto& value = line.record.value;
-    return encoders_.values && o_.format->is(input_format::syntax::text) && !o_.format->reads('k') && value
-           && as_text(*value).find_first_not_of(" \t\r") == std::string_view::npos;
+    return encoders_.values && o_.format->is(formats::input_format::syntax::text) && !o_.format->reads('k')
+           && value && as_text(*value).find_first_not_of(" \t\r") == std::string_view::npos;
   }
 
   // Timestamps are stored as they are given, so one in another unit gets a warning: once.
-  void check_timestamp_unit(const std::string& name, const record_input& input, timestamp time) {
+  void check_timestamp_unit(const std::string& name, const formats::record_input& input, timestamp time) {
     // As seconds, the first range is 1973 to 5138; as milliseconds, the second begins in 5138.
     bool like_seconds = time.value() >= 100'000'000 && time.value() < 100'000'000'000;
     bool too_fine = time.value() >= 100'000'000'000'000;
@@ -164,12 +167,12 @@ private:
     term_.warn(fmt::format("{}: {}: timestamp {} looks like {}, but is stored as milliseconds since 1970{}",
                            name, input.position(), time.value(),
                            like_seconds ? "seconds" : "microseconds or nanoseconds",
-                           like_seconds ? " (" + format_time(time) + "); multiply it by 1000" : ""));
+                           like_seconds ? " (" + program::format_time(time) + "); multiply it by 1000" : ""));
   }
 
   // A text format keeps every byte, so people hear of those that they may not have meant: once, of the first such input.
-  void warn_of_kept_bytes(const std::string& name, const record_input& input) {
-    using line_end = record_input::line_end;
+  void warn_of_kept_bytes(const std::string& name, const formats::record_input& input) {
+    using line_end = formats::record_input::line_end;
     auto mark = input.kept_mark();
     auto lines = input.kept_line_end();
     warned_of_bytes_ = true;
@@ -183,7 +186,7 @@ private:
     else if (lines.everywhere)
       term_.warn(fmt::format("{0} has no {1}, and is one record; its lines end in {2}: -f '%v{2}' makes a "
                              "record of each",
-                             name, show_literal(input.told_end()), show(lines.is)));
+                             name, formats::show_literal(input.told_end()), formats::show(lines.is)));
     else if (lines.is == line_end::windows)
       term_.warn(fmt::format("{} has lines that end in \\r\\n, and their records keep the {}: end the format "
                              "with \\r\\n (-f '%v\\r\\n') to leave it out",
@@ -196,7 +199,7 @@ private:
   }
 
   // Keeps the rate. False when a signal came instead.
-  bool await_turn(const interrupts& signals) {
+  bool await_turn(const program::interrupts& signals) {
     if (records_ == 0) first_ = steady::now();
     auto due = first_
                + std::chrono::duration_cast<steady::duration>(
@@ -204,7 +207,7 @@ private:
     return signals.wait_for(due - steady::now());
   }
 
-  client::result<void> send(const input_record& from) {
+  client::result<void> send(const formats::input_record& from) {
     client::record_ref out;
     auto text = [](const std::optional<byte_view>& v) {
       return v ? std::optional{as_text(*v)} : std::nullopt;
@@ -238,15 +241,15 @@ private:
 
   client::result<void> encode_json_string(const registry::record_encoder& by, std::string_view content,
                                           std::string& bytes) {
-    if (!warned_of_null_ && loses_null_string(by, content)) {
+    if (!warned_of_null_ && schemas::loses_null_string(by, content)) {
       warned_of_null_ = true;
-      term_.warn(null_string_warning);
+      term_.warn(schemas::null_string_warning);
     }
-    return encode_string(by, content, bytes);
+    return schemas::encode_string(by, content, bytes);
   }
 
   // Nulls stay null.
-  client::result<void> encode(const input_record& from, client::record_ref& record) {
+  client::result<void> encode(const formats::input_record& from, client::record_ref& record) {
     const auto naming = [](const char* part, client::result<void> encoded) -> client::result<void> {
       if (encoded) return encoded;
       auto why = encoded.error();
@@ -254,13 +257,13 @@ private:
       return why;
     };
     if (const auto& by = encoders_.keys; by && record.key) {
-      PESSOA_CHECK(naming("key", !from.has_string_key ? encode_key(*by, *record.key, key_)
-                                 : o_.input.key_field ? encode_field_key(*by, *record.key, key_)
+      PESSOA_CHECK(naming("key", !from.has_string_key ? schemas::encode_key(*by, *record.key, key_)
+                                 : o_.input.key_field ? schemas::encode_field_key(*by, *record.key, key_)
                                                       : encode_json_string(*by, *record.key, key_)));
       record.key = key_;
     }
     if (const auto& by = encoders_.values; by && record.value) {
-      PESSOA_CHECK(naming("value", o_.format->is(input_format::syntax::csv)
+      PESSOA_CHECK(naming("value", o_.format->is(formats::input_format::syntax::csv)
                                        ? rows_.encode(*by, *record.value, value_)
                                    : from.has_string_value ? encode_json_string(*by, *record.value, value_)
                                                            : by->encode(*record.value, value_)));
@@ -271,7 +274,7 @@ private:
 
   // A copied record stays in its partition where the topic has that one; a partition that %p names must be there.
   std::optional<int32_t> place(int32_t wanted) {
-    if (!o_.format->is(input_format::syntax::json) || static_cast<size_t>(wanted) < partitions_)
+    if (!o_.format->is(formats::input_format::syntax::json) || static_cast<size_t>(wanted) < partitions_)
       return wanted;
     if (!std::exchange(told_of_partitions_, true))
       term_.warn(fmt::format("{} has {} partitions: records for other partitions are placed by their key",
@@ -279,16 +282,16 @@ private:
     return std::nullopt;
   }
 
-  console& term_;
+  program::console& term_;
   const produce_options& o_;
   client::producer producer_;
   size_t partitions_;
   keyless_spread spread_;
   delivery_log log_;
   std::optional<conditional_write> conditional_;
-  topic_encoders encoders_;
+  schemas::topic_encoders encoders_;
   load_description description_;
-  csv_row_encoder rows_;
+  schemas::csv_row_encoder rows_;
   bool warned_of_null_ = false;
   std::vector<client::header_ref> headers_; // of the record at hand
   std::string key_, value_;                 // likewise, if they are encoded
@@ -314,22 +317,22 @@ struct summary {
 };
 
 // Tells how it went and returns the exit status.
-int conclude(console& term, const produce_options& o, const summary& s, const std::optional<client::error>& e,
-             int status) {
+int conclude(program::console& term, const produce_options& o, const summary& s,
+             const std::optional<client::error>& e, int status) {
   if (o.as_json) {
-    json out{
+    program::json out{
         {"records", s.records}, {"acknowledged", s.acknowledged}, {"bytes", s.bytes}, {"seconds", s.seconds}};
-    out["error"] = e ? json(client::to_string(*e)) : json{};
-    out["errorReason"] = e ? json(e->reason_name()) : json{};
-    if (o.condition.is_given()) out["offset"] = s.key_offset ? json(*s.key_offset) : json{};
-    term.line(print(out));
+    out["error"] = e ? program::json(client::to_string(*e)) : program::json{};
+    out["errorReason"] = e ? program::json(e->reason_name()) : program::json{};
+    if (o.condition.is_given()) out["offset"] = s.key_offset ? program::json(*s.key_offset) : program::json{};
+    term.line(program::print(out));
     term.flush();
   }
   if (e) {
-    (void)fail(term, *e);
+    (void)program::fail(term, *e);
     if (s.records > 0)
-      term.say(fmt::format("  {} of {} records read were acknowledged", format_count(s.acknowledged),
-                           format_count(s.records)));
+      term.say(fmt::format("  {} of {} records read were acknowledged", program::format_count(s.acknowledged),
+                           program::format_count(s.records)));
     auto done = static_cast<uint64_t>(o.skip) + s.acknowledged;
     if (s.wrote_prefix && s.acknowledged == 0)
       term.say("  no record was written");
@@ -338,7 +341,7 @@ int conclude(console& term, const produce_options& o, const summary& s, const st
                            "continues from there",
                            done));
   } else if (term.error_is_terminal()) {
-    term.say(fmt::format("{} records, {} in {:.2f} s{}", format_count(s.acknowledged),
+    term.say(fmt::format("{} records, {} in {:.2f} s{}", program::format_count(s.acknowledged),
                          format_bytes(static_cast<double>(s.bytes)), s.seconds,
                          s.key_offset ? fmt::format("; the key is at offset {}", *s.key_offset) : ""));
   }
@@ -346,7 +349,7 @@ int conclude(console& term, const produce_options& o, const summary& s, const st
 }
 
 // False if no name has drawn a warning.
-bool warn_of_file_types(console& term, const produce_options& o) {
+bool warn_of_file_types(program::console& term, const produce_options& o) {
   for (const auto& file : o.files) {
     std::error_code unknown;
     const auto path =
@@ -355,7 +358,7 @@ bool warn_of_file_types(console& term, const produce_options& o) {
     const auto extension = lower_case(path.extension().string());
     if (extension != ".csv" && extension != ".tsv" && extension != ".json") continue;
     warn_of_lines(term, o, path.filename().string(),
-                  extension == ".json" ? document_kind::json : document_kind::table);
+                  extension == ".json" ? formats::document_kind::json : formats::document_kind::table);
     return true;
   }
   return false;
@@ -396,13 +399,13 @@ client::settings settings_within(client::settings settings, const produce_option
   return settings;
 }
 
-client::result<client::cluster> connect_within(const target& to, const produce_options& o,
+client::result<client::cluster> connect_within(const program::target& to, const produce_options& o,
                                                const time_left& left) {
   auto begun = left.now();
-  auto cluster = client::cluster::connect(settings_within(settings_for(to), o, left));
+  auto cluster = client::cluster::connect(settings_within(program::settings_for(to), o, left));
   // One that was long in coming would answer everything else too late.
   if (cluster && left.limited() && left.now() < begun - begun / 10)
-    cluster = client::cluster::connect(settings_within(settings_for(to), o, left));
+    cluster = client::cluster::connect(settings_within(program::settings_for(to), o, left));
   return cluster;
 }
 
@@ -436,22 +439,24 @@ void end_conditional_write(produce_run& run, bool is_complete, summary& s) {
   if (!appended) run.log().refused(appended.error());
 }
 
-int produce(console& term, produce_options& o) {
+int produce(program::console& term, produce_options& o) {
   if (o.files.empty()) o.files.emplace_back("-");
   o.input.is_typed_later = o.schemas.encode.values.has_value();
-  auto format = input_format::choose(o.format, o.input);
+  auto format = formats::input_format::choose(o.format, o.input);
   if (!format) return term.usage(format.error().message, "pessoa produce");
-  o.doubts_lines = !o.format && format->is(input_format::syntax::text) && !warn_of_file_types(term, o);
+  o.doubts_lines =
+      !o.format && format->is(formats::input_format::syntax::text) && !warn_of_file_types(term, o);
   o.format = *format;
-  if (o.key && (o.format->is(input_format::syntax::json) || o.format->reads('k') || o.input.key_field))
+  if (o.key
+      && (o.format->is(formats::input_format::syntax::json) || o.format->reads('k') || o.input.key_field))
     return term.usage("-k gives every record one key, but the format reads keys from the input",
                       "pessoa produce");
   if (o.partition && o.format->reads('p'))
     return term.usage("-p names one partition, but the format reads partitions from the input",
                       "pessoa produce");
   if (const auto why = o.schemas.find_contradiction()) return term.usage(*why, "pessoa produce");
-  if (o.schemas.encode.keys && !o.key && !o.input.key_field && !o.format->is(input_format::syntax::json)
-      && !o.format->reads('k'))
+  if (o.schemas.encode.keys && !o.key && !o.input.key_field
+      && !o.format->is(formats::input_format::syntax::json) && !o.format->reads('k'))
     return term.usage("--encode-keys needs keys: give --key-field, -k, or a format with %k",
                       "pessoa produce");
   if (const auto why = find_index_contradiction(o)) return term.usage(*why, "pessoa produce");
@@ -465,48 +470,48 @@ int produce(console& term, produce_options& o) {
     return conclude(term, o, s, e, status);
   };
 
-  auto to = resolve(o.connection, term);
-  if (!to) return ended(to.error(), status_of(to.error().code));
-  if (const auto acks = settings_for(*to).get("acks").value();
+  auto to = program::resolve(o.connection, term);
+  if (!to) return ended(to.error(), program::status_of(to.error().code));
+  if (const auto acks = program::settings_for(*to).get("acks").value();
       o.acks == "all" && (acks == "0" || acks == "1"))
     term.warn("the acks of the client settings is ignored; give --acks " + acks + " to wait for less");
   auto cluster = connect_within(*to, o, left);
   if (!cluster)
     return ended(cluster.error(), o.delivery_timeout && cluster.error().code == ec::disconnected
-                                      ? static_cast<int>(exit_unhealthy)
-                                      : status_of(cluster.error().code));
-  announce(term, *cluster);
-  auto schemas = open_record_schemas(o.schemas, *cluster, term, o.topic);
-  if (!schemas) return ended(schemas.error(), status_of(schemas.error().code));
+                                      ? static_cast<int>(program::exit_unhealthy)
+                                      : program::status_of(cluster.error().code));
+  program::announce(term, *cluster);
+  auto schemas = schemas::open_record_schemas(o.schemas, *cluster, term, o.topic);
+  if (!schemas) return ended(schemas.error(), program::status_of(schemas.error().code));
   auto create = [&] {
     return client::producer::create(*cluster, settings_within(cluster->settings(), o, left));
   };
   auto producer = create();
-  if (!producer) return ended(producer.error(), status_of(producer.error().code));
+  if (!producer) return ended(producer.error(), program::status_of(producer.error().code));
   auto topic = find_topic_to_write(term, *cluster, *producer, o.topic, o.create, settings_needed_by(o));
-  if (!topic) return ended(topic.error(), status_of(topic.error().code));
+  if (!topic) return ended(topic.error(), program::status_of(topic.error().code));
   if (const auto writable = check_not_mirror(*topic); !writable && !left.limited())
-    return ended(writable.error(), exit_unhealthy);
+    return ended(writable.error(), program::exit_unhealthy);
   if (topic->restoring)
     term.warn(fmt::format("topic {} is {}, so the records wait for 'pessoa {}'", o.topic,
                           topic->mirror ? "a mirror" : "being restored",
                           topic->mirror ? "mirror promote" : "restore"));
   if (left.limited()) producer = create(); // its records have what is left now
-  if (!producer) return ended(producer.error(), status_of(producer.error().code));
+  if (!producer) return ended(producer.error(), program::status_of(producer.error().code));
   if (term.input_is_terminal() && o.files.front() == "-" && term.error_is_terminal())
     term.say("reading records from the terminal, one per line; Ctrl-D ends");
 
   if (auto open = o.atomic.enabled ? producer->begin_transaction() : client::result<void>{}; !open)
-    return ended(open.error(), status_of(open.error().code));
+    return ended(open.error(), program::status_of(open.error().code));
 
-  interrupts signals;
+  program::interrupts signals;
   produce_run run{term, o, *cluster, *producer, *topic, std::move(schemas->encoders)};
   if (o.condition.is_given()) {
     auto keyed = client::keyed_topic::open(*cluster, o.topic);
-    if (!keyed) return ended(keyed.error(), status_of(keyed.error().code));
+    if (!keyed) return ended(keyed.error(), program::status_of(keyed.error().code));
     run.conditional().emplace(std::move(*keyed), o.condition.offset);
   }
-  std::optional<termination_watch> watch;
+  std::optional<program::termination_watch> watch;
   watch.emplace(signals, [&producer] { producer->close(std::chrono::milliseconds{0}); });
   auto read = run.send_all(signals);
   end_conditional_write(run, read && run.read_to_the_end(), s);
@@ -538,28 +543,29 @@ int produce(console& term, produce_options& o) {
 
   if (const auto failed = run.log().first_error();
       has_given_up && failed && (failed->code == ec::shutting_down || failed->in_doubt()))
-    return conclude(term, o, s, terminated(failed->code, "all records"), exit_failed);
-  if (auto failed = run.log().first_error()) return conclude(term, o, s, failed, status_of(failed->code));
-  if (!flushed) return conclude(term, o, s, flushed.error(), status_of(flushed.error().code));
+    return conclude(term, o, s, terminated(failed->code, "all records"), program::exit_failed);
+  if (auto failed = run.log().first_error())
+    return conclude(term, o, s, failed, program::status_of(failed->code));
+  if (!flushed) return conclude(term, o, s, flushed.error(), program::status_of(flushed.error().code));
   // An input that cannot be read, or is not what the format says, is a failure but no usage error.
   if (!read) {
     client::error why{read.error()};
     if (why.code == ec::invalid_argument) why.hint = "correct the input there, or give its format with -f";
-    return conclude(term, o, s, why, exit_failed);
+    return conclude(term, o, s, why, program::exit_failed);
   }
   if (!committed)
     return conclude(term, o, s, committed.error(),
-                    committed.error().in_doubt() ? exit_unhealthy : exit_failed);
+                    committed.error().in_doubt() ? program::exit_unhealthy : program::exit_failed);
   if ((signals.signal() == SIGTERM || o.condition.is_given()) && !run.read_to_the_end())
     return conclude(
         term, o, s,
         client::error{ec::shutting_down, fmt::format("ended by {} before the input was read",
                                                      signals.signal() == SIGTERM ? "SIGTERM" : "a signal")},
-        exit_failed);
+        program::exit_failed);
   if (run.read_to_the_end() && run.skipped() < o.skip)
     term.warn(
         fmt::format("--skip {} leaves nothing to write: the input has {} records", o.skip, run.skipped()));
-  return conclude(term, o, s, {}, exit_ok);
+  return conclude(term, o, s, {}, program::exit_ok);
 }
 
 template <class... Words>
@@ -574,7 +580,7 @@ auto one_of(Words... words) {
 
 } // namespace
 
-void add_produce(command parent, invocation& inv) {
+void add_produce(program::command parent, program::invocation& inv) {
   auto app = parent.add_subcommand("produce", "Write records from stdin or files to a topic");
   app.footer(
       "Formats read records back from text: %k key, %v value, %h headers (k=v,k=v), %p partition, %d "
@@ -594,31 +600,31 @@ void add_produce(command parent, invocation& inv) {
   add_topic_name(app, o->topic);
   app.add_words("FILE", o->files, "Files to read, - for stdin (stdin)");
   app.add_parsed(
-      "-f,--format", o->format, [](const std::string& t) { return input_format::parse(t); },
+      "-f,--format", o->format, [](const std::string& t) { return formats::input_format::parse(t); },
       "How records are written in the input, or json, jsonl or csv ('%v\\n')");
   app.add_text("--key-field", o->input.key_field,
                "The JSON field or CSV column that is the key; the whole object or row is the value");
-  app.add_parsed("--delimiter", o->input.delimiter, parse_delimiter,
+  app.add_parsed("--delimiter", o->input.delimiter, formats::parse_delimiter,
                  "The character between the cells of CSV, or tab (detected)");
   app.add_parsed(
       "--header-line", o->input.header_line,
-      [](const std::string& t) { return parse_integer(t, 1, INT64_MAX, "a line number"); },
+      [](const std::string& t) { return program::parse_integer(t, 1, INT64_MAX, "a line number"); },
       "The line of the CSV header; lines above it are skipped (detected)");
   app.add_flag("--numbers", o->input.numbers,
                "Store CSV cells such as 7 and -21.50 as numbers; 007 stays a string");
   app.add_each_taken(
       "--number-column",
       [o](const std::string& name) -> result<void> {
-        o->input.declared.push_back({name, column_type::number});
+        o->input.declared.push_back({name, formats::column_type::number});
         return {};
       },
       "Store this CSV column as numbers, and refuse other text in it; may be repeated");
-  app.add_parsed("--decimal-mark", o->input.style.decimal_mark, parse_decimal_mark,
+  app.add_parsed("--decimal-mark", o->input.style.decimal_mark, formats::parse_decimal_mark,
                  "point or comma, in the numbers of CSV; the other mark then separates thousands");
   app.add_each_taken(
       "--currency",
       [o](const std::string& text) -> result<void> {
-        PESSOA_TRY(auto sign, parse_currency(text));
+        PESSOA_TRY(auto sign, formats::parse_currency(text));
         o->input.style.currencies.push_back(std::move(sign));
         return {};
       },
@@ -626,25 +632,25 @@ void add_produce(command parent, invocation& inv) {
   app.add_each_taken(
       "--date-column",
       [o](const std::string& text) -> result<void> {
-        PESSOA_TRY(auto column, parse_date_column(text));
+        PESSOA_TRY(auto column, formats::parse_date_column(text));
         o->input.declared.push_back(std::move(column));
         return {};
       },
       "NAME=FORMAT, such as 'day=DD.MM.YYYY HH24:MI': store this CSV column as dates or times; may be "
       "repeated");
-  app.add_parsed("--columns", o->input.column_names, parse_column_names,
+  app.add_parsed("--columns", o->input.column_names, formats::parse_column_names,
                  "The names of the columns, such as id,name, for CSV without a header row");
-  app.add_parsed("--totals", o->input.totals, parse_totals_policy,
+  app.add_parsed("--totals", o->input.totals, formats::parse_totals_policy,
                  "keep, skip or refuse a row of CSV that looks like a row of totals");
   app.add_parsed(
       "--skip", o->skip,
-      [](const std::string& t) { return parse_integer(t, 0, INT64_MAX, "a number of records"); },
+      [](const std::string& t) { return program::parse_integer(t, 0, INT64_MAX, "a number of records"); },
       "Leave out this many records at the start, to continue after an error");
   app.add_text("-k,--key", o->key, "The key of every record");
   app.add_each_taken(
       "-H,--header",
       [o](const std::string& text) -> result<void> {
-        PESSOA_TRY(auto pair, parse_pair(text, "a header"));
+        PESSOA_TRY(auto pair, program::parse_pair(text, "a header"));
         o->headers.push_back(std::move(pair));
         return {};
       },
@@ -653,17 +659,17 @@ void add_produce(command parent, invocation& inv) {
                "Keys, values and CSV cells that are exactly this text are null");
   app.add_parsed(
       "-p,--partition", o->partition,
-      [](const std::string& t) { return parse_integer(t, 0, INT32_MAX, "a partition"); },
+      [](const std::string& t) { return program::parse_integer(t, 0, INT32_MAX, "a partition"); },
       "Write to this partition only");
   app.add_parsed("--acks", o->acks, one_of("all", "1", "0"),
                  "all: synced on all in-sync replicas; 1: on the leader; 0: no acknowledgement");
   app.add_parsed("-z,--compression", o->codec, one_of("none", "gzip", "snappy", "lz4", "zstd"),
                  "none, gzip, snappy, lz4 or zstd (none)");
-  add_encode_options(app, o->schemas.encode);
-  add_registry_options(app, o->schemas.registry);
+  schemas::add_encode_options(app, o->schemas.encode);
+  schemas::add_registry_options(app, o->schemas.registry);
   add_atomic_options(app, o->atomic);
   add_condition_options(app, o->condition);
-  app.add_parsed("--delay", o->delay, parse_duration,
+  app.add_parsed("--delay", o->delay, program::parse_duration,
                  "Queues deliver the records only after this time, such as 90s; the topic needs index.due");
   app.add_parsed(
       "--at", o->due,
@@ -673,21 +679,21 @@ void add_produce(command parent, invocation& inv) {
       },
       "Or no earlier than this time, such as 2027-03-01T09:00:00Z");
   app.add_flag("--create", o->create, "Create the topic if it does not exist");
-  app.add_parsed("--rate", o->rate, parse_rate, "At most this many records per second");
+  app.add_parsed("--rate", o->rate, program::parse_rate, "At most this many records per second");
   app.add_parsed(
-      "--report", o->report, [](const std::string& t) { return record_printer::parse(t); },
+      "--report", o->report, [](const std::string& t) { return formats::record_printer::parse(t); },
       "Print a line per record when its acknowledgement arrives, such as '%t %p %o %k %v'");
   app.add_parsed(
       "--delivery-timeout", o->delivery_timeout,
       [](const std::string& t) -> result<std::chrono::milliseconds> {
-        PESSOA_TRY(auto time, parse_duration(t));
+        PESSOA_TRY(auto time, program::parse_duration(t));
         if (time.count() < 1 || time > std::chrono::hours{7 * 24})
           return error{ec::invalid_argument, "the delivery timeout must be between 1ms and 7d"};
         return time;
       },
       "Exit with 3 unless all records are acknowledged within this time (120s for each record)");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return produce(term, *o); }; });
 }
 

@@ -20,7 +20,7 @@ std::string suggest_topic(const client::cluster& cluster, const std::string& nam
 
 } // namespace
 
-client::result<client::topic_info> find_topic_to_write(console& term, const client::cluster& cluster,
+client::result<client::topic_info> find_topic_to_write(program::console& term, const client::cluster& cluster,
                                                        const client::producer& producer,
                                                        const std::string& name, bool create,
                                                        const std::map<std::string, std::string>& needed) {

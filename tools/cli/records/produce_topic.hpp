@@ -2,13 +2,13 @@
 #pragma once
 
 #include "pessoa/producer.hpp"
-#include "services/common/program/console.hpp"
+#include "services/program/console.hpp"
 
 namespace pessoa::cli {
 
 // Without `create`, the cluster's own settings decide whether a missing topic is created, unless it would lack the
 // `needed` settings. Error also: unknown_topic.
-client::result<client::topic_info> find_topic_to_write(console& term, const client::cluster& cluster,
+client::result<client::topic_info> find_topic_to_write(program::console& term, const client::cluster& cluster,
                                                        const client::producer& producer,
                                                        const std::string& name, bool create,
                                                        const std::map<std::string, std::string>& needed = {});

@@ -1,7 +1,7 @@
 #include "tools/cli/records/transaction_watch.hpp"
 
-#include "services/common/reports/open_transactions.hpp"
-#include "services/common/reports/partition_choice.hpp"
+#include "services/reports/open_transactions.hpp"
+#include "services/reports/partition_choice.hpp"
 #include "tools/cli/records/early_end.hpp"
 
 #include <algorithm>
@@ -21,8 +21,8 @@ constexpr const char* open_transaction_remedy =
 
 } // namespace
 
-transaction_watch::transaction_watch(console& term, client::cluster cluster, std::vector<std::string> topics,
-                                     std::vector<int64_t> indexes)
+transaction_watch::transaction_watch(program::console& term, client::cluster cluster,
+                                     std::vector<std::string> topics, std::vector<int64_t> indexes)
     : term_(term), topics_(std::move(topics)), indexes_(std::move(indexes)),
       // Errors of the topics and of the connection are reported by the reader.
       request_(std::move(cluster), transaction_check_interval,
@@ -33,14 +33,14 @@ client::result<void> transaction_watch::check(const client::cluster& cluster) {
   for (const auto& name : topics_) {
     PESSOA_TRY(topics.emplace_back(), cluster.topic(name));
   }
-  PESSOA_TRY(const auto partitions, select_partitions(topics, indexes_));
+  PESSOA_TRY(const auto partitions, reports::select_partitions(topics, indexes_));
   std::set<client::topic_partition> in_turn;
   for (size_t i = 0; i < std::min(partitions_per_check, partitions.size()); ++i)
     in_turn.insert(partitions[turn_++ % partitions.size()]);
   auto asked = std::exchange(suspects_, {});
   asked.insert(in_turn.begin(), in_turn.end());
   PESSOA_TRY(const auto logs, find_readable_logs(cluster, {asked.begin(), asked.end()}));
-  std::vector<blocked_partition> news;
+  std::vector<reports::blocked_partition> news;
   for (const auto& each : logs.blocked) {
     const auto earlier = blocked_.find(each.at);
     const bool has_lasted = earlier != blocked_.end() && earlier->second.last_stable == each.missing.start;
@@ -52,13 +52,13 @@ client::result<void> transaction_watch::check(const client::cluster& cluster) {
   for (const auto& at : asked)
     blocked_.erase(at);
   if (!news.empty())
-    term_.warn("waiting for an open transaction: " + describe_blocked(client::admin{cluster}, news)
+    term_.warn("waiting for an open transaction: " + reports::describe_blocked(client::admin{cluster}, news)
                + open_transaction_remedy);
   return {};
 }
 
 std::string describe_early_end(const client::cluster& cluster,
-                               const std::vector<blocked_partition>& blocked) {
+                               const std::vector<reports::blocked_partition>& blocked) {
   if (blocked.empty()) return {};
   return early_end_warning(cluster, blocked) + ", and --uncommitted reads past them";
 }

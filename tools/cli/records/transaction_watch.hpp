@@ -1,8 +1,8 @@
 // Warns a reader that follows its topics of each transaction that holds it back for some seconds.
 #pragma once
 
-#include "services/common/program/console.hpp"
-#include "services/common/reports/open_transactions.hpp"
+#include "services/program/console.hpp"
+#include "services/reports/open_transactions.hpp"
 #include "tools/cli/records/periodic_request.hpp"
 
 #include <set>
@@ -13,7 +13,7 @@ namespace pessoa::cli {
 class transaction_watch {
 public:
   // Watches these partitions of each topic; all of them if `indexes` is empty.
-  transaction_watch(console& term, client::cluster cluster, std::vector<std::string> topics,
+  transaction_watch(program::console& term, client::cluster cluster, std::vector<std::string> topics,
                     std::vector<int64_t> indexes);
 
 private:
@@ -23,7 +23,7 @@ private:
   };
   client::result<void> check(const client::cluster& cluster);
 
-  console& term_;
+  program::console& term_;
   std::vector<std::string> topics_;
   std::vector<int64_t> indexes_;
   std::map<client::topic_partition, blockage> blocked_; // at the last check of each
@@ -33,6 +33,7 @@ private:
 };
 
 // The warning for a reader that stops at the last stable offsets; empty if nothing is blocked.
-std::string describe_early_end(const client::cluster& cluster, const std::vector<blocked_partition>& blocked);
+std::string describe_early_end(const client::cluster& cluster,
+                               const std::vector<reports::blocked_partition>& blocked);
 
 } // namespace pessoa::cli

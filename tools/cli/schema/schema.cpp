@@ -1,11 +1,11 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/crypto.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 namespace pessoa::cli {
 
-option add_subject_name(command verb, std::string& target, std::string about) {
+program::option add_subject_name(program::command verb, std::string& target, std::string about) {
   return verb.add_parsed(
       "SUBJECT,--subject", target,
       [](const std::string& text) -> result<std::string> {
@@ -16,7 +16,7 @@ option add_subject_name(command verb, std::string& target, std::string about) {
       std::move(about));
 }
 
-int fail(console& term, const registry::refusal& why) {
+int fail(program::console& term, const registry::refusal& why) {
   using enum registry::refusal_code;
   auto e = why.to_error();
   e.message = for_terminal(e.message);
@@ -24,7 +24,7 @@ int fail(console& term, const registry::refusal& why) {
   if (why.code == invalid_schema || why.code == schema_too_large)
     e.hint = "check the file, its --type and its --reference flags";
   if (why.code == not_permitted) e.hint = "'pessoa schema mode --help' shows how to see and set the mode";
-  return why.cause ? fail_at_runtime(term, e) : fail(term, e);
+  return why.cause ? program::fail_at_runtime(term, e) : program::fail(term, e);
 }
 
 std::string for_terminal(std::string_view text) {
@@ -42,7 +42,7 @@ std::string for_terminal(std::string_view text) {
   return out;
 }
 
-void add_schema(command root, invocation& inv) {
+void add_schema(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("schema", "Schemas in Avro, Protobuf and JSON Schema, and their subjects");
   app.require_subcommand();
   add_schema_registration(app, inv);

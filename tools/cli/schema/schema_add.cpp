@@ -4,8 +4,8 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
 #include "services/registry/formats/doubts.hpp"
 #include "services/registry/store/provenance_notes.hpp"
 #include "tools/cli/command/input_file.hpp"
@@ -30,21 +30,21 @@ result<schema_format> format_of_file(const std::string& file) {
                    + " does not end in .avsc, .proto or .json: give --type avro, protobuf or json"};
 }
 
-result<registry::schema_text> read_schema(console& term, const registration_options& o) {
+result<registry::schema_text> read_schema(program::console& term, const registration_options& o) {
   PESSOA_TRY(const auto format, o.format ? result<schema_format>{*o.format} : format_of_file(o.file));
   PESSOA_TRY(auto text, read_file_or_input(term, o.file, registry::schema_bytes_max, "a schema"));
   return registry::schema_text{format, normalize_schema_text(format, std::move(text)), o.references};
 }
 
-int fail_to_read(console& term, const error& why) {
+int fail_to_read(program::console& term, const error& why) {
   if (why.code == ec::invalid_argument) return term.fail(why);
-  return term.refuse(status_of(why.code), why.message,
+  return term.refuse(program::status_of(why.code), why.message,
                      why.code == ec::message_too_large ? "split it, and use --reference"
                                                        : "check the file's name and permissions");
 }
 
 // Avro schemas are often saved as .json too.
-int fail_for_file(console& term, const registration_options& o, registry::refusal why) {
+int fail_for_file(program::console& term, const registration_options& o, registry::refusal why) {
   if (why.code == registry::refusal_code::invalid_schema && !o.format
       && lower_case(o.file).ends_with(".json"))
     why.message += "; a .json file is read as JSON Schema, so Avro needs --type avro";
@@ -65,13 +65,13 @@ std::vector<std::string> find_schema_doubts(const registry::store_view& view, co
               : registry::overlapping_json_branches)(*next->parsed, **former);
 }
 
-void warn_of_schema_doubts(console& term, const std::vector<std::string>& doubts) {
+void warn_of_schema_doubts(program::console& term, const std::vector<std::string>& doubts) {
   for (const auto& each : doubts)
     term.warn("the compatibility rules do not cover " + for_terminal(each));
 }
 
 // While the user can still choose another schema.
-void warn_of_dead_ends(console& term, const registry::store_view& view, const std::string& subject,
+void warn_of_dead_ends(program::console& term, const registry::store_view& view, const std::string& subject,
                        int32_t id) {
   using enum registry::compatibility;
   const auto parsed = view.cache.parsed(view.state, id);
@@ -88,11 +88,11 @@ void warn_of_dead_ends(console& term, const registry::store_view& view, const st
                      "this version now, and add it with \"additionalProperties\": false"));
 }
 
-int register_schema(console& term, const registration_options& o) {
+int register_schema(program::console& term, const registration_options& o) {
   const auto schema = read_schema(term, o);
   if (!schema) return fail_to_read(term, schema.error());
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   registry::store schemas{*cluster};
   const auto doubts =
       schemas.read([&](const registry::store_view& view) -> registry::outcome<std::vector<std::string>> {
@@ -108,14 +108,14 @@ int register_schema(console& term, const registration_options& o) {
       return true;
     });
   if (o.as_json)
-    term.line(print({{"subject", o.subject},
-                     {"version", added->version},
-                     {"id", added->id},
-                     {"created", added->is_new}}));
+    term.line(program::print({{"subject", o.subject},
+                              {"version", added->version},
+                              {"id", added->id},
+                              {"created", added->is_new}}));
   else
     term.line(joined("the schema is ", added->is_new ? "" : "already ", "version ", added->version, " of ",
                      for_terminal(o.subject), ", with id ", added->id));
-  return exit_ok;
+  return program::exit_ok;
 }
 
 struct verdict {
@@ -124,11 +124,11 @@ struct verdict {
   std::vector<std::string> reasons, doubts;
 };
 
-int check_schema(console& term, const registration_options& o) {
+int check_schema(program::console& term, const registration_options& o) {
   const auto schema = read_schema(term, o);
   if (!schema) return fail_to_read(term, schema.error());
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   const auto found =
       registry::store{*cluster}.read([&](const registry::store_view& view) -> registry::outcome<verdict> {
         PESSOA_TRY(auto reasons, registry::incompatibilities(view, o.subject, *schema, o.version));
@@ -143,20 +143,20 @@ int check_schema(console& term, const registration_options& o) {
   if (!found->has_versions)
     term.warn("subject " + for_terminal(o.subject) + " has no version to compare with");
   if (o.as_json) {
-    term.line(print({{"subject", o.subject},
-                     {"compatible", is_compatible},
-                     {"compatibility", found->level},
-                     {"reasons", found->reasons}}));
+    term.line(program::print({{"subject", o.subject},
+                              {"compatible", is_compatible},
+                              {"compatibility", found->level},
+                              {"reasons", found->reasons}}));
   } else {
     term.line(joined("the schema is ", is_compatible ? "" : "not ", "compatible with ",
                      for_terminal(o.subject), ", whose level is ", found->level));
     for (const auto& reason : found->reasons)
       term.line("  " + for_terminal(reason));
   }
-  return is_compatible ? exit_ok : exit_failed;
+  return is_compatible ? program::exit_ok : program::exit_failed;
 }
 
-void add_schema_file(command verb, registration_options& o) {
+void add_schema_file(program::command verb, registration_options& o) {
   add_subject_name(verb, o.subject).required();
   verb.add_text("FILE", o.file, "The schema; - is stdin").required();
   verb.add_parsed("--type", o.format, parse_schema_type,
@@ -173,7 +173,7 @@ void add_schema_file(command verb, registration_options& o) {
 
 } // namespace
 
-void add_schema_registration(command schema, invocation& inv) {
+void add_schema_registration(program::command schema, program::invocation& inv) {
   const auto o = std::make_shared<registration_options>();
   add_schema_file(add_schema_verb(schema, inv, "add", "Register a schema as a subject's next version", o,
                                   register_schema),

@@ -2,8 +2,8 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
 #include "tools/cli/command/confirmation.hpp"
 
 namespace pessoa::cli {
@@ -39,13 +39,14 @@ outcome<registry::decision<version_list>> decide(const registry::store_state& st
   return both;
 }
 
-int fail_to_delete(console& term, const registry::refusal& why, const std::string& target) {
+int fail_to_delete(program::console& term, const registry::refusal& why, const std::string& target) {
   using enum registry::refusal_code;
   if (why.code != subject_soft_deleted && why.code != version_soft_deleted) return fail(term, why);
-  return term.refuse(exit_not_found, target + " is deleted already", "--permanent removes it for ever");
+  return term.refuse(program::exit_not_found, target + " is deleted already",
+                     "--permanent removes it for ever");
 }
 
-int delete_versions(console& term, const deletion_options& o) {
+int delete_versions(program::console& term, const deletion_options& o) {
   const auto subject = "subject " + for_terminal(o.subject);
   const auto target = !o.version ? subject
                       : o.version == registry::latest_version
@@ -54,31 +55,31 @@ int delete_versions(console& term, const deletion_options& o) {
   const auto effect = "this deletes " + target + (o.permanent ? " for ever" : "");
   if (!o.yes && !term.input_is_terminal())
     return term.usage(effect + ": confirm with --yes", "pessoa schema delete");
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   if (!o.yes && !confirmed_by_name(term, effect + ". Type the subject's name to confirm:", o.subject)) {
     term.say("nothing was deleted");
-    return exit_failed;
+    return program::exit_failed;
   }
   registry::store store{*cluster};
   const auto deleted =
       store.write([&](const registry::store_view& view) { return decide(view.state, o); }, o.subject);
   if (!deleted) return fail_to_delete(term, deleted.error(), target);
   if (o.as_json)
-    term.line(print({{"subject", o.subject}, {"versions", *deleted}, {"permanent", o.permanent}}));
+    term.line(program::print({{"subject", o.subject}, {"versions", *deleted}, {"permanent", o.permanent}}));
   else
     term.say(joined("deleted ", o.permanent ? "permanently " : "", "from ", subject, ": version",
-                    deleted->size() == 1 ? " " : "s ", join(*deleted, ", ")));
+                    deleted->size() == 1 ? " " : "s ", program::join(*deleted, ", ")));
   const auto updated = store.update_guard(o.subject);
-  if (updated) return exit_ok;
+  if (updated) return program::exit_ok;
   term.warn("the topic still takes the deleted schemas, until 'pessoa schema require' is run for it");
   return fail(term, updated.error());
 }
 
 } // namespace
 
-void add_schema_delete(command schema, invocation& inv) {
+void add_schema_delete(program::command schema, program::invocation& inv) {
   const auto o = std::make_shared<deletion_options>();
   const auto verb =
       add_schema_verb(schema, inv, "delete", "Delete a subject, or one of its versions", o, delete_versions);

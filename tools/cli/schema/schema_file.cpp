@@ -2,7 +2,7 @@
 
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "services/registry/store/store_state.hpp"
 
 namespace pessoa::cli {
@@ -24,7 +24,7 @@ std::optional<schema_format> format_of_extension(const std::string& file) {
 
 result<int32_t> parse_schema_version(std::string_view text) {
   if (text == "latest") return registry::latest_version;
-  PESSOA_TRY(const auto number, parse_integer(text, 1, INT32_MAX, "a version other than latest"));
+  PESSOA_TRY(const auto number, program::parse_integer(text, 1, INT32_MAX, "a version other than latest"));
   return static_cast<int32_t>(number);
 }
 

@@ -3,7 +3,7 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 #include "services/registry/import/import_plan.hpp"
 #include "services/registry/store/provenance_notes.hpp"
 #include "tools/cli/queue/queue.hpp"
@@ -146,46 +146,46 @@ outcome<> carry_out(registry::store& store, const registry::import_source& sourc
   return {};
 }
 
-void print_summary(console& term, const import_options& o, const import_summary& done, size_t skipped,
-                   bool is_complete) {
+void print_summary(program::console& term, const import_options& o, const import_summary& done,
+                   size_t skipped, bool is_complete) {
   if (o.as_json)
-    return term.line(print({{"schemas", done.schemas},
-                            {"versions", done.versions},
-                            {"removedVersions", done.removed_versions},
-                            {"levels", done.levels},
-                            {"skippedRecords", skipped},
-                            {"complete", is_complete},
-                            {"dryRun", o.dry_run},
-                            {"warnings", done.warnings}}));
+    return term.line(program::print({{"schemas", done.schemas},
+                                     {"versions", done.versions},
+                                     {"removedVersions", done.removed_versions},
+                                     {"levels", done.levels},
+                                     {"skippedRecords", skipped},
+                                     {"complete", is_complete},
+                                     {"dryRun", o.dry_run},
+                                     {"warnings", done.warnings}}));
   term.line(joined(o.dry_run ? "would import " : "imported ", number_of(done.schemas, "new schema"), ", ",
                    number_of(done.versions, "new or changed version"), ", ",
                    number_of(done.removed_versions, "permanent deletion"), " and ",
                    number_of(done.levels, "compatibility level")));
 }
 
-int import_schemas(console& term, const import_options& o) {
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+int import_schemas(program::console& term, const import_options& o) {
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   registry::foreign_topic folded;
   const auto start = read_topic(*cluster, o, folded);
-  if (!start) return fail_at_runtime(term, start.error());
+  if (!start) return program::fail_at_runtime(term, start.error());
   const auto invalid = folded.invalid_records();
   const auto invalid_text = joined("topic ", o.topic, " has ",
                                    number_of(std::ssize(invalid), "invalid record"), ":", as_list(invalid));
   if (!invalid.empty() && !o.skip_invalid)
-    return term.refuse(exit_failed, invalid_text,
+    return term.refuse(program::exit_failed, invalid_text,
                        "nothing was imported; --skip-invalid imports the other records");
   if (!invalid.empty()) term.warn(invalid_text);
 
   const auto topic = cluster->topic(o.topic);
-  if (!topic) return fail(term, topic.error());
+  if (!topic) return program::fail(term, topic.error());
   registry::import_source source{folded};
   source.source_cluster = registry::mirrored_cluster(*topic);
   registry::store store{*cluster};
   const auto summary = store.read([&](const store_view& view) { return summarize(source, view); });
   if (!summary && summary.error().code == registry::refusal_code::id_mismatch)
-    return term.refuse(exit_failed, summary.error().message,
+    return term.refuse(program::exit_failed, summary.error().message,
                        "nothing was imported; resolve them, and repeat this");
   if (!summary) return fail(term, summary.error());
   if (!summary->warnings.empty())
@@ -195,15 +195,15 @@ int import_schemas(console& term, const import_options& o) {
     return fail(term, done.error());
   }
   print_summary(term, o, *summary, invalid.size(), *start == 0);
-  if (*start == 0) return exit_ok;
-  return term.refuse(exit_failed,
+  if (*start == 0) return program::exit_ok;
+  return term.refuse(program::exit_failed,
                      joined("the schemas before offset ", *start, " of topic ", o.topic, " are missing"),
                      "register them with their old ids, by the REST API in the mode IMPORT");
 }
 
 } // namespace
 
-void add_schema_import(command schema, invocation& inv) {
+void add_schema_import(program::command schema, program::invocation& inv) {
   const auto o = std::make_shared<import_options>();
   const auto verb = add_schema_verb(
       schema, inv, "import",

@@ -3,9 +3,9 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/json.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
 #include "services/registry/store/topic_guards.hpp"
 
 #include <unistd.h>
@@ -24,19 +24,19 @@ struct listing_options : schema_verb_options {
 };
 
 // In the shape of the console's API.
-json describe_subject(const registry::store_state& state, const registry::subject_version& latest,
-                      bool with_deleted) {
+program::json describe_subject(const registry::store_state& state, const registry::subject_version& latest,
+                               bool with_deleted) {
   const auto& entry = state.subject(latest.subject);
   const auto part = entry.guarded ? registry::guarded_part::of_subject(latest.subject) : std::nullopt;
-  json out{{"name", latest.subject},
-           {"type", to_string(state.schemas().at(latest.id).format)},
-           {"versions", entry.version_numbers(false)},
-           {"latestId", latest.id},
-           {"compatibility", to_string(state.level_of(latest.subject))},
-           {"mode", to_string(state.mode_of(latest.subject))},
-           {"guardedTopic", part ? json(part->topic) : json()}};
+  program::json out{{"name", latest.subject},
+                    {"type", to_string(state.schemas().at(latest.id).format)},
+                    {"versions", entry.version_numbers(false)},
+                    {"latestId", latest.id},
+                    {"compatibility", to_string(state.level_of(latest.subject))},
+                    {"mode", to_string(state.mode_of(latest.subject))},
+                    {"guardedTopic", part ? program::json(part->topic) : program::json()}};
   if (!with_deleted) return out;
-  auto& deleted = out["deletedVersions"] = json::array();
+  auto& deleted = out["deletedVersions"] = program::json::array();
   for (const auto& [version, each] : entry.versions)
     if (each.deleted) deleted.push_back(version);
   return out;
@@ -50,14 +50,14 @@ std::string as_ranges(const std::vector<int64_t>& numbers) {
       ++last;
     ranges.push_back(first == last ? joined(numbers[first]) : joined(numbers[first], "-", numbers[last]));
   }
-  return ranges.empty() ? "-" : join(ranges, ",");
+  return ranges.empty() ? "-" : program::join(ranges, ",");
 }
 
-std::string subject_table(const json& subjects, bool with_deleted) {
+std::string subject_table(const program::json& subjects, bool with_deleted) {
   std::vector<std::string> columns{"subject",       "type", "versions",   ">latest id",
                                    "compatibility", "mode", "required by"};
   if (with_deleted) columns.emplace_back("deleted");
-  table out{columns};
+  program::table out{columns};
   for (const auto& each : subjects) {
     const auto text = [&](const char* name) {
       return each.at(name).is_null() ? "-" : for_terminal(each.at(name).get<std::string>());
@@ -75,7 +75,7 @@ std::string subject_table(const json& subjects, bool with_deleted) {
 }
 
 // The mark in the store outlives a topic that is deleted, or whose setting is changed by hand.
-client::result<void> forget_lapsed_guard(const client::cluster& cluster, json& subject) {
+client::result<void> forget_lapsed_guard(const client::cluster& cluster, program::json& subject) {
   if (subject.at("guardedTopic").is_null()) return {};
   const auto guard =
       registry::topic_guards{cluster}.read(*registry::guarded_part::of_subject(subject.at("name")));
@@ -86,10 +86,10 @@ client::result<void> forget_lapsed_guard(const client::cluster& cluster, json& s
   return {};
 }
 
-int list_subjects(console& term, const listing_options& o) {
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  auto subjects = json::array();
+int list_subjects(program::console& term, const listing_options& o) {
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  auto subjects = program::json::array();
   const auto listed = registry::store{*cluster}.read([&](const registry::store_view& view) -> outcome<> {
     for (const auto& each : view.state.subjects()) {
       auto latest = view.state.find_version(each.first, registry::latest_version);
@@ -102,14 +102,14 @@ int list_subjects(console& term, const listing_options& o) {
   if (!listed) return fail(term, listed.error());
   for (auto& each : subjects)
     if (const auto checked = forget_lapsed_guard(*cluster, each); !checked)
-      return fail(term, checked.error());
+      return program::fail(term, checked.error());
   if (o.as_json)
-    term.line(print({{"subjects", subjects}}));
+    term.line(program::print({{"subjects", subjects}}));
   else if (subjects.empty())
     term.say("there is no subject; 'pessoa schema add SUBJECT FILE' registers a schema");
   else
     term.write(subject_table(subjects, o.with_deleted));
-  return exit_ok;
+  return program::exit_ok;
 }
 
 struct shown_schema {
@@ -140,8 +140,8 @@ outcome<shown_schema> find_schema(const registry::store_view& view, const listin
   return out;
 }
 
-json to_json(const shown_schema& shown) {
-  auto versions = json::array(), references = json::array();
+program::json to_json(const shown_schema& shown) {
+  auto versions = program::json::array(), references = program::json::array();
   for (const auto& each : shown.versions)
     versions.push_back({{"subject", each.subject}, {"version", each.version}, {"deleted", each.deleted}});
   for (const auto& each : shown.source.references)
@@ -153,7 +153,7 @@ json to_json(const shown_schema& shown) {
           {"schema", shown.source.text}};
 }
 
-void print_schema(console& term, const shown_schema& shown) {
+void print_schema(program::console& term, const shown_schema& shown) {
   term.say(joined("id ", shown.id, ", type ", to_string(shown.source.format)));
   for (const auto& each : shown.versions)
     term.say(joined("version ", each.version, " of ", for_terminal(each.subject),
@@ -165,24 +165,24 @@ void print_schema(console& term, const shown_schema& shown) {
   term.write(::isatty(term.output()) == 0 ? text : for_terminal(text) + (text.ends_with('\n') ? "" : "\n"));
 }
 
-int show_schema(console& term, const listing_options& o) {
+int show_schema(program::console& term, const listing_options& o) {
   if (o.id ? !o.subject.empty() || o.version : o.subject.empty())
     return term.usage("give either a subject, perhaps with --version, or --id", "pessoa schema show");
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   const auto shown =
       registry::store{*cluster}.read([&](const registry::store_view& view) { return find_schema(view, o); });
   if (!shown) return fail(term, shown.error());
   if (o.as_json)
-    term.line(print(to_json(*shown)));
+    term.line(program::print(to_json(*shown)));
   else
     print_schema(term, *shown);
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_schema_listing(command schema, invocation& inv) {
+void add_schema_listing(program::command schema, program::invocation& inv) {
   const auto o = std::make_shared<listing_options>();
   add_schema_verb(schema, inv, "list", "All subjects", o, list_subjects)
       .add_flag("--deleted", o->with_deleted, "Also deleted versions and subjects");
@@ -190,7 +190,8 @@ void add_schema_listing(command schema, invocation& inv) {
   add_subject_name(show, o->subject);
   show.add_parsed("--version", o->version, parse_schema_version, "A number, or latest (latest)");
   show.add_parsed(
-      "--id", o->id, [](const std::string& text) { return parse_integer(text, 1, INT32_MAX, "a schema id"); },
+      "--id", o->id,
+      [](const std::string& text) { return program::parse_integer(text, 1, INT32_MAX, "a schema id"); },
       "The schema with this id, instead of a subject's");
   show.add_flag("--deleted", o->with_deleted, "Also find deleted versions");
 }

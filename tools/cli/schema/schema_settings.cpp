@@ -4,8 +4,8 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
 #include "services/registry/store/topic_guards.hpp"
 #include "tools/cli/topic/topic.hpp"
 
@@ -71,7 +71,7 @@ outcome<registry::decision<>> decide_setting(const registry::store_state& state,
   return registry::decision<>{{}, std::move(decided.steps)};
 }
 
-int run_setting(console& term, const setting_options& o) {
+int run_setting(program::console& term, const setting_options& o) {
   const bool is_mode = o.which == subject_setting::mode, is_scales = o.which == subject_setting::scales;
   const std::string name = is_scales ? "scales" : is_mode ? "mode" : "compatibility";
   const bool sets = o.level || o.mode || o.has_fixed_scales.has_value();
@@ -80,11 +80,11 @@ int run_setting(console& term, const setting_options& o) {
   const bool names_value = is_scales ? parse_fixed_scales(o.subject).has_value()
                            : is_mode ? registry::parse_write_mode(o.subject).has_value()
                                      : registry::parse_compatibility(o.subject).has_value();
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   registry::store store{*cluster};
   if (sets || o.unset) {
-    announce(term, *cluster);
+    program::announce(term, *cluster);
     const auto changed = store.write([&](const store_view& view) { return decide_setting(view.state, o); });
     if (!changed) return fail(term, changed.error());
   }
@@ -96,16 +96,16 @@ int run_setting(console& term, const setting_options& o) {
                       "pessoa schema " + name);
   if (found->is_unused) term.warn("subject " + for_terminal(o.subject) + " has no version");
   if (o.as_json)
-    term.line(print({{"subject", o.subject.empty() ? json() : json(o.subject)},
-                     {name, found->value},
-                     {"source", found->source}}));
+    term.line(program::print({{"subject", o.subject.empty() ? program::json() : program::json(o.subject)},
+                              {name, found->value},
+                              {"source", found->source}}));
   else
     term.line(found->value);
-  return exit_ok;
+  return program::exit_ok;
 }
 
 template <class Value>
-void add_setting(command verb, setting_options& o, std::optional<Value>& target,
+void add_setting(program::command verb, setting_options& o, std::optional<Value>& target,
                  std::optional<Value> (*parse)(std::string_view), std::string_view names) {
   add_subject_name(verb, o.subject, "The subject (the global setting)");
   verb.add_parsed(
@@ -123,10 +123,10 @@ struct requirement_options : schema_verb_options {
   bool off = false;
 };
 
-int require_schemas(console& term, const requirement_options& o) {
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+int require_schemas(program::console& term, const requirement_options& o) {
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   registry::store store{*cluster};
   const auto& [topic, keys] = o.part;
   outcome<std::vector<int32_t>> ids;
@@ -137,18 +137,19 @@ int require_schemas(console& term, const requirement_options& o) {
   if (!ids) return fail(term, ids.error());
   const auto* part = keys ? "keys" : "values";
   if (o.as_json)
-    term.line(print({{"topic", topic}, {"subject", o.part.subject()}, {"required", !o.off}, {"ids", *ids}}));
+    term.line(program::print(
+        {{"topic", topic}, {"subject", o.part.subject()}, {"required", !o.off}, {"ids", *ids}}));
   else if (o.off)
     term.say(joined("topic ", topic, " takes any ", part));
   else
     term.say(joined("topic ", topic, " refuses ", part, " without a schema of ", o.part.subject(),
-                    ", whose ids are now: ", ids->empty() ? "none" : join(*ids, ", ")));
-  return exit_ok;
+                    ", whose ids are now: ", ids->empty() ? "none" : program::join(*ids, ", ")));
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_schema_settings(command schema, invocation& inv) {
+void add_schema_settings(program::command schema, program::invocation& inv) {
   const auto level = std::make_shared<setting_options>(), mode = std::make_shared<setting_options>();
   mode->which = subject_setting::mode;
   add_setting(add_schema_verb(schema, inv, "compatibility",

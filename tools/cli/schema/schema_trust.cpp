@@ -1,7 +1,7 @@
 // pessoa schema trust TOPIC [--off]
 #include "tools/cli/schema/schema.hpp"
 
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 #include "tools/cli/topic/topic.hpp"
 
 namespace pessoa::cli {
@@ -13,12 +13,12 @@ struct trust_options : schema_verb_options {
   bool off = false;
 };
 
-int trust_topic(console& term, const trust_options& o) {
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+int trust_topic(program::console& term, const trust_options& o) {
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   const auto topic = cluster->topic(o.topic);
-  if (!topic) return fail(term, topic.error());
+  if (!topic) return program::fail(term, topic.error());
   const std::vector<registry::set_provenance> wanted{{topic->id, {{}, {}, !o.off}}, {topic->name, {}}};
   const auto stored = registry::store{*cluster}.write([&](const registry::store_view& view) {
     registry::decision<> out;
@@ -28,16 +28,16 @@ int trust_topic(console& term, const trust_options& o) {
   });
   if (!stored) return fail(term, stored.error());
   if (o.as_json)
-    term.line(print({{"topic", o.topic}, {"trusted", !o.off}}));
+    term.line(program::print({{"topic", o.topic}, {"trusted", !o.off}}));
   else
     term.say("topic " + o.topic + " is decoded "
              + (o.off ? "only with another registry" : "by this cluster's schemas"));
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_schema_trust(command schema, invocation& inv) {
+void add_schema_trust(program::command schema, program::invocation& inv) {
   const auto o = std::make_shared<trust_options>();
   const auto verb =
       add_schema_verb(schema, inv, "trust",

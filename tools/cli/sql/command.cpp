@@ -1,8 +1,8 @@
 #include "tools/cli/sql/command.hpp"
 
-#include "services/common/formats/input_source.hpp"
-#include "services/common/formats/text_encoding.hpp"
-#include "services/common/program/values.hpp"
+#include "services/formats/input_source.hpp"
+#include "services/formats/text_encoding.hpp"
+#include "services/program/values.hpp"
 #include "services/query/stream_schemas.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "tools/cli/sql/continuous.hpp"
@@ -22,22 +22,22 @@ struct sql_options {
   std::optional<std::string> statement, file;
   std::optional<result_format> output;
   bool has_exact_cells = false, follows = false;
-  sql::time_zone zone;
+  types::time_zone zone;
   continuous_options continuous;
-  schema_flags schemas;
+  schemas::schema_flags schemas;
 };
 
-result<std::string> read_statement(const sql_options& o, console& term) {
+result<std::string> read_statement(const sql_options& o, program::console& term) {
   if (o.statement) return *o.statement;
-  std::optional<open_file> file;
+  std::optional<formats::open_file> file;
   if (o.file && o.file != "-") {
-    PESSOA_TRY(file, open_file::open(*o.file));
+    PESSOA_TRY(file, formats::open_file::open(*o.file));
   } else if (term.input_is_terminal()) {
     term.say("type a statement, and end it with Ctrl-D");
   }
   const auto bytes =
-      make_source(file ? file->descriptor() : term.input(), file ? *o.file : "standard input", {});
-  utf8_source source{*bytes};
+      formats::make_source(file ? file->descriptor() : term.input(), file ? *o.file : "standard input", {});
+  formats::utf8_source source{*bytes};
   std::string text;
   char piece[4096];
   for (size_t size = 1; size > 0 && text.size() < file_bytes_max; text.append(piece, size)) {
@@ -46,7 +46,7 @@ result<std::string> read_statement(const sql_options& o, console& term) {
   return text;
 }
 
-std::optional<std::string> find_contradiction(const sql_options& o, command app, bool inserts) {
+std::optional<std::string> find_contradiction(const sql_options& o, program::command app, bool inserts) {
   if (inserts && o.follows) return "--follow previews a SELECT: leave out INSERT INTO, or --follow";
   if (o.has_exact_cells && o.output != result_format::csv) return "--exact-cells needs --output csv";
   if (inserts && o.output) return "an INSERT prints no results: leave out --output";
@@ -65,12 +65,13 @@ std::optional<std::string> find_contradiction(const sql_options& o, command app,
   return std::nullopt;
 }
 
-int run_select(const client::cluster& cluster, const planned_query& query, const sql_options& o,
-               console& term) {
+int run_select(const client::cluster& cluster, const query::planned_query& query, const sql_options& o,
+               program::console& term) {
   const auto& settings = o.continuous.worker.settings;
   sql::memory_budget memory{settings.memory_bytes, "or raise --memory"};
   result_printer printer{*query.plan, o.output.value_or(result_format::table),
-                         o.has_exact_cells ? csv_cells::exact : csv_cells::guarded, memory, term};
+                         o.has_exact_cells ? formats::csv_cells::exact : formats::csv_cells::guarded, memory,
+                         term};
   auto shown_at = std::chrono::steady_clock::now();
   auto check = [&](double share) -> client::result<void> {
     const auto now = std::chrono::steady_clock::now();
@@ -86,51 +87,53 @@ int run_select(const client::cluster& cluster, const planned_query& query, const
     printer.add(std::move(result));
   };
   const auto summary =
-      run_query(cluster, query, memory, settings.on_bad_record == streams::bad_record_policy::skip,
-                {emit, [&term](const auto& text) { term.say(text); },
-                 [&term](const auto& text) { term.warn(text); }, check});
+      query::run_query(cluster, query, memory, settings.on_bad_record == streams::bad_record_policy::skip,
+                       {emit, [&term](const auto& text) { term.say(text); },
+                        [&term](const auto& text) { term.warn(text); }, check});
   term.end_progress();
   // The program reports an output that has failed.
   if (!summary)
     return summary.error().code == ec::shutting_down && !term.flush()
-               ? exit_ok
-               : fail_at_runtime(term, summary.error());
+               ? program::exit_ok
+               : program::fail_at_runtime(term, summary.error());
   printer.finish();
-  if (summary->tombstones > 0) term.say("tombstones skipped: " + format_count(summary->tombstones));
+  if (summary->tombstones > 0) term.say("tombstones skipped: " + program::format_count(summary->tombstones));
   if (summary->bad_records > 0)
-    term.warn("bad records skipped: " + format_count(summary->bad_records) + ", the first in "
+    term.warn("bad records skipped: " + program::format_count(summary->bad_records) + ", the first in "
               + summary->first_bad_record);
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int run_statement(console& term, const sql_options& o, command app) {
+int run_statement(program::console& term, const sql_options& o, program::command app) {
   if (o.statement && o.file) return term.usage("give a statement or --file, not both", program_name);
   if (o.statement && o.statement->ends_with(".sql") && o.statement->find(' ') == std::string::npos)
-    return term.refuse(exit_usage, "the argument is a statement, not a file", "pessoa sql --file FILE");
+    return term.refuse(program::exit_usage, "the argument is a statement, not a file",
+                       "pessoa sql --file FILE");
   auto text = read_statement(o, term);
   if (!text) return term.fail(text.error());
   auto parsed = sql::parse_statement(std::move(*text), o.zone);
-  if (!parsed) return fail(term, parsed.error());
+  if (!parsed) return program::fail(term, parsed.error());
   const auto target = parsed->target;
   auto continuous = o.continuous;
-  continuous.statement = describe_conversions(o.schemas, o.zone) + parsed->text;
+  continuous.statement = query::describe_conversions(o.schemas, o.zone) + parsed->text;
   continuous.worker.settings.statement = parsed->text;
   if (const auto contradiction = find_contradiction(o, app, target.has_value()))
     return term.usage(*contradiction, program_name);
   const auto cluster = connect(o.continuous.worker, term);
-  if (!cluster) return fail(term, cluster.error());
+  if (!cluster) return program::fail(term, cluster.error());
   if (target)
     if (const auto recalled = recall_earlier_runs(*cluster, *target, continuous, term); !recalled)
-      return fail_at_runtime(term, recalled.error());
-  const auto decoding = open_decoding(o.schemas, *cluster, term);
-  if (!decoding) return fail(term, report_failed_start(*cluster, target, continuous, decoding.error()));
-  query_setup setup{
+      return program::fail_at_runtime(term, recalled.error());
+  const auto decoding = schemas::open_decoding(o.schemas, *cluster, term);
+  if (!decoding)
+    return program::fail(term, report_failed_start(*cluster, target, continuous, decoding.error()));
+  query::query_setup setup{
       .zone = o.zone, .is_continuous = target || o.follows, .rules = continuous.rules, .decoding = *decoding};
   const auto plan = [&](const continuous_options& recalled) {
     if (target) setup.earlier = recall_types(*cluster, *target, recalled);
-    return plan_query(*cluster, *parsed, setup);
+    return query::plan_query(*cluster, *parsed, setup);
   };
-  std::optional<interrupts> signals; // from the first outage on
+  std::optional<program::interrupts> signals; // from the first outage on
   setup.on_registry_outage = [&](const client::error& why) {
     if (!signals) {
       signals.emplace();
@@ -139,16 +142,17 @@ int run_statement(console& term, const sql_options& o, command app) {
     return signals->wait_for(registry_retry_interval);
   };
   const auto query = plan(continuous);
-  if (signals && signals->raised()) return setup.is_continuous ? exit_ok : 128 + signals->signal();
+  if (signals && signals->raised()) return setup.is_continuous ? program::exit_ok : 128 + signals->signal();
   signals.reset();
   setup.on_registry_outage = {};
-  if (!query) return fail(term, report_failed_start(*cluster, target, continuous, query.error()));
-  const auto schemas = open_encoding(*decoding, o.schemas, *cluster, term, target.value_or(""));
-  if (!schemas) return fail(term, report_failed_start(*cluster, target, continuous, schemas.error()));
+  if (!query) return program::fail(term, report_failed_start(*cluster, target, continuous, query.error()));
+  const auto schemas = schemas::open_encoding(*decoding, o.schemas, *cluster, term, target.value_or(""));
+  if (!schemas)
+    return program::fail(term, report_failed_start(*cluster, target, continuous, schemas.error()));
   for (const auto& encoder : {schemas->encoders.keys, schemas->encoders.values})
     if (encoder && encoder->schema().has_local_timestamps() && !o.zone.name().empty()
         && o.zone.name() != "UTC")
-      return term.refuse(exit_usage,
+      return term.refuse(program::exit_usage,
                          "the results' schema has a local timestamp, which --time-zone would shift to UTC",
                          "leave out --time-zone, or give the field a timestamp type with a zone");
   return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, continuous, plan, term)
@@ -157,7 +161,7 @@ int run_statement(console& term, const sql_options& o, command app) {
 
 } // namespace
 
-void add_sql(command root, invocation& inv) {
+void add_sql(program::command root, program::invocation& inv) {
   auto o = std::make_shared<sql_options>();
   o->continuous.worker.settings.memory_bytes = memory_bytes_default;
   root.add_text("STATEMENT", o->statement, "SELECT, or INSERT INTO ... SELECT (standard input)");
@@ -166,15 +170,15 @@ void add_sql(command root, invocation& inv) {
                   "How a SELECT prints: table (default), jsonl or csv");
   root.add_flag("--exact-cells", o->has_exact_cells,
                 "In CSV, put no apostrophe before text that a spreadsheet would take for a formula");
-  root.add_parsed("--time-zone", o->zone, sql::time_zone::find,
+  root.add_parsed("--time-zone", o->zone, types::time_zone::find,
                   "Of times without a zone, of dates and of windows of days, such as Europe/Lisbon (UTC)");
   root.add_flag("--follow", o->follows, "Run a SELECT continuously, and print what an INSERT would write");
-  root.add_parsed("--grace", o->continuous.grace, parse_duration,
+  root.add_parsed("--grace", o->continuous.grace, program::parse_duration,
                   "How long continuous windows and joins wait for records that are out of order");
   root.add_text("--name", o->continuous.name, "The application id of an INSERT (sql-TOPIC)");
-  add_decode_option(root, o->schemas.decode);
-  add_encode_options(root, o->schemas.encode);
-  add_registry_options(root, o->schemas.registry);
+  schemas::add_decode_option(root, o->schemas.decode);
+  schemas::add_encode_options(root, o->schemas.encode);
+  schemas::add_registry_options(root, o->schemas.registry);
   add_worker_flags(root, o->continuous.worker, "For tables, and for the state of a SELECT (256MiB)");
   root.footer(
       "The dialect is a subset of PostgreSQL's, and JSON members are columns. A compacted topic is a table "

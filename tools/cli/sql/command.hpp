@@ -1,11 +1,11 @@
 // pessoa sql [STATEMENT]
 #pragma once
 
-#include "services/common/program/command.hpp"
+#include "services/program/command.hpp"
 
 namespace pessoa::cli {
 
 // `root` is the program.
-void add_sql(command root, invocation& inv);
+void add_sql(program::command root, program::invocation& inv);
 
 } // namespace pessoa::cli

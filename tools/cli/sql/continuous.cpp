@@ -3,7 +3,7 @@
 #include "client/rpc/feature_probe.hpp"
 #include "client/scan.hpp"
 #include "schema/error_reasons.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "services/query/column_loss.hpp"
 #include "services/query/name_check.hpp"
 #include "services/query/schema_watch.hpp"
@@ -50,7 +50,8 @@ std::chrono::milliseconds row_wait_of(const sql::plan& plan, const continuous_op
   return options.rules >= sql::rule_set::second ? std::min(*options.grace, windowed_row_wait_max) : 0ms;
 }
 
-void warn_of_compacted_target(const client::cluster& cluster, const std::string& target, console& term) {
+void warn_of_compacted_target(const client::cluster& cluster, const std::string& target,
+                              program::console& term) {
   if (auto found = cluster.topic(target); found && is_compacted(*found))
     term.warn(
         target
@@ -74,7 +75,7 @@ client::result<bool> loses_rows(const client::cluster& cluster, const std::strin
 // refuses aggregates there itself.
 client::result<bool> stores_rows(const client::cluster& cluster, const sql::plan& plan,
                                  const continuous_options& options, const std::string& application,
-                                 console& term) {
+                                 program::console& term) {
   if (!plan.sources.front().is_table) return false;
   if (plan.grouping) return true;
   const bool joins = plan.sources.size() > 1;
@@ -103,19 +104,20 @@ client::result<bool> stores_rows(const client::cluster& cluster, const sql::plan
 }
 
 // Gives an INSERT that decodes values a source of schemas that notices a newer description. Null for other queries.
-std::shared_ptr<schema_watch> watch_schemas(const client::cluster& cluster, planned_query& query,
-                                            record_schemas& schemas, bool inserts) {
+std::shared_ptr<query::schema_watch> watch_schemas(const client::cluster& cluster,
+                                                   query::planned_query& query,
+                                                   schemas::record_schemas& schemas, bool inserts) {
   if (!inserts || !query.decoding.parts.values) return nullptr;
-  auto out = std::make_shared<schema_watch>(cluster, query);
+  auto out = std::make_shared<query::schema_watch>(cluster, query);
   query.decoding.source = schemas.decoding.source = out;
   return out;
 }
 
 class continuous_run {
 public:
-  continuous_run(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
-                 const continuous_options& options, const schema_watch* watch, const interrupts& signals,
-                 console& term)
+  continuous_run(const client::cluster& cluster, const query::planned_query& query,
+                 const schemas::record_schemas& schemas, const continuous_options& options,
+                 const query::schema_watch* watch, const program::interrupts& signals, program::console& term)
       : cluster_(cluster), query_(query), plan_(*query.plan), options_(options), flags_(options.worker),
         memory_bytes_(flags_.settings.memory_bytes), term_(term), signals_(signals), schema_watch_(watch),
         schemas_(schemas, [&term](const std::string& text) { term.warn(text); }) {
@@ -137,11 +139,11 @@ public:
     const std::string application = target ? application_of(options_, *target) : preview_name;
     const auto output = target.value_or(preview_name);
     if (*revises)
-      topology_ = std::make_unique<table_topology>(plan_, flags_.settings.statement, application, output,
-                                                   tables_.get(), schemas_);
+      topology_ = std::make_unique<query::table_topology>(plan_, flags_.settings.statement, application,
+                                                          output, tables_.get(), schemas_);
     else
-      topology_ = std::make_unique<sql_topology>(plan_, application, output, options_.grace.value_or(0ms),
-                                                 tables_.get(), schemas_);
+      topology_ = std::make_unique<query::sql_topology>(
+          plan_, application, output, options_.grace.value_or(0ms), tables_.get(), schemas_);
     topology_->record_statement(options_.statement, options_.rules);
     if (target) topology_->tag_descriptions(query_.topics, *target, read_columns_);
     auto ended = target ? insert(*target) : follow();
@@ -165,19 +167,20 @@ private:
 
   client::result<void> check_columns(const std::string& target) {
     auto columns = sql::compare_read_columns(plan_, options_.read_columns);
-    PESSOA_CHECK(report_column_losses(plan_, columns, options_.rules, application_of(options_, target),
-                                      target, [this](const std::string& text) { term_.warn(text); }));
+    PESSOA_CHECK(query::report_column_losses(plan_, columns, options_.rules, application_of(options_, target),
+                                             target, [this](const std::string& text) { term_.warn(text); }));
     read_columns_ = std::move(columns.to_record);
     if (!checks_names()) return {};
-    return check_member_names(cluster_, query_, schemas_.decoding, [this] { return !signals_.raised(); });
+    return query::check_member_names(cluster_, query_, schemas_.decoding,
+                                     [this] { return !signals_.raised(); });
   }
 
   client::result<void> load_tables(bool reports_changes) {
     if (plan_.sources.size() < 2 || plan_.stream_join) return {};
-    const followed_tables::options wanted{memory_bytes_,
-                                          flags_.settings.on_bad_record != streams::bad_record_policy::stop,
-                                          reports_changes, row_wait_of(plan_, options_)};
-    PESSOA_TRY(tables_, followed_tables::start(cluster_, query_, wanted));
+    const query::followed_tables::options wanted{
+        memory_bytes_, flags_.settings.on_bad_record != streams::bad_record_policy::stop, reports_changes,
+        row_wait_of(plan_, options_)};
+    PESSOA_TRY(tables_, query::followed_tables::start(cluster_, query_, wanted));
     const auto began = steady_clock::now();
     for (bool has_said = false; !tables_->is_loaded() && signals_.wait_for(5ms);) {
       if (steady_clock::now() - began > silent_loading_time && !std::exchange(has_said, true))
@@ -286,17 +289,17 @@ private:
   }
 
   const client::cluster& cluster_;
-  const planned_query& query_;
+  const query::planned_query& query_;
   const sql::plan& plan_;
   const continuous_options& options_;
   worker_flags flags_;
   size_t memory_bytes_;
-  console& term_;
-  const interrupts& signals_;
-  const schema_watch* schema_watch_; // may be null
-  stream_schemas schemas_;
-  std::unique_ptr<followed_tables> tables_;
-  std::unique_ptr<query_topology> topology_;
+  program::console& term_;
+  const program::interrupts& signals_;
+  const query::schema_watch* schema_watch_; // may be null
+  query::stream_schemas schemas_;
+  std::unique_ptr<query::followed_tables> tables_;
+  std::unique_ptr<query::query_topology> topology_;
   std::set<std::string> read_columns_;
   uint64_t records_read_ = 0;
   steady_clock::time_point busy_at_ = steady_clock::now(), partitions_checked_at_ = busy_at_;
@@ -305,15 +308,15 @@ private:
 
 void take_earlier_runs(const streams::topology_record& earlier, continuous_options& options) {
   options.is_new = earlier.stages.empty();
-  options.has_groups = earlier.names.contains(totals_name);
+  options.has_groups = earlier.names.contains(query::totals_name);
   options.has_rows = !earlier.table_outputs.empty();
   const auto checksum = earlier.statement.substr(0, earlier.statement.find(';'));
-  options.has_changed = !checksum.empty() && checksum != statement_checksum(options.statement);
+  options.has_changed = !checksum.empty() && checksum != query::statement_checksum(options.statement);
   options.read_columns = earlier.read_columns;
   options.types = earlier.types;
 }
 
-bool has_changed_description(const client::cluster& cluster, const planned_query& query) {
+bool has_changed_description(const client::cluster& cluster, const query::planned_query& query) {
   return std::ranges::any_of(query.topics, [&cluster](const client::topic_info& before) {
     const auto now = cluster.topic(before.name);
     return now && streams::has_other_description(*now, streams::description_version(before));
@@ -321,16 +324,16 @@ bool has_changed_description(const client::cluster& cluster, const planned_query
 }
 
 // Waits out an outage, until a signal comes.
-client::result<planned_query> plan_after_change(const client::cluster& cluster, const std::string& target,
-                                                continuous_options& options, const query_planner& plan,
-                                                const interrupts& signals, console& term) {
-  const end_watch cancel{signals, -1, [&cluster] { client::cluster{cluster}.close(); }};
+client::result<query::planned_query>
+plan_after_change(const client::cluster& cluster, const std::string& target, continuous_options& options,
+                  const query_planner& plan, const program::interrupts& signals, program::console& term) {
+  const program::end_watch cancel{signals, -1, [&cluster] { client::cluster{cluster}.close(); }};
   for (bool has_said = false;; has_said = true) {
     const auto earlier = streams::fetch_record(cluster, application_of(options, target));
     const bool is_known = earlier || earlier.error().code == ec::not_found;
     if (is_known) take_earlier_runs(earlier ? *earlier : streams::topology_record{}, options);
-    auto planned = is_known ? plan(options) : client::result<planned_query>{earlier.error()};
-    if (planned || !is_temporary(planned.error()) || signals.raised()) return planned;
+    auto planned = is_known ? plan(options) : client::result<query::planned_query>{earlier.error()};
+    if (planned || !query::is_temporary(planned.error()) || signals.raised()) return planned;
     if (!has_said) term.say("waiting: " + client::to_string(planned.error()));
     if (!signals.wait_for(planning_interval_min)) return planned;
   }
@@ -338,11 +341,12 @@ client::result<planned_query> plan_after_change(const client::cluster& cluster, 
 
 // A worker that has ended by itself without an error has seen a description change. One that has failed may have met the
 // records that followed the change.
-client::result<void> run_with_current_plans(const client::cluster& cluster, planned_query query,
-                                            record_schemas schemas, const std::optional<std::string>& target,
+client::result<void> run_with_current_plans(const client::cluster& cluster, query::planned_query query,
+                                            schemas::record_schemas schemas,
+                                            const std::optional<std::string>& target,
                                             continuous_options options, const query_planner& plan_again,
-                                            console& term) {
-  const interrupts signals;
+                                            program::console& term) {
+  const program::interrupts signals;
   for (;;) {
     const auto began = steady_clock::now();
     {
@@ -372,12 +376,12 @@ client::result<void> run_with_current_plans(const client::cluster& cluster, plan
 } // namespace
 
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
-                                         continuous_options& options, console& term) {
+                                         continuous_options& options, program::console& term) {
   const auto application = application_of(options, target);
   PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application, term));
   take_earlier_runs(earlier, options);
   if (options.is_new) return {};
-  const auto rules = recorded_rules(earlier.statement);
+  const auto rules = query::recorded_rules(earlier.statement);
   if (!rules)
     return sql::query_failure{ec::invalid_config,
                               application + " began under a later release, whose rules this one lacks",
@@ -413,13 +417,14 @@ client::error report_failed_start(const client::cluster& cluster, const std::opt
   return why;
 }
 
-int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
-                   const std::optional<std::string>& target, const continuous_options& options,
-                   const query_planner& plan_again, console& term) {
+int run_continuous(const client::cluster& cluster, const query::planned_query& query,
+                   const schemas::record_schemas& schemas, const std::optional<std::string>& target,
+                   const continuous_options& options, const query_planner& plan_again,
+                   program::console& term) {
   const bool has_event_time = has_closing_windows(*query.plan) || query.plan->stream_join;
   if (has_event_time && !options.grace)
     return term.refuse(
-        exit_usage, "a continuous window or join of streams needs --grace",
+        program::exit_usage, "a continuous window or join of streams needs --grace",
         "say how long it waits for records that are out of order, such as --grace 10s or --grace 0s");
   const bool has_needless_grace = options.grace && !joins_stream_with_tables(*query.plan);
   if (!has_event_time && (has_needless_grace || options.worker.settings.close_when_idle)) {
@@ -437,9 +442,9 @@ int run_continuous(const client::cluster& cluster, const planned_query& query, c
     term.warn(each);
   if (target && (options.is_new || (query.plan->revises_results() && !options.has_groups)))
     if (const auto checked = check_earlier_results(cluster, *query.plan, *target, schemas, term); !checked)
-      return fail_at_runtime(term, checked.error());
+      return program::fail_at_runtime(term, checked.error());
   const auto ended = run_with_current_plans(cluster, query, schemas, target, options, plan_again, term);
-  return ended ? exit_ok : fail_at_runtime(term, ended.error());
+  return ended ? program::exit_ok : program::fail_at_runtime(term, ended.error());
 }
 
 } // namespace pessoa::cli

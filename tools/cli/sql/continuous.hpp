@@ -1,8 +1,8 @@
 // Runs a continuous query: an INSERT as a worker of its stream application, or a SELECT as a preview of that.
 #pragma once
 
-#include "services/common/schemas/record_schemas.hpp"
 #include "services/query/query.hpp"
+#include "services/schemas/record_schemas.hpp"
 #include "tools/cli/streams/worker_command.hpp"
 
 namespace pessoa::cli {
@@ -22,11 +22,11 @@ struct continuous_options {
   std::string types = {};                  // likewise
 };
 
-using query_planner = std::function<client::result<planned_query>(const continuous_options&)>;
+using query_planner = std::function<client::result<query::planned_query>(const continuous_options&)>;
 
 // Sets whether an INSERT is new, and otherwise the rules under which it has begun.
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
-                                         continuous_options& options, console& term);
+                                         continuous_options& options, program::console& term);
 // The run that the next plan of an INSERT has to fit. None if no run has recorded its types. `cluster` outlives it.
 std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, const std::string& target,
                                              const continuous_options& options);
@@ -37,8 +37,9 @@ client::error report_failed_start(const client::cluster& cluster, const std::opt
 
 // Returns the exit status, after a signal or an error. An INSERT calls `plan_again` when the description of a source has
 // changed, and goes on with that plan.
-int run_continuous(const client::cluster& cluster, const planned_query& query, const record_schemas& schemas,
-                   const std::optional<std::string>& target, const continuous_options& options,
-                   const query_planner& plan_again, console& term);
+int run_continuous(const client::cluster& cluster, const query::planned_query& query,
+                   const schemas::record_schemas& schemas, const std::optional<std::string>& target,
+                   const continuous_options& options, const query_planner& plan_again,
+                   program::console& term);
 
 } // namespace pessoa::cli

@@ -3,7 +3,7 @@
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/formats/json_members.hpp"
+#include "services/formats/json_members.hpp"
 #include "services/query/topic_reader.hpp"
 
 #include <algorithm>
@@ -26,15 +26,17 @@ std::set<std::string> never_empty_keys(const sql::grouping_plan& grouping) {
 
 bool has_empty_member(std::string_view key, const std::set<std::string>& names) {
   if (key.find(R"("")") == std::string_view::npos) return false;
-  const auto object = validate_json_object(key);
-  return object && std::ranges::any_of(json_members(*object), [&names](const json_member& each) {
-           return each.text == R"("")" && names.contains(each.name);
-         });
+  const auto object = formats::validate_json_object(key);
+  return object
+         && std::ranges::any_of(formats::json_members(*object), [&names](const formats::json_member& each) {
+              return each.text == R"("")" && names.contains(each.name);
+            });
 }
 
 // Those that no tombstone has deleted.
-client::result<std::set<std::string>>
-find_empty_keys(topic_reader& reader, const std::set<std::string>& names, const record_schemas& schemas) {
+client::result<std::set<std::string>> find_empty_keys(query::topic_reader& reader,
+                                                      const std::set<std::string>& names,
+                                                      const schemas::record_schemas& schemas) {
   registry::record_decoder decoder{schemas.decoding.source};
   std::set<std::string> found;
   std::string json;
@@ -58,14 +60,14 @@ find_empty_keys(topic_reader& reader, const std::set<std::string>& names, const 
 } // namespace
 
 client::result<void> check_earlier_results(const client::cluster& cluster, const sql::plan& plan,
-                                           const std::string& target, const record_schemas& schemas,
-                                           console& term) {
+                                           const std::string& target, const schemas::record_schemas& schemas,
+                                           program::console& term) {
   // A worker needs no right to read its target, and reports the other failures itself.
   auto topic = cluster.topic(target);
   if (!plan.grouping || !plan.writes_table() || !topic || !is_compacted(*topic)) return {};
-  auto reader =
-      topic_reader::open(cluster, std::move(*topic), client::on_compaction::read_past,
-                         earlier_results_fetch_bytes, [&term](const std::string& text) { term.say(text); });
+  auto reader = query::topic_reader::open(cluster, std::move(*topic), client::on_compaction::read_past,
+                                          earlier_results_fetch_bytes,
+                                          [&term](const std::string& text) { term.say(text); });
   if (!reader || !reader->note_ends() || reader->is_at_ends()) return {};
   const auto deletion = joined("pessoa topic delete ", target, " --yes");
   if (const auto names = never_empty_keys(*plan.grouping); !names.empty())

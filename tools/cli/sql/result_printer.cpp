@@ -2,7 +2,7 @@
 
 #include "schema/base/utf8.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "services/sql/execution/result_row.hpp"
 
 #include <fmt/format.h>
@@ -64,8 +64,8 @@ result<result_format> parse_result_format(const std::string& text) {
   return error{ec::invalid_argument, pessoa::quoted(text) + " is not table, jsonl or csv"};
 }
 
-result_printer::result_printer(const sql::plan& of, result_format format, csv_cells cells,
-                               sql::memory_budget& memory, console& term)
+result_printer::result_printer(const sql::plan& of, result_format format, formats::csv_cells cells,
+                               sql::memory_budget& memory, program::console& term)
     : plan_(of), format_(format), cells_(cells), term_(term),
       has_star_(std::ranges::any_of(of.columns, &sql::output_column::is_star)),
       grid_(of, memory, "add LIMIT, give --output jsonl") {}
@@ -97,7 +97,7 @@ void result_printer::print_csv_row(const sql::values& cells) {
   std::string line;
   for (size_t i = 0; i < cells.size(); ++i) {
     if (i > 0) line += ',';
-    if (!sql::is_null(cells[i])) append_csv_cell(line, sql::to_text(cells[i]), cells_);
+    if (!sql::is_null(cells[i])) formats::append_csv_cell(line, sql::to_text(cells[i]), cells_);
   }
   // Readers of CSV skip an empty line.
   term_.line(line.empty() ? "\"\"" : line);
@@ -117,13 +117,13 @@ void result_printer::print_table() {
     const auto cells = table_cells(values);
     widen(cells);
     for (size_t i = 0; i < cells.size(); ++i)
-      if (!sql::is_null(values[i]) && !sql::split_number(cells[i])) columns[i].has_only_numbers = false;
+      if (!sql::is_null(values[i]) && !types::split_number(cells[i])) columns[i].has_only_numbers = false;
   }
   if (!names.empty()) term_.line(table_line(names, columns));
   for (size_t row = 0; row < grid_.size(); ++row)
     term_.line(table_line(table_cells(grid_.row_at(row)), columns));
   term_.flush();
-  term_.say(format_count(grid_.size()) + (grid_.size() == 1 ? " row" : " rows"));
+  term_.say(program::format_count(grid_.size()) + (grid_.size() == 1 ? " row" : " rows"));
 }
 
 } // namespace pessoa::cli

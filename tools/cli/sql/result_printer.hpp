@@ -1,8 +1,8 @@
 // Prints the results of a query that ends. JSON Lines leave at once, and so does CSV unless a star hides its columns.
 #pragma once
 
-#include "services/common/formats/csv_output.hpp"
-#include "services/common/program/console.hpp"
+#include "services/formats/csv_output.hpp"
+#include "services/program/console.hpp"
 #include "services/sql/execution/result_grid.hpp"
 
 namespace pessoa::cli {
@@ -13,8 +13,8 @@ result<result_format> parse_result_format(const std::string& text);
 class result_printer {
 public:
   // The references outlive it.
-  result_printer(const sql::plan& of, result_format format, csv_cells cells, sql::memory_budget& memory,
-                 console& term);
+  result_printer(const sql::plan& of, result_format format, formats::csv_cells cells,
+                 sql::memory_budget& memory, program::console& term);
 
   // Throws sql::query_failure.
   void add(sql::values result);
@@ -27,8 +27,8 @@ private:
 
   const sql::plan& plan_;
   result_format format_;
-  csv_cells cells_;
-  console& term_;
+  formats::csv_cells cells_;
+  program::console& term_;
   bool has_star_;
   sql::result_grid grid_;
   bool has_header_ = false;

@@ -1,12 +1,12 @@
 // pessoa streams list | describe APP | reset APP --yes
 #include "pessoa/streams/run.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/application_json.hpp"
-#include "services/common/reports/record_counts.hpp"
 #include "services/connect/command/topic_readers.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/json.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/application_json.hpp"
+#include "services/reports/record_counts.hpp"
 #include "tools/cli/streams/commands.hpp"
 #include "tools/cli/streams/status_text.hpp"
 
@@ -15,34 +15,34 @@ namespace pessoa::cli {
 namespace {
 
 struct application_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string application;
   bool yes = false;
   bool as_json = false;
 };
 
-std::string application_as_text(const std::string& id, const application_report& found) {
+std::string application_as_text(const std::string& id, const reports::application_report& found) {
   auto out = id + ": " + std::to_string(found.workers) + (found.workers == 1 ? " worker, " : " workers, ")
              + found.state + "\n" + status_as_text(found.status);
   for (size_t i = 0; i < found.stages.size(); ++i) {
     const auto& stage = found.stages[i];
-    table tasks{{">task", ">lag", "owner", "host"}};
+    program::table tasks{{">task", ">lag", "owner", "host"}};
     for (const auto& task : stage.tasks)
       tasks.row({std::to_string(task.partition),
-                 task.lag ? count_as_text(*task.lag, found.is_lag_exact(i, task)) : "?",
+                 task.lag ? reports::count_as_text(*task.lag, found.is_lag_exact(i, task)) : "?",
                  task.owner.empty() ? "-" : task.owner, task.owner.empty() ? "-" : task.host});
-    out += "\nstage " + std::to_string(i + 1) + ": " + join(stage.inputs, ", ") + " -> "
-           + (stage.outputs.empty() ? "nothing" : join(stage.outputs, ", ")) + "\n" + tasks.text();
+    out += "\nstage " + std::to_string(i + 1) + ": " + program::join(stage.inputs, ", ") + " -> "
+           + (stage.outputs.empty() ? "nothing" : program::join(stage.outputs, ", ")) + "\n" + tasks.text();
   }
-  if (!found.bounded.empty()) out += upper_bound_note;
-  table names{{"name", "definition"}};
+  if (!found.bounded.empty()) out += reports::upper_bound_note;
+  program::table names{{"name", "definition"}};
   for (const auto& [name, definition] : found.names)
     names.row({name, definition});
   return found.names.empty() ? out : out + "\n" + names.text();
 }
 
-std::string applications_as_text(const applications& all) {
-  table rows{
+std::string applications_as_text(const reports::applications& all) {
+  program::table rows{
       {"application", "state", ">workers", ">tasks", ">lag", "condition", ">late", ">bad", ">withdrawn"}};
   bool has_bound = false;
   std::string errors;
@@ -61,84 +61,86 @@ std::string applications_as_text(const applications& all) {
       return is_known ? std::to_string(count) : "-";
     };
     rows.row({id, found.state, std::to_string(found.workers), std::to_string(tasks),
-              is_lag_known ? count_as_text(lag, found.bounded.empty()) : "?",
+              is_lag_known ? reports::count_as_text(lag, found.bounded.empty()) : "?",
               std::string{streams::name_of(found.status.condition)}, count_cell(counts.late_records),
               count_cell(counts.bad_records + counts.bad_rows), count_cell(counts.withdrawn_results)});
     errors += summarize_error(id, found.status);
     has_bound = has_bound || (is_lag_known && !found.bounded.empty());
   }
-  return rows.text() + (has_bound ? upper_bound_note : "")
+  return rows.text() + (has_bound ? reports::upper_bound_note : "")
          + (errors.empty() ? "" : "\n" + errors + "'pessoa streams describe APP' has the remedy\n");
 }
 
-int list_applications(console& term, const application_options& o) {
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int list_applications(program::console& term, const application_options& o) {
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   const auto topics = cluster->topics();
-  if (!topics) return fail(term, topics.error());
+  if (!topics) return program::fail(term, topics.error());
   std::vector<std::string> names;
   for (const auto& topic : *topics)
     names.push_back(topic.name);
-  const auto all = find_applications(*cluster, names);
-  if (!all) return fail(term, all.error());
+  const auto all = reports::find_applications(*cluster, names);
+  if (!all) return program::fail(term, all.error());
   if (o.as_json)
-    term.line(print(applications_as_json(*all)));
+    term.line(program::print(reports::applications_as_json(*all)));
   else if (all->empty())
     term.say("no stream application has run on this cluster; 'pessoa streams run' starts one");
   else
     term.write(applications_as_text(*all));
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int describe_application(console& term, const application_options& o) {
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  const auto found = report_application(*cluster, o.application);
-  if (!found) return fail(term, found.error());
-  term.write(o.as_json ? print(application_as_json(o.application, *found)) + "\n"
+int describe_application(program::console& term, const application_options& o) {
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  const auto found = reports::report_application(*cluster, o.application);
+  if (!found) return program::fail(term, found.error());
+  term.write(o.as_json ? program::print(reports::application_as_json(o.application, *found)) + "\n"
                        : application_as_text(o.application, *found));
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int reset_application(console& term, const application_options& o) {
+int reset_application(program::console& term, const application_options& o) {
   if (!o.yes)
     return term.usage("this deletes the application's state and offsets, and its next run writes all results "
                       "again: confirm with --yes",
                       "pessoa streams reset");
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   std::vector<std::string> outputs;
   if (const auto before = streams::describe(*cluster, o.application))
     for (const auto& stage : before->stages)
       outputs.insert(outputs.end(), stage.outputs.begin(), stage.outputs.end());
   const auto deleted = streams::reset(*cluster, o.application);
-  if (!deleted) return fail_at_runtime(term, deleted.error());
-  term.say("deleted the offsets of " + o.application + ", and " + join(*deleted, ", "));
+  if (!deleted) return program::fail_at_runtime(term, deleted.error());
+  term.say("deleted the offsets of " + o.application + ", and " + program::join(*deleted, ", "));
   for (const auto& warning : pessoa::connect::describe_reading_sinks(*cluster, outputs))
     term.warn(warning);
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_streams_administration(command root, invocation& inv) {
+void add_streams_administration(program::command root, program::invocation& inv) {
   auto o = std::make_shared<application_options>();
-  auto add = [&](const char* name, const char* about, int (*action)(console&, const application_options&)) {
+  auto add = [&](const char* name, const char* about,
+                 int (*action)(program::console&, const application_options&)) {
     auto sub = root.add_subcommand(name, about);
-    add_connection(sub, o->connection);
+    program::add_connection(sub, o->connection);
     sub.callback([&inv, o, action] { inv.run = [&term = inv.term, o, action] { return action(term, *o); }; });
     return sub;
   };
-  auto with_id = [&](command sub) {
+  auto with_id = [&](program::command sub) {
     sub.add_text("APP", o->application, "The application id").required();
     return sub;
   };
-  add_output(add("list", "All applications, with their condition, workers and lag", list_applications),
-             o->as_json);
-  add_output(with_id(add("describe", "An application's statement, last error and counts, and its tasks",
-                         describe_application)),
-             o->as_json);
+  program::add_output(
+      add("list", "All applications, with their condition, workers and lag", list_applications), o->as_json);
+  program::add_output(
+      with_id(add("describe", "An application's statement, last error and counts, and its tasks",
+                  describe_application)),
+      o->as_json);
   with_id(add("reset", "Delete the state and offsets of an application without workers; its output stays",
               reset_application))
       .add_flag("--yes", o->yes, "Do not ask");

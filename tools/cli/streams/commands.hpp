@@ -2,12 +2,12 @@
 #pragma once
 
 #include "pessoa/streams/run.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/program/json.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/json.hpp"
 
 namespace pessoa::cli {
 
-void add_streams_run(command root, invocation& inv);
-void add_streams_administration(command root, invocation& inv); // describe, reset
+void add_streams_run(program::command root, program::invocation& inv);
+void add_streams_administration(program::command root, program::invocation& inv); // describe, reset
 
 } // namespace pessoa::cli

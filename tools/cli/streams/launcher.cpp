@@ -1,10 +1,11 @@
 // pessoa streams and pessoa sql: run pessoa-streams with the same arguments. A separate program, so that a node links
 // neither SQLite nor the parser of SQL.
+#include "tools/cli/command/command.hpp"
 #include "tools/cli/command/sibling.hpp"
 
 namespace pessoa::cli {
 
-void add_streams(command root, invocation& inv) {
+void add_streams(program::command root, program::invocation& inv) {
   constexpr const char* remedy =
       "install the package pessoa again; in a source tree, scripts/build pessoa-streams";
   add_sibling(root, inv,

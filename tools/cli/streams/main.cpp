@@ -7,6 +7,7 @@
 
 int main(int argc, char** argv) {
   using namespace pessoa::cli;
+  using namespace pessoa::program;
   std::signal(SIGPIPE, SIG_IGN);
   console term{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, process_environment()};
   if (argc > 0 && std::string_view{argv[0]} == "pessoa sql")

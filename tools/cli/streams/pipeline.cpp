@@ -6,12 +6,12 @@
 #include "schema/base/json_io.hpp"
 #include "schema/row_headers.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/earlier_rows.hpp"
-#include "services/common/worker/expression_tokens.hpp"
-#include "services/common/worker/record_query.hpp"
-#include "services/common/worker/unmatched_rows.hpp"
+#include "services/expressions/expression_tokens.hpp"
+#include "services/expressions/record_query.hpp"
+#include "services/expressions/unmatched_rows.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/earlier_rows.hpp"
 #include "services/sql/execution/version_watch.hpp"
 #include "services/streams/core/failure.hpp"
 #include "services/streams/core/statement_tag.hpp"
@@ -56,8 +56,8 @@ namespace pessoa::cli {
 
 namespace {
 
-number number_of(const sql_value& value, const std::string& flag) {
-  if (const auto* text = std::get_if<sql_text>(&value))
+number number_of(const expressions::sql_value& value, const std::string& flag) {
+  if (const auto* text = std::get_if<expressions::sql_text>(&value))
     throw std::runtime_error{flag + " gives the text " + pessoa::quoted(text->bytes)
                              + " instead of a number"};
   if (const auto* whole = std::get_if<int64_t>(&value)) return *whole;
@@ -66,12 +66,12 @@ number number_of(const sql_value& value, const std::string& flag) {
   return real != nullptr ? number{*real} : number{};
 }
 
-std::string json_of(const sql_value& value, const std::string& flag) {
-  const auto* text = std::get_if<sql_text>(&value);
+std::string json_of(const expressions::sql_value& value, const std::string& flag) {
+  const auto* text = std::get_if<expressions::sql_text>(&value);
   if (text == nullptr) return number_as_json(number_of(value, flag));
   try {
-    return text->is_json ? std::string{text->bytes} : json_io::print(json(text->bytes));
-  } catch (const json::exception&) {
+    return text->is_json ? std::string{text->bytes} : json_io::print(program::json(text->bytes));
+  } catch (const program::json::exception&) {
     throw std::runtime_error{flag + " gives text that is not UTF-8"};
   }
 }
@@ -81,7 +81,7 @@ bool payload_needs_value(const pipeline_options& options) {
   auto all = options.value.value_or("");
   for (const auto& [name, text] : options.select)
     all += text + "\n, ";
-  return find_column_uses(all).needs_value();
+  return expressions::find_column_uses(all).needs_value();
 }
 
 // Copies share their queries and what they have noticed.
@@ -89,33 +89,33 @@ class evaluator {
 public:
   static client::result<evaluator> make(const pipeline_options& options, const warning_sink& warn,
                                         std::shared_ptr<key_sample> keys,
-                                        std::shared_ptr<absence_watch> absences) {
+                                        std::shared_ptr<expressions::absence_watch> absences) {
     evaluator out{options, warn};
     out.keys_ = std::move(keys);
     out.absences_ = std::move(absences);
-    if (options.time) out.columns_.push_back({"--time", *options.time, expression_use::scalar});
+    if (options.time) out.columns_.push_back({"--time", *options.time, expressions::expression_use::scalar});
     if (options.time && options.where) {
-      PESSOA_TRY(out.time_alone_, record_query::prepare(out.columns_, std::nullopt));
+      PESSOA_TRY(out.time_alone_, expressions::record_query::prepare(out.columns_, std::nullopt));
     }
     if (options.key) out.columns_.push_back({"--key", *options.key});
     if (options.value) out.columns_.push_back({"--value", *options.value});
     for (const auto& [name, text] : options.select) {
       out.columns_.push_back({"--select " + name, text});
-      out.member_prefixes_.push_back((out.member_prefixes_.empty() ? "{" : ",") + print(name) + ":");
+      out.member_prefixes_.push_back((out.member_prefixes_.empty() ? "{" : ",") + program::print(name) + ":");
     }
     for (const auto& column : options.aggregates)
       out.columns_.push_back({"the aggregate " + column.name,
                               column.of == aggregate_column::function::count ? "NULL" : column.expression,
-                              expression_use::number});
+                              expressions::expression_use::number});
     const auto condition =
-        options.where ? std::optional{expression{"--where", *options.where}} : std::nullopt;
-    PESSOA_TRY(out.query_, record_query::prepare(out.columns_, condition));
+        options.where ? std::optional{expressions::expression{"--where", *options.where}} : std::nullopt;
+    PESSOA_TRY(out.query_, expressions::record_query::prepare(out.columns_, condition));
     for (const auto& warning : out.query_->warnings())
       warn(warning);
     out.query_->report_empty_text_to(warn);
     PESSOA_CHECK(out.watch_absences(condition));
     if (options.deletes_unmatched) {
-      PESSOA_TRY(out.deletions_, unmatched_rows::prepare(*condition));
+      PESSOA_TRY(out.deletions_, expressions::unmatched_rows::prepare(*condition));
     }
     if (options.aggregates.empty()) PESSOA_CHECK(out.prepare_for_tombstones(condition));
     return out;
@@ -130,7 +130,7 @@ public:
     absences_->add_row(*query_);
     size_t next = 0;
     evaluated out{.time = options_.time ? times_->read(query_->column(next++)) : record.timestamp_ms};
-    if (options_.key) out.key = bytes_of(query_->column(next++), "--key");
+    if (options_.key) out.key = expressions::bytes_of(query_->column(next++), "--key");
     out.payload = payload_of(*query_, record, next);
     if (keys_) keys_->add(record);
     return out;
@@ -141,7 +141,7 @@ private:
       : options_(std::move(options)),
         times_(std::make_shared<event_time_reader>(options_.time_zone, options_.time_unit, warn)) {}
 
-  client::result<void> watch_absences(const std::optional<expression>& condition) const {
+  client::result<void> watch_absences(const std::optional<expressions::expression>& condition) const {
     if (condition) PESSOA_CHECK(absences_->watch_fields(*condition));
     for (const auto& each : columns_)
       PESSOA_CHECK(absences_->watch_fields(each));
@@ -154,16 +154,17 @@ private:
   }
 
   // The same columns, without the expressions that a tombstone passes.
-  client::result<void> prepare_for_tombstones(std::optional<expression> condition) {
-    if (condition) condition->text = condition_for_tombstones(condition->text);
+  client::result<void> prepare_for_tombstones(std::optional<expressions::expression> condition) {
+    if (condition) condition->text = expressions::condition_for_tombstones(condition->text);
     auto columns = columns_;
     size_t next = 0;
-    tombstones_keep_time_ = options_.time && find_column_uses(columns[next++].text).needs_value();
+    tombstones_keep_time_ =
+        options_.time && expressions::find_column_uses(columns[next++].text).needs_value();
     if (tombstones_keep_time_) columns[0].text = "NULL";
-    if (options_.key) key_uses_ = find_column_uses(columns[next++].text);
+    if (options_.key) key_uses_ = expressions::find_column_uses(columns[next++].text);
     tombstones_stay_ = payload_needs_value(options_);
     if (tombstones_stay_) columns.resize(next);
-    PESSOA_TRY(tombstone_query_, record_query::prepare(columns, condition));
+    PESSOA_TRY(tombstone_query_, expressions::record_query::prepare(columns, condition));
     return {};
   }
 
@@ -178,14 +179,15 @@ private:
     evaluated out{.time = options_.time && !tombstones_keep_time_
                               ? times_->read(tombstone_query_->column(0))
                               : std::max<int64_t>(0, record.timestamp_ms)};
-    if (options_.key) out.key = key_of_tombstone(tombstone_query_->column(next++), key_uses_, "--key");
+    if (options_.key)
+      out.key = expressions::key_of_tombstone(tombstone_query_->column(next++), key_uses_, "--key");
     if (!tombstones_stay_) out.payload = payload_of(*tombstone_query_, record, next);
     return out;
   }
 
-  [[nodiscard]] std::optional<std::string> payload_of(const record_query& query,
+  [[nodiscard]] std::optional<std::string> payload_of(const expressions::record_query& query,
                                                       const client::received& record, size_t first) const {
-    if (options_.value) return bytes_of(query.column(first), "--value");
+    if (options_.value) return expressions::bytes_of(query.column(first), "--value");
     if (first == columns_.size())
       return record.value ? std::optional<std::string>{*record.value} : std::nullopt;
     numbers to_aggregate;
@@ -210,13 +212,13 @@ private:
 
   pipeline_options options_;
   std::shared_ptr<event_time_reader> times_;
-  std::vector<expression> columns_;
+  std::vector<expressions::expression> columns_;
   std::vector<std::string> member_prefixes_;
-  std::shared_ptr<record_query> query_, time_alone_, tombstone_query_;
+  std::shared_ptr<expressions::record_query> query_, time_alone_, tombstone_query_;
   std::shared_ptr<key_sample> keys_;
-  std::shared_ptr<absence_watch> absences_;
-  std::optional<unmatched_rows> deletions_;
-  column_uses key_uses_;
+  std::shared_ptr<expressions::absence_watch> absences_;
+  std::optional<expressions::unmatched_rows> deletions_;
+  expressions::column_uses key_uses_;
   bool tombstones_keep_time_ = false, tombstones_stay_ = false;
 };
 
@@ -253,14 +255,14 @@ std::string describe_aggregates(const pipeline_options& options) {
   for (const auto& column : options.aggregates)
     parts.push_back(column.name + "=" + functions[static_cast<size_t>(column.of)] + "(" + column.expression
                     + ")");
-  return join(parts, ", ");
+  return program::join(parts, ", ");
 }
 
 // Of the flags that decide the results.
 std::string checksum_of_flags(const pipeline_options& o, const std::string& to) {
   auto parts = o.from;
   std::ranges::sort(parts);
-  parts.insert(parts.end(), {to, describe_aggregates(o), describe_conversions(o.schemas, o.time_zone),
+  parts.insert(parts.end(), {to, describe_aggregates(o), query::describe_conversions(o.schemas, o.time_zone),
                              o.window ? o.emit.value_or("final") : "",
                              joined(o.time_unit ? static_cast<int>(*o.time_unit) : -1, ' ',
                                     o.repeated_rows ? static_cast<int>(*o.repeated_rows) : -1)});
@@ -271,13 +273,13 @@ std::string checksum_of_flags(const pipeline_options& o, const std::string& to) 
   for (const auto& [name, text] : o.select)
     parts.push_back(joined(name, '=', text));
   if (o.deletes_unmatched) parts.emplace_back("--delete-unmatched");
-  const auto all = join(parts, "\n");
+  const auto all = program::join(parts, "\n");
   return std::to_string(crc32c(as_bytes(all)));
 }
 
 // Decodes before the expressions, and encodes behind them, where a failure still makes a bad record.
 evaluated evaluate_by_schemas(const evaluator& evaluate, const client::received& record, bool aggregates,
-                              stream_schemas& schemas) {
+                              query::stream_schemas& schemas) {
   auto out = [&] {
     if (!schemas.decoding.parts().any()) return evaluate(record);
     const auto decoded = schemas.decoding.to_text(record);
@@ -293,12 +295,12 @@ evaluated evaluate_by_schemas(const evaluator& evaluate, const client::received&
 
 client::result<evaluator> make_silent_evaluator(const pipeline_options& options) {
   const warning_sink ignore = [](const std::string&) {};
-  return evaluator::make(options, ignore, nullptr, std::make_shared<absence_watch>(ignore));
+  return evaluator::make(options, ignore, nullptr, std::make_shared<expressions::absence_watch>(ignore));
 }
 
 // The record itself, its key, and the operands that are not NULL.
 size_t count_aggregated_values(const evaluator& evaluate, const client::received& record,
-                               stream_schemas& schemas) {
+                               query::stream_schemas& schemas) {
   try {
     const auto out = evaluate_by_schemas(evaluate, record, true, schemas);
     if (!out.kept || !out.payload) return 0;
@@ -310,14 +312,14 @@ size_t count_aggregated_values(const evaluator& evaluate, const client::received
 }
 
 // SQLite reads a framed record only as far as its first byte.
-std::string suggest_decoding(const client::received& record, const decode_options& decoded) {
+std::string suggest_decoding(const client::received& record, const schemas::decode_options& decoded) {
   const bool has_frame = (!decoded.values && record.value && registry::framed_id(*record.value))
                          || (!decoded.keys && record.key && registry::framed_id(*record.key));
   return has_frame ? "; the record begins with a schema id, so give --decode" : "";
 }
 
 // No single record is at fault for the result of an aggregate.
-std::string encoded_totals(const stream_schemas& schemas, std::string json) {
+std::string encoded_totals(const query::stream_schemas& schemas, std::string json) {
   try {
     return schemas.encoded_value(std::move(json));
   } catch (const std::runtime_error& e) {
@@ -331,10 +333,10 @@ std::string encoded_totals(const stream_schemas& schemas, std::string json) {
 
 template <class K>
 void write_results(const streams::stream<K, evaluated>& input, const pipeline_options& options,
-                   const std::string& to, const stream_schemas& schemas) {
+                   const std::string& to, const query::stream_schemas& schemas) {
   const bool rewrites_value = options.value || !options.select.empty() || !options.aggregates.empty()
                               || schemas.decoding.parts().values || schemas.encoders.values;
-  const auto stale = stale_id_headers(options.key.has_value(), rewrites_value);
+  const auto stale = query::stale_id_headers(options.key.has_value(), rewrites_value);
   const auto write = [&](const auto& results) {
     if constexpr (std::is_same_v<K, std::string>) {
       if (schemas.encoders.keys)
@@ -421,16 +423,18 @@ client::result<void> check_expressions(const pipeline_options& options) {
 client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to,
                                                 const warning_sink& warn,
                                                 const std::shared_ptr<key_sample>& keys,
-                                                const std::shared_ptr<absence_watch>& absences,
-                                                stream_schemas& schemas, const client::cluster& cluster) {
+                                                const std::shared_ptr<expressions::absence_watch>& absences,
+                                                query::stream_schemas& schemas,
+                                                const client::cluster& cluster) {
   PESSOA_TRY(const auto evaluate, evaluator::make(options, warn, keys, absences));
   PESSOA_TRY(const auto silent, make_silent_evaluator(options));
-  const earlier_rows::value_counter count = [silent, &schemas](const client::received& record) {
+  const reports::earlier_rows::value_counter count = [silent, &schemas](const client::received& record) {
     return count_aggregated_values(silent, record, schemas);
   };
   // Without an aggregate the row keeps its header, so that the reader of the results decides.
-  const auto earlier =
-      options.repeated_rows || options.aggregates.empty() ? nullptr : std::make_shared<earlier_rows>(cluster);
+  const auto earlier = options.repeated_rows || options.aggregates.empty()
+                           ? nullptr
+                           : std::make_shared<reports::earlier_rows>(cluster);
   auto gate = schemas.gate();
   if (earlier && schemas.preview_signals == nullptr) // a preview waits in passes()
     gate = [earlier, count, has_schemas = gate](const client::received& record) {
@@ -438,10 +442,10 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
     };
   const auto decode = [evaluate, earlier, count, warn_of_skip = make_skip_warning(warn),
                        aggregates = !options.aggregates.empty(),
-                       repeats = options.repeated_rows.value_or(repeat_policy::keep),
+                       repeats = options.repeated_rows.value_or(program::repeat_policy::keep),
                        &schemas](const client::received& record) {
-    const auto passes = earlier ? earlier->passes(record, repeated_rows_flag, count)
-                                : passes_repeat_policy(record, repeats, repeated_rows_flag);
+    const auto passes = earlier ? earlier->passes(record, program::repeated_rows_flag, count)
+                                : program::passes_repeat_policy(record, repeats, program::repeated_rows_flag);
     if (passes && !*passes) {
       if (earlier) warn_of_skip(record);
       return evaluated{.kept = false};
@@ -484,7 +488,7 @@ client::result<streams::topology> make_pipeline(const pipeline_options& options,
   }
   const auto key = "key " + *options.key;
   app.tag(pipeline_repartition_name,
-          find_column_uses(*options.key).reads_key ? schemas.with_key_decoding(key) : key);
+          expressions::find_column_uses(*options.key).reads_key ? schemas.with_key_decoding(key) : key);
   write_results(kept.key_by(pipeline_repartition_name, &evaluated::key), options, to, schemas);
   return app;
 }

@@ -3,11 +3,11 @@
 
 #include "pessoa/error.hpp"
 #include "pessoa/streams/topology.hpp"
-#include "services/common/program/repeated_rows.hpp"
-#include "services/common/worker/absence_watch.hpp"
+#include "services/expressions/absence_watch.hpp"
+#include "services/program/repeated_rows.hpp"
 #include "services/query/stream_schemas.hpp"
-#include "services/sql/text/time_text.hpp"
-#include "services/sql/text/time_zone.hpp"
+#include "services/types/time_text.hpp"
+#include "services/types/time_zone.hpp"
 #include "tools/cli/streams/key_sample.hpp"
 #include "tools/cli/streams/totals.hpp"
 
@@ -22,15 +22,15 @@ struct pipeline_options {
   std::string application;
   std::vector<std::string> from;
   std::optional<std::string> where, key, value, time;
-  sql::time_zone time_zone;
-  std::optional<sql::time_unit> time_unit;
+  types::time_zone time_zone;
+  std::optional<types::time_unit> time_unit;
   std::vector<std::pair<std::string, std::string>> select; // names and expressions
   std::vector<aggregate_column> aggregates;
   span window, advance, session, grace;
   bool counts_days = true; // the window and its advance are written in days or longer units
   std::optional<std::string> emit;
-  schema_flags schemas;
-  std::optional<repeat_policy> repeated_rows;
+  schemas::schema_flags schemas;
+  std::optional<program::repeat_policy> repeated_rows;
   bool deletes_unmatched = false;
   bool trusts_partitions = false; // --no-repartition
   bool repartitions = false;      // by the records' own keys, for aggregates without `key`
@@ -51,7 +51,8 @@ using warning_sink = std::function<void(const std::string&)>;
 client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to,
                                                 const warning_sink& warn,
                                                 const std::shared_ptr<key_sample>& keys,
-                                                const std::shared_ptr<absence_watch>& absences,
-                                                stream_schemas& schemas, const client::cluster& cluster);
+                                                const std::shared_ptr<expressions::absence_watch>& absences,
+                                                query::stream_schemas& schemas,
+                                                const client::cluster& cluster);
 
 } // namespace pessoa::cli

@@ -3,8 +3,8 @@
 #include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "pessoa/streams/test_driver.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/open_transactions.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/open_transactions.hpp"
 #include "services/streams/core/plan.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/early_end.hpp"
@@ -20,7 +20,8 @@ using namespace std::chrono;
 
 class previewer {
 public:
-  previewer(client::scan reader, const preview_options& options, console& term, const interrupts& signals)
+  previewer(client::scan reader, const preview_options& options, program::console& term,
+            const program::interrupts& signals)
       : reader_(std::move(reader)), options_(options), term_(term), signals_(signals),
         decoding_(options.decoding, [&term](const std::string& text) { term.warn(text); }) {}
 
@@ -164,9 +165,9 @@ private:
   std::optional<client::consumer> uncommitted_;
   steady_clock::time_point probe_at_;
   const preview_options& options_;
-  console& term_;
-  const interrupts& signals_;
-  record_decoding decoding_;
+  program::console& term_;
+  const program::interrupts& signals_;
+  schemas::record_decoding decoding_;
   std::map<client::topic_partition, int64_t> ends_;
   std::set<client::topic_partition> behind_; // not read up to their ends
   std::set<client::topic_partition> paused_; // their records wait for another input
@@ -176,19 +177,20 @@ private:
   bool has_lost_records_ = false;
 };
 
-void report_skipped(const streams::metrics& counted, console& term) {
+void report_skipped(const streams::metrics& counted, program::console& term) {
   const std::pair<uint64_t, const char*> kinds[] = {
       {counted.late_records, "late records: "},
       {counted.null_records, "records skipped for a null key or value: "},
       {counted.bad_records, "bad records skipped: "}};
   for (const auto& [count, subject] : kinds)
-    if (count > 0) term.warn(subject + format_count(count));
+    if (count > 0) term.warn(subject + program::format_count(count));
 }
 
 } // namespace
 
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
-                             const preview_options& options, console& term, const interrupts& signals) {
+                             const preview_options& options, program::console& term,
+                             const program::interrupts& signals) {
   PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::skip, .settings = {}}));
   previewer input{std::move(reader), options, term, signals};
   PESSOA_TRY(const auto partitions, input.assign(cluster));

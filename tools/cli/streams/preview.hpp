@@ -3,8 +3,8 @@
 
 #include "pessoa/client.hpp"
 #include "pessoa/streams/settings.hpp"
-#include "services/common/program/interrupt.hpp"
-#include "services/common/schemas/record_decoding.hpp"
+#include "services/program/interrupt.hpp"
+#include "services/schemas/record_decoding.hpp"
 
 namespace pessoa::streams {
 class topology;
@@ -20,12 +20,13 @@ struct preview_options {
   bool ends = false; // at the present end of the input, after closing all windows
   // Called often, with the memory of the state and the waiting records. Its error ends the preview.
   std::function<client::result<void>(const streams::metrics&, size_t stored_bytes)> check = {};
-  std::string tombstone_text = {}; // printed in place of the value
-  decoding_setup decoding = {};    // of the results
+  std::string tombstone_text = {};       // printed in place of the value
+  schemas::decoding_setup decoding = {}; // of the results
 };
 
 // It warns of records that were deleted before it read them. With `ends`, it then fails after printing the results.
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
-                             const preview_options& options, console& term, const interrupts& signals);
+                             const preview_options& options, program::console& term,
+                             const program::interrupts& signals);
 
 } // namespace pessoa::cli

@@ -1,8 +1,8 @@
 #include "tools/cli/streams/status_text.hpp"
 
-#include "services/common/formats/printable_text.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/application_conditions.hpp"
+#include "services/formats/printable_text.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/application_conditions.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -16,19 +16,19 @@ constexpr size_t label_width = 12;
 
 std::string labelled_lines(std::string label, std::string_view text) {
   label.resize(label_width, ' ');
-  for (const char c : printable_text(text.substr(0, text.find_last_not_of(" \r\n") + 1)))
+  for (const char c : formats::printable_text(text.substr(0, text.find_last_not_of(" \r\n") + 1)))
     label += c == '\n' ? '\n' + std::string(label_width, ' ') : std::string(1, c);
   return label + '\n';
 }
 
 std::string counted_noun(uint64_t count, const char* noun) {
-  return format_count(count) + ' ' + noun + (count == 1 ? "" : "s");
+  return program::format_count(count) + ' ' + noun + (count == 1 ? "" : "s");
 }
 
 std::string error_as_lines(const streams::reported_error& error) {
   auto out = labelled_lines(error.is_past ? "past error:" : "error:", error.message);
   if (!error.remedy.empty() && !error.is_past) out += labelled_lines("try:", error.remedy);
-  out += labelled_lines("at:", format_time(timestamp{error.time_ms})
+  out += labelled_lines("at:", program::format_time(timestamp{error.time_ms})
                                    + (error.at_start       ? ", when a worker started"
                                       : error.ended_worker ? ", and it ended a worker"
                                                            : ""));
@@ -63,8 +63,8 @@ bool has_no_worker(streams::condition condition) {
 } // namespace
 
 std::string status_as_text(const streams::application_status& status) {
-  auto out = labelled_lines("condition:", explain_condition(status));
-  if (status.since_ms) out += labelled_lines("since:", format_time(timestamp{*status.since_ms}));
+  auto out = labelled_lines("condition:", reports::explain_condition(status));
+  if (status.since_ms) out += labelled_lines("since:", program::format_time(timestamp{*status.since_ms}));
   if (!status.problem.empty()) out += labelled_lines("note:", status.problem);
   if (!status.statement.empty()) out += labelled_lines("statement:", status.statement);
   if (status.last_error) out += error_as_lines(*status.last_error);
@@ -79,7 +79,7 @@ std::string status_as_text(const streams::application_status& status) {
 std::string summarize_error(const std::string& application, const streams::application_status& status) {
   if (!status.last_error || status.last_error->is_past) return {};
   const std::string_view message = status.last_error->message;
-  return application + ": " + printable_text(message.substr(0, message.find('\n'))) + '\n';
+  return application + ": " + formats::printable_text(message.substr(0, message.find('\n'))) + '\n';
 }
 
 } // namespace pessoa::cli

@@ -1,6 +1,6 @@
 #include "tools/cli/streams/totals.hpp"
 
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 
 #include <bit>
 #include <charconv>
@@ -103,7 +103,7 @@ std::string totals::members(const numbers& state) const {
     auto value = columns_[i].of == function::count ? count : state.values.at(2 * i + 1);
     if (columns_[i].of == function::mean && value.index() != 0)
       value = static_cast<double>(widened(value) / widened(count));
-    out += (i == 0 ? "" : ",") + print(columns_[i].name) + ":" + number_as_json(value);
+    out += (i == 0 ? "" : ",") + program::print(columns_[i].name) + ":" + number_as_json(value);
   }
   return out;
 }

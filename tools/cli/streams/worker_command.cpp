@@ -1,12 +1,12 @@
 #include "tools/cli/streams/worker_command.hpp"
 
 #include "pessoa/streams/topology.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/worker/metrics_page.hpp"
+#include "services/program/metrics_page.hpp"
+#include "services/program/values.hpp"
 
 namespace pessoa::cli {
 
-void add_worker_flags(command app, worker_flags& flags, const char* about_memory) {
+void add_worker_flags(program::command app, worker_flags& flags, const char* about_memory) {
   using to_text = result<std::string> (*)(const std::string&);
   auto add_setting = [&](const char* flag, const char* key, to_text convert, const char* about) {
     app.add_taken(
@@ -21,11 +21,11 @@ void add_worker_flags(command app, worker_flags& flags, const char* about_memory
   };
   const to_text as_is = [](const std::string& text) -> result<std::string> { return text; };
   const to_text as_ms = [](const std::string& text) -> result<std::string> {
-    PESSOA_TRY(const auto span, parse_duration(text));
+    PESSOA_TRY(const auto span, program::parse_duration(text));
     return std::to_string(span.count());
   };
   const to_text as_bytes = [](const std::string& text) -> result<std::string> {
-    PESSOA_TRY(const auto amount, parse_amount(text, "a size for --memory"));
+    PESSOA_TRY(const auto amount, program::parse_amount(text, "a size for --memory"));
     return std::to_string(amount);
   };
   add_setting("--close-when-idle", "close.when.idle.ms", as_ms,
@@ -46,27 +46,27 @@ void add_worker_flags(command app, worker_flags& flags, const char* about_memory
   app.add_each_taken(
       "--client-config",
       [&flags](const std::string& text) -> result<void> {
-        PESSOA_TRY(const auto setting, parse_pair(text, "--client-config"));
+        PESSOA_TRY(const auto setting, program::parse_pair(text, "--client-config"));
         flags.client_settings[setting.first] = setting.second;
         return {};
       },
       "KEY=VALUE of the client's settings, such as session.timeout.ms; may be repeated");
-  add_connection(app, flags.connection);
+  program::add_connection(app, flags.connection);
 }
 
-client::result<client::cluster> connect(const worker_flags& flags, console& term) {
-  PESSOA_TRY(const auto where, resolve(flags.connection, term));
-  auto settings = settings_for(where);
+client::result<client::cluster> connect(const worker_flags& flags, program::console& term) {
+  PESSOA_TRY(const auto where, program::resolve(flags.connection, term));
+  auto settings = program::settings_for(where);
   PESSOA_CHECK(settings.set_all(flags.client_settings));
   return client::cluster::connect(settings);
 }
 
 client::result<void> run_worker(const streams::topology& app, const client::cluster& cluster,
-                                const worker_flags& flags, console& term, const interrupts& signals,
-                                std::stop_source stop) {
-  std::unique_ptr<metrics_page> page;
+                                const worker_flags& flags, program::console& term,
+                                const program::interrupts& signals, std::stop_source stop) {
+  std::unique_ptr<program::metrics_page> page;
   if (flags.metrics_address) {
-    PESSOA_TRY(page, metrics_page::start(*flags.metrics_address));
+    PESSOA_TRY(page, program::metrics_page::start(*flags.metrics_address));
     term.say("metrics at http://" + page->address() + "/metrics");
   }
   streams::metrics last;
@@ -79,13 +79,14 @@ client::result<void> run_worker(const streams::topology& app, const client::clus
       page->update(to_prometheus(now, app.internals().application),
                    now.running_tasks < now.tasks ? "tasks are restoring their state" : "");
   };
-  const end_watch watch{signals, -1, [&stop] { stop.request_stop(); }};
-  announce(term, cluster);
+  const program::end_watch watch{signals, -1, [&stop] { stop.request_stop(); }};
+  program::announce(term, cluster);
   auto ended = streams::run(app, cluster, settings, stop.get_token());
   if (ended || last.commits > 0)
-    term.say(format_count(last.records_read) + " records read, " + format_count(last.records_written)
-             + " written; " + format_count(last.late_records) + " late, " + format_count(last.null_records)
-             + " null, " + format_count(last.bad_records) + " bad");
+    term.say(program::format_count(last.records_read) + " records read, "
+             + program::format_count(last.records_written) + " written; "
+             + program::format_count(last.late_records) + " late, " + program::format_count(last.null_records)
+             + " null, " + program::format_count(last.bad_records) + " bad");
   return ended;
 }
 

@@ -3,27 +3,27 @@
 
 #include "pessoa/streams/run.hpp"
 #include "schema/host_port.hpp"
-#include "services/common/program/connection.hpp"
-#include "services/common/program/interrupt.hpp"
+#include "services/program/connection.hpp"
+#include "services/program/interrupt.hpp"
 
 namespace pessoa::cli {
 
 struct worker_flags {
-  connection_options connection;
+  program::connection_options connection;
   streams::settings settings;
   std::map<std::string, std::string> client_settings;
   std::optional<host_port> metrics_address;
 };
 
 // `about_memory` is the help of --memory.
-void add_worker_flags(command app, worker_flags& flags, const char* about_memory);
+void add_worker_flags(program::command app, worker_flags& flags, const char* about_memory);
 
 // Error also: invalid_config, for --client-config.
-client::result<client::cluster> connect(const worker_flags& flags, console& term);
+client::result<client::cluster> connect(const worker_flags& flags, program::console& term);
 
 // Works until a signal comes or `stop` is requested, and prints the totals. It calls the flags' on_metrics too.
 client::result<void> run_worker(const streams::topology& app, const client::cluster& cluster,
-                                const worker_flags& flags, console& term, const interrupts& signals,
-                                std::stop_source stop = {});
+                                const worker_flags& flags, program::console& term,
+                                const program::interrupts& signals, std::stop_source stop = {});
 
 } // namespace pessoa::cli

@@ -6,8 +6,8 @@
 
 namespace pessoa::cli {
 
-client::result<streams::topology_record> find_earlier_runs(const client::cluster& cluster,
-                                                           const std::string& application, console& term) {
+client::result<streams::topology_record>
+find_earlier_runs(const client::cluster& cluster, const std::string& application, program::console& term) {
   for (bool has_said = false;; std::this_thread::sleep_for(std::chrono::seconds{1})) {
     auto recorded = streams::fetch_record(cluster, application);
     if (recorded) return recorded;
@@ -20,7 +20,7 @@ client::result<streams::topology_record> find_earlier_runs(const client::cluster
 
 client::result<void> prepare_table_target(const client::cluster& cluster, const client::topic_info& input,
                                           const std::string& target, const streams::settings& settings,
-                                          console& term) {
+                                          program::console& term) {
   const auto partitions = static_cast<int32_t>(input.partitions.size());
   auto found = cluster.topic(target);
   if (!found && found.error().code == ec::unknown_topic) {

@@ -2,32 +2,32 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/json.hpp"
-#include "services/sql/columns/description.hpp"
+#include "services/program/json.hpp"
+#include "services/types/description.hpp"
 
 namespace pessoa::cli {
 
 namespace {
 
 // The members that `topic columns --output json` adds, and values that mean the same as no member.
-bool may_be_dropped(const std::string& name, const json& value) {
+bool may_be_dropped(const std::string& name, const program::json& value) {
   if (name == "source" || name == "publisher" || name == "type_text" || name == "default_text") return true;
   if (name == "default") return false;
   return value.is_null() || (name == "nullable" && value == true)
          || ((name == "open" || name == "padded" || name == "hex") && value == false)
-         || ((name == "column" || name == "type_name") && value == json(""))
+         || ((name == "column" || name == "type_name") && value == program::json(""))
          || (name == "column_later_ms" && value == 0);
 }
 
 std::string known_type_names() {
   std::string out;
-  for (uint8_t kind = 0; kind <= static_cast<uint8_t>(sql::data_kind::other); ++kind)
-    out += joined(kind == 0 ? "" : ", ", name_of(static_cast<sql::data_kind>(kind)));
+  for (uint8_t kind = 0; kind <= static_cast<uint8_t>(types::data_kind::other); ++kind)
+    out += joined(kind == 0 ? "" : ", ", types::name_of(static_cast<types::data_kind>(kind)));
   return out;
 }
 
 // `kept` is `given`, decoded and encoded again.
-result<void> check_all_is_kept(const json& given, const json& kept, std::string place) {
+result<void> check_all_is_kept(const program::json& given, const program::json& kept, std::string place) {
   if (given.is_array())
     for (size_t i = 0; i < given.size(); ++i)
       PESSOA_CHECK(check_all_is_kept(given[i], kept.at(i), place));
@@ -53,9 +53,10 @@ result<void> check_all_is_kept(const json& given, const json& kept, std::string 
 } // namespace
 
 result<std::string> parse_description_file(std::string_view text) {
-  PESSOA_TRY(const auto decoded, sql::decode_description(text));
-  auto encoded = sql::encode_description(decoded);
-  PESSOA_CHECK(check_all_is_kept(json_io::parse<json>(text), json_io::parse<json>(encoded), "it"));
+  PESSOA_TRY(const auto decoded, types::decode_description(text));
+  auto encoded = types::encode_description(decoded);
+  PESSOA_CHECK(
+      check_all_is_kept(json_io::parse<program::json>(text), json_io::parse<program::json>(encoded), "it"));
   return encoded;
 }
 

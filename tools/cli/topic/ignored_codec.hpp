@@ -2,11 +2,11 @@
 #pragma once
 
 #include "schema/kafka_topic_config.hpp"
-#include "services/common/program/console.hpp"
+#include "services/program/console.hpp"
 
 namespace pessoa::cli {
 
-inline void warn_of_ignored_codec(console& term, const std::map<std::string, std::string>& config) {
+inline void warn_of_ignored_codec(program::console& term, const std::map<std::string, std::string>& config) {
   const auto found = config.find("compression.type");
   const std::string codec{found == config.end() ? "" : trim_setting(found->second)};
   if (codec.empty() || codec == "producer") return;

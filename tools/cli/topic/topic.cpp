@@ -3,10 +3,11 @@
 
 #include "schema/kafka_topic_config.hpp"
 #include "schema/setting_units.hpp"
+#include "tools/cli/command/command.hpp"
 
 namespace pessoa::cli {
 
-void add_topic_name(command app, std::string& target) {
+void add_topic_name(program::command app, std::string& target) {
   app.add_parsed(
          "TOPIC,--topic", target,
          [](const std::string& text) -> result<std::string> {
@@ -17,7 +18,7 @@ void add_topic_name(command app, std::string& target) {
       .required();
 }
 
-void add_topic_config(command app, std::map<std::string, std::string>& target, bool empty_resets) {
+void add_topic_config(program::command app, std::map<std::string, std::string>& target, bool empty_resets) {
   std::string about = "KEY=VALUE of the topic's settings; may be repeated";
   if (empty_resets) about += "; an empty value restores the default";
   app.add_each_taken(
@@ -55,7 +56,7 @@ std::string settings_footer() {
            "Example: -c retention.ms=7d -c segment.bytes=256MiB -c retention.bytes=unlimited";
 }
 
-void tell_of_late_syncs(console& term, const client::topic_info& topic) {
+void tell_of_late_syncs(program::console& term, const client::topic_info& topic) {
   topic_config settings;
   for (auto& [key, value] : topic.config)
     (void)settings.set(key, value); // of a newer node: not ours to judge
@@ -65,7 +66,7 @@ void tell_of_late_syncs(console& term, const client::topic_info& topic) {
            + " ms later: a power failure may lose such records (flush.messages, flush.ms)");
 }
 
-void warn_of_missing_bucket(console& term, const std::map<std::string, std::string>& given,
+void warn_of_missing_bucket(program::console& term, const std::map<std::string, std::string>& given,
                             const client::topic_info& topic) {
   const auto policy = topic.config.find("cleanup.policy");
   const bool compacts = policy != topic.config.end() && policy->second.find("compact") != std::string::npos;
@@ -80,7 +81,7 @@ void warn_of_missing_bucket(console& term, const std::map<std::string, std::stri
   }
 }
 
-void add_topic(command root, invocation& inv) {
+void add_topic(program::command root, program::invocation& inv) {
   auto app = root.add_subcommand("topic", "Create, list, describe, alter, move and delete topics");
   app.require_subcommand();
   add_topic_create(app, inv);

@@ -11,12 +11,12 @@ namespace pessoa::cli {
 namespace {
 
 struct acceptance_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string name;
   std::optional<int32_t> partition;
 };
 
-int run_loss_acceptance(console& term, const acceptance_options& o) {
+int run_loss_acceptance(program::console& term, const acceptance_options& o) {
   if (!o.partition) return term.usage("name the partition: -p N", "pessoa topic accept-loss");
   return run_operation(
       term, o.connection,
@@ -35,13 +35,13 @@ int run_loss_acceptance(console& term, const acceptance_options& o) {
 
 } // namespace
 
-void add_topic_accept_loss(command topic, invocation& inv) {
+void add_topic_accept_loss(program::command topic, program::invocation& inv) {
   auto app = topic.add_subcommand(
       "accept-loss", "Continue a partition whose only replica is damaged, without the lost records");
   auto o = std::make_shared<acceptance_options>();
   add_topic_name(app, o->name);
   add_partition_index(app, o->partition, "The damaged partition");
-  add_connection(app, o->connection);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_loss_acceptance(term, *o); }; });
 }
 

@@ -1,7 +1,7 @@
 // pessoa topic alter NAME
 #include "schema/records/queue_progress.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/queue_report.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/queue_report.hpp"
 #include "tools/cli/topic/ignored_codec.hpp"
 #include "tools/cli/topic/topic.hpp"
 
@@ -10,7 +10,7 @@ namespace pessoa::cli {
 namespace {
 
 struct alter_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string name;
   std::optional<int64_t> partitions, replicas;
   std::map<std::string, std::string> config;
@@ -20,23 +20,23 @@ struct alter_options {
 std::optional<std::string> find_harmed_queue(const client::cluster& cluster, const alter_options& o) {
   const auto policy = o.config.find("cleanup.policy");
   if (policy == o.config.end() || policy->second.find("compact") == std::string::npos) return std::nullopt;
-  for (const auto& queue : describe_reachable_queues(cluster))
+  for (const auto& queue : reports::describe_reachable_queues(cluster))
     if (const auto letters = queue.config.find(dead_letter_topic_setting);
         letters != queue.config.end() && letters->second == o.name)
       return queue.name;
   return std::nullopt;
 }
 
-int alter(console& term, const alter_options& o) {
+int alter(program::console& term, const alter_options& o) {
   if (!o.partitions && !o.replicas && o.config.empty())
     return term.usage(
         "nothing to alter: name a setting with -c KEY=VALUE or a number with --partitions or --replicas",
         "pessoa topic alter");
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   if (const auto queue = find_harmed_queue(*cluster, o))
-    return term.refuse(exit_failed,
+    return term.refuse(program::exit_failed,
                        "topic " + o.name + " has the dead letters of queue " + pessoa::quoted(*queue)
                            + ", and compaction would lose some",
                        "limit them with retention.ms, or give the queue another dead-letter topic first");
@@ -44,7 +44,7 @@ int alter(console& term, const alter_options& o) {
   if (o.partitions) change.partitions = static_cast<int32_t>(*o.partitions);
   if (o.replicas) change.replicas = static_cast<int32_t>(*o.replicas);
   auto altered = client::admin{*cluster}.alter_topic(change);
-  if (!altered) return fail(term, altered.error());
+  if (!altered) return program::fail(term, altered.error());
   for (auto& entry : o.config) {
     auto now = altered->config.find(entry.first);
     if (now != altered->config.end()) term.say("  " + entry.first + " is " + now->second);
@@ -60,12 +60,12 @@ int alter(console& term, const alter_options& o) {
     term.say(
         "  " + std::to_string(*o.replicas)
         + " replicas are wanted, and no partition is pinned: 'pessoa cluster moves -w' shows the progress");
-  return exit_ok;
+  return program::exit_ok;
 }
 
 } // namespace
 
-void add_topic_alter(command topic, invocation& inv) {
+void add_topic_alter(program::command topic, program::invocation& inv) {
   auto app =
       topic.add_subcommand("alter", "Change a topic's settings or replication factor, or add partitions");
   auto o = std::make_shared<alter_options>();
@@ -73,14 +73,16 @@ void add_topic_alter(command topic, invocation& inv) {
   add_topic_name(app, o->name);
   app.add_parsed(
       "-p,--partitions", o->partitions,
-      [](const std::string& text) { return parse_integer(text, 1, 10'000, "a number of partitions"); },
+      [](const std::string& text) {
+        return program::parse_integer(text, 1, 10'000, "a number of partitions");
+      },
       "The new number of partitions");
   app.add_parsed(
       "-r,--replicas", o->replicas,
-      [](const std::string& text) { return parse_integer(text, 1, 64, "a number of replicas"); },
+      [](const std::string& text) { return program::parse_integer(text, 1, 64, "a number of replicas"); },
       "The new replication factor");
   add_topic_config(app, o->config, true);
-  add_connection(app, o->connection);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return alter(term, *o); }; });
 }
 

@@ -2,8 +2,8 @@
 #include "tools/cli/topic/topic.hpp"
 
 #include "schema/records/stored_columns.hpp"
-#include "services/common/schemas/column_report.hpp"
-#include "services/common/schemas/schema_options.hpp"
+#include "services/schemas/column_report.hpp"
+#include "services/schemas/schema_options.hpp"
 #include "tools/cli/command/input_file.hpp"
 #include "tools/cli/topic/description_file.hpp"
 #include "tools/cli/view_check.hpp"
@@ -16,37 +16,37 @@ namespace {
 constexpr size_t description_file_bytes_max = 16 * columns_bytes_max;
 
 struct columns_options {
-  connection_options connection;
-  registry_options registry;
+  program::connection_options connection;
+  schemas::registry_options registry;
   std::string name;
   std::optional<std::string> file, publisher;
   bool removes = false, as_json = false;
 };
 
-client::result<column_report> read_report(console& term, const columns_options& o,
-                                          const client::cluster& cluster) {
-  PESSOA_TRY(const auto schemas, open_schemas(o.registry, cluster, term));
-  return read_column_report(cluster, o.name, schemas.get(),
-                            [&term](const std::string& text) { term.warn(text); });
+client::result<schemas::column_report> read_report(program::console& term, const columns_options& o,
+                                                   const client::cluster& cluster) {
+  PESSOA_TRY(const auto schemas, schemas::open_schemas(o.registry, cluster, term));
+  return schemas::read_column_report(cluster, o.name, schemas.get(),
+                                     [&term](const std::string& text) { term.warn(text); });
 }
 
-int show_columns(console& term, const columns_options& o, const client::cluster& cluster) {
+int show_columns(program::console& term, const columns_options& o, const client::cluster& cluster) {
   const auto report = read_report(term, o, cluster);
-  if (!report) return fail(term, report.error());
+  if (!report) return program::fail(term, report.error());
   if (const auto& why = report->schema_error) {
-    if (registry::is_outage(*why)) return fail(term, *why);
-    term.warn(describe_schema_error(*report));
+    if (registry::is_outage(*why)) return program::fail(term, *why);
+    term.warn(schemas::describe_schema_error(*report));
   }
   if (o.as_json)
-    term.line(print(columns_as_json(*report)));
+    term.line(program::print(schemas::columns_as_json(*report)));
   else if (report->empty())
     term.say("topic " + o.name + " has no description of its columns");
   else
-    term.write(columns_as_text(*report));
-  return exit_ok;
+    term.write(schemas::columns_as_text(*report));
+  return program::exit_ok;
 }
 
-result<client::published_columns> read_wanted_columns(console& term, const columns_options& o) {
+result<client::published_columns> read_wanted_columns(program::console& term, const columns_options& o) {
   if (o.removes) return client::published_columns{};
   PESSOA_TRY(const auto text, read_file_or_input(term, *o.file, description_file_bytes_max, "a description"));
   PESSOA_TRY(auto json, parse_description_file(text));
@@ -57,36 +57,37 @@ result<client::published_columns> read_wanted_columns(console& term, const colum
   return client::published_columns{wanted.publisher, wanted.json, wanted.owner};
 }
 
-int change_columns(console& term, const columns_options& o) {
+int change_columns(program::console& term, const columns_options& o) {
   const auto wanted = read_wanted_columns(term, o);
   if (!wanted && wanted.error().code == ec::invalid_argument) return term.fail(wanted.error());
-  if (!wanted) return term.refuse(status_of(wanted.error().code), wanted.error().message, "check the file");
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+  if (!wanted)
+    return term.refuse(program::status_of(wanted.error().code), wanted.error().message, "check the file");
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   if (auto done = client::admin{*cluster}.publish_columns(o.name, *wanted, true); !done)
-    return fail_at_runtime(term, done.error());
+    return program::fail_at_runtime(term, done.error());
   term.say(o.removes ? "topic " + o.name + " has no published description now"
                      : "the columns of topic " + o.name + " are described");
   // The right to alter a topic does not include that to read it.
   if (const auto report = read_report(term, o, *cluster); report && report->registered)
     term.say(report->registered->publisher + " takes precedence for readers that decode");
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int run_columns(console& term, const columns_options& o) {
+int run_columns(program::console& term, const columns_options& o) {
   const auto usage = [&term](const char* text) { return term.usage(text, "pessoa topic columns"); };
   if (o.file && o.removes) return usage("give either --set or --remove");
   if (o.publisher && !o.file) return usage("--publisher needs --set");
   if (o.file || o.removes) return change_columns(term, o);
-  const auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   return show_checked_view(term, *cluster, [&] { return show_columns(term, o, *cluster); });
 }
 
 } // namespace
 
-void add_topic_columns(command topic, invocation& inv) {
+void add_topic_columns(program::command topic, program::invocation& inv) {
   auto app = topic.add_subcommand("columns", "Show, replace or remove the description of a topic's columns");
   auto o = std::make_shared<columns_options>();
   add_topic_name(app, o->name);
@@ -96,9 +97,9 @@ void add_topic_columns(command topic, invocation& inv) {
       "--publisher", o->publisher,
       "The publisher for --set (command); a writer of that name, such as 'query totals', may replace it");
   app.add_flag("--remove", o->removes, "Remove the published description");
-  add_output(app, o->as_json);
-  add_registry_options(app, o->registry);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  schemas::add_registry_options(app, o->registry);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_columns(term, *o); }; });
 }
 

@@ -1,6 +1,6 @@
 // pessoa topic create NAME
-#include "services/common/program/json.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/json.hpp"
+#include "services/program/values.hpp"
 #include "tools/cli/topic/ignored_codec.hpp"
 #include "tools/cli/topic/topic.hpp"
 
@@ -11,7 +11,7 @@ namespace pessoa::cli {
 namespace {
 
 struct create_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string name;
   std::optional<int64_t> partitions;
   std::optional<int64_t> replicas;
@@ -24,10 +24,10 @@ std::string plural(size_t count, std::string_view what) {
   return fmt::format("{} {}{}", count, what, count == 1 ? "" : "s");
 }
 
-int create(console& term, const create_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
-  announce(term, *cluster);
+int create(program::console& term, const create_options& o) {
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
   client::new_topic wanted{o.name, {}, {}, o.config};
   if (o.partitions) wanted.partitions = static_cast<int32_t>(*o.partitions);
   if (o.replicas) wanted.replicas = static_cast<int32_t>(*o.replicas);
@@ -36,19 +36,19 @@ int create(console& term, const create_options& o) {
     term.say("topic " + o.name + " exists already");
     created = cluster->topic(o.name);
   }
-  if (!created) return fail(term, created.error());
-  if (o.as_json) term.line(print(topic_summary_as_json(*created)));
-  return exit_ok;
+  if (!created) return program::fail(term, created.error());
+  if (o.as_json) term.line(program::print(reports::topic_summary_as_json(*created)));
+  return program::exit_ok;
 }
 
 } // namespace
 
-client::result<client::topic_info> create_topic(console& term, const client::cluster& cluster,
+client::result<client::topic_info> create_topic(program::console& term, const client::cluster& cluster,
                                                 const client::new_topic& wanted) {
   auto created = client::admin{cluster}.create_topic(wanted);
   if (!created) return created;
   auto partitions = created->partitions.size();
-  auto replicas = replicas_of(*created);
+  auto replicas = reports::replicas_of(*created);
   term.say(fmt::format("topic {} is created: {}, {}", wanted.name, plural(partitions, "partition"),
                        plural(replicas, "replica")));
   if (partitions == 1)
@@ -62,7 +62,7 @@ client::result<client::topic_info> create_topic(console& term, const client::clu
   auto retention = created->config.find("retention.ms");
   if (retention != created->config.end() && retention->second != "-1"
       && (!compacts || policy->second != "compact")) {
-    auto ms = parse_integer(retention->second, 0, INT64_MAX, "retention.ms");
+    auto ms = program::parse_integer(retention->second, 0, INT64_MAX, "retention.ms");
     auto kept = ms && *ms >= 86'400'000 ? fmt::format("{:.3g} days", static_cast<double>(*ms) / 86'400'000)
                                         : retention->second + " ms";
     term.say("  records are kept " + kept + "; -c retention.ms=-1 keeps them for ever");
@@ -75,23 +75,25 @@ client::result<client::topic_info> create_topic(console& term, const client::clu
   return created;
 }
 
-void add_topic_create(command topic, invocation& inv) {
+void add_topic_create(program::command topic, program::invocation& inv) {
   auto app = topic.add_subcommand("create", "Create a topic");
   auto o = std::make_shared<create_options>();
   app.footer(settings_footer());
   add_topic_name(app, o->name);
   app.add_parsed(
       "-p,--partitions", o->partitions,
-      [](const std::string& text) { return parse_integer(text, 1, 10'000, "a number of partitions"); },
+      [](const std::string& text) {
+        return program::parse_integer(text, 1, 10'000, "a number of partitions");
+      },
       "Number of partitions (1)");
   app.add_parsed(
       "-r,--replicas,--replication-factor", o->replicas,
-      [](const std::string& text) { return parse_integer(text, 1, 32'767, "a number of replicas"); },
+      [](const std::string& text) { return program::parse_integer(text, 1, 32'767, "a number of replicas"); },
       "Replicas of each partition (3, or as many as there are nodes)");
   add_topic_config(app, o->config, false);
   app.add_flag("--if-not-exists", o->if_not_exists, "Succeed if the topic already exists");
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return create(term, *o); }; });
 }
 

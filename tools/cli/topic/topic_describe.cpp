@@ -2,11 +2,11 @@
 #include "schema/internal_topics.hpp"
 #include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/json.hpp"
-#include "services/common/program/table.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/state_json.hpp"
-#include "services/common/schemas/column_report.hpp"
+#include "services/program/json.hpp"
+#include "services/program/table.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/state_json.hpp"
+#include "services/schemas/column_report.hpp"
 #include "tools/cli/topic/topic.hpp"
 #include "tools/cli/view_check.hpp"
 
@@ -17,12 +17,12 @@ namespace pessoa::cli {
 namespace {
 
 struct describe_options {
-  connection_options connection;
+  program::connection_options connection;
   std::string name;
   bool as_json = false;
 };
 
-void print_table(console& term, const client::topic_description& found) {
+void print_table(program::console& term, const client::topic_description& found) {
   term.line("name      " + found.topic.name);
   term.line("id        " + found.topic.id);
   for (const auto& origin : found.topic.origins)
@@ -34,7 +34,7 @@ void print_table(console& term, const client::topic_description& found) {
     term.line(found.topic.restoring
                   ? "mirror    not promoted, so producers are refused; see 'pessoa mirror status'"
                   : "mirror    promoted");
-  term.line("replicas  " + std::to_string(replicas_of(found.topic)) + " of "
+  term.line("replicas  " + std::to_string(reports::replicas_of(found.topic)) + " of "
             + std::to_string(found.topic.wanted_replicas) + " wanted");
   term.line("");
   auto number = [](int64_t value) { return value < 0 ? std::string{"?"} : std::to_string(value); };
@@ -44,21 +44,22 @@ void print_table(console& term, const client::topic_description& found) {
     if (has_evicted) cells.insert(cells.end() - 2, local_start);
     return cells;
   };
-  table partitions{with_local_start(
+  program::table partitions{with_local_start(
       {">partition", ">leader", ">epoch", "replicas", "isr", ">start", ">high watermark", ">end"},
       ">local start")};
   for (auto& p : found.partitions)
     partitions.row(with_local_start(
         {std::to_string(p.partition.index),
          p.partition.leader < 0 ? "none" : std::to_string(p.partition.leader), number(p.partition.epoch),
-         join(p.partition.replicas, ",") + (p.partition.pinned ? " pinned" : ""), join(p.partition.isr, ","),
-         number(p.log_start), number(p.high_watermark), number(p.log_end)},
+         program::join(p.partition.replicas, ",") + (p.partition.pinned ? " pinned" : ""),
+         program::join(p.partition.isr, ","), number(p.log_start), number(p.high_watermark),
+         number(p.log_end)},
         number(p.local_start)));
   term.write(partitions.text());
   term.line("");
-  table config{{"setting", "value", ""}};
+  program::table config{{"setting", "value", ""}};
   auto defaults = topic_config{}.entries();
-  for (auto& [key, value] : shown_config(found)) {
+  for (auto& [key, value] : reports::shown_config(found)) {
     auto usual = defaults.find(key); // a newer node has more settings
     bool changed = usual != defaults.end() && usual->second != value;
     auto remark = changed ? "* changed from " + setting_with_unit(key, usual->second) : "";
@@ -71,60 +72,63 @@ void print_table(console& term, const client::topic_description& found) {
 }
 
 // The rest of the output needs neither the right to read, nor a schema store that works.
-column_report read_columns_if_allowed(console& term, const client::cluster& cluster,
-                                      const std::string& topic) {
-  const auto is_denial = [](const client::error& why) { return status_of(why.code) == exit_denied; };
+schemas::column_report read_columns_if_allowed(program::console& term, const client::cluster& cluster,
+                                               const std::string& topic) {
+  const auto is_denial = [](const client::error& why) {
+    return program::status_of(why.code) == program::exit_denied;
+  };
   const auto store = cluster.topic(schemas_topic);
   const bool has_store = store && !store->partitions.empty();
   const bool has_leader = has_store && store->partitions.front().leader >= 0;
   const auto schemas = has_leader ? registry::make_store_source(cluster) : nullptr;
-  auto report = read_column_report(cluster, topic, schemas.get(),
-                                   [&term](const std::string& text) { term.warn(text); });
+  auto report = schemas::read_column_report(cluster, topic, schemas.get(),
+                                            [&term](const std::string& text) { term.warn(text); });
   if (!report) {
     if (!is_denial(report.error())) term.warn("the columns are not shown: " + report.error().message);
     return {};
   }
   if (has_store && !has_leader)
     report->schema_error = client::error{ec::leader_not_available, "the schema store has no leader"};
-  if (report->schema_error && !is_denial(*report->schema_error)) term.warn(describe_schema_error(*report));
+  if (report->schema_error && !is_denial(*report->schema_error))
+    term.warn(schemas::describe_schema_error(*report));
   return std::move(*report);
 }
 
-int show_topic(console& term, const describe_options& o, const client::cluster& cluster) {
+int show_topic(program::console& term, const describe_options& o, const client::cluster& cluster) {
   auto found = client::admin{cluster}.describe_topic(o.name);
-  if (!found) return fail(term, found.error());
+  if (!found) return program::fail(term, found.error());
   for (auto& p : found->partitions)
     if (p.error) term.warn("partition " + std::to_string(p.partition.index) + ": " + p.error->message);
-  if (replicas_of(found->topic) == 2)
+  if (reports::replicas_of(found->topic) == 2)
     term.say("two replicas: while one of the two is down, acknowledged means one disk");
   tell_of_late_syncs(term, found->topic);
   const auto columns = read_columns_if_allowed(term, cluster, o.name);
   if (o.as_json) {
-    auto out = topic_as_json(*found);
-    if (!columns.empty()) out["description"] = columns_as_json(columns);
-    term.line(print(out));
+    auto out = reports::topic_as_json(*found);
+    if (!columns.empty()) out["description"] = schemas::columns_as_json(columns);
+    term.line(program::print(out));
   } else {
     print_table(term, *found);
-    if (!columns.empty()) term.write("\n" + columns_as_text(columns));
+    if (!columns.empty()) term.write("\n" + schemas::columns_as_text(columns));
   }
-  return exit_ok;
+  return program::exit_ok;
 }
 
-int describe(console& term, const describe_options& o) {
-  auto cluster = connect(o.connection, term);
-  if (!cluster) return fail(term, cluster.error());
+int describe(program::console& term, const describe_options& o) {
+  auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
   return show_checked_view(term, *cluster, [&] { return show_topic(term, o, *cluster); });
 }
 
 } // namespace
 
-void add_topic_describe(command topic, invocation& inv) {
+void add_topic_describe(program::command topic, program::invocation& inv) {
   auto app = topic.add_subcommand(
       "describe", "One topic: settings, columns, partitions, where its records begin and end");
   auto o = std::make_shared<describe_options>();
   add_topic_name(app, o->name);
-  add_output(app, o->as_json);
-  add_connection(app, o->connection);
+  program::add_output(app, o->as_json);
+  program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return describe(term, *o); }; });
 }
 

@@ -1,30 +1,31 @@
 // users, acls and quotas. The cluster decides whether the caller may see or change them.
 #include "client/access_control.hpp"
+#include "client/rule_text.hpp"
 #include "schema/access/scram.hpp"
 #include "schema/base/units.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/reports/access_doubts.hpp"
-#include "services/common/reports/rule_text.hpp"
-#include "services/common/reports/state_json.hpp"
+#include "services/reports/access_doubts.hpp"
+#include "services/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
 client::access_control access_of(const call& c) { return client::access_control{c.caller->cluster}; }
 
 // Answers with `entry`, and with warnings if it looks unintended.
-reply store_entry(const call& c, const access_changed& change, json entry, int status) {
+reply store_entry(const call& c, const access_changed& change, program::json entry, int status) {
   PESSOA_CHECK(access_of(c).change(change));
-  if (const auto doubts = doubts_about(access_of(c), change); !doubts.empty()) entry["warnings"] = doubts;
+  if (const auto doubts = reports::doubts_about(access_of(c), change); !doubts.empty())
+    entry["warnings"] = doubts;
   return json_response(entry, status);
 }
 
 reply list_users(const call& c) {
   PESSOA_TRY(const auto all, access_of(c).list());
-  auto list = json::array();
-  std::ranges::transform(all.users, std::back_inserter(list), user_as_json);
+  auto list = program::json::array();
+  std::ranges::transform(all.users, std::back_inserter(list), reports::user_as_json);
   return json_response({{"users", std::move(list)}});
 }
 
@@ -41,21 +42,21 @@ reply create_user(const call& c) {
   for (const auto digest : scram_digests)
     user.verifiers.at(static_cast<size_t>(digest)) = make_verifier(digest, password);
   PESSOA_CHECK(access_of(c).change({{user}}));
-  auto out = user_as_json(user);
+  auto out = reports::user_as_json(user);
   if (password == generated) out["password"] = generated;
   return json_response(out, 201);
 }
 
 reply delete_user(const call& c) {
   PESSOA_TRY(const auto all, access_of(c).list());
-  PESSOA_CHECK(access_of(c).change(user_removal(c.name(), all.rules)));
+  PESSOA_CHECK(access_of(c).change(client::user_removal(c.name(), all.rules)));
   return json_response({{"deleted", c.name()}});
 }
 
 reply list_rules(const call& c) {
   PESSOA_TRY(const auto all, access_of(c).list());
-  auto list = json::array();
-  std::ranges::transform(all.rules, std::back_inserter(list), rule_as_json);
+  auto list = program::json::array();
+  std::ranges::transform(all.rules, std::back_inserter(list), reports::rule_as_json);
   return json_response({{"acls", std::move(list)}});
 }
 
@@ -74,7 +75,8 @@ result<access_rule> parse_rule(const request& from) {
   const auto resource = resource_named(resource_name);
   if (!resource)
     return error{ec::invalid_argument, "there is no kind of resource " + pessoa::quoted(resource_name)};
-  access_rule rule{principal_named(principal), *resource, {}, false, *operation, permission == "deny"};
+  access_rule rule{
+      client::principal_named(principal), *resource, {}, false, *operation, permission == "deny"};
   PESSOA_TRY(rule.name, body.text("name", resource == resource_kind::cluster
                                               ? std::optional<std::string>{cluster_resource}
                                               : std::nullopt));
@@ -85,7 +87,7 @@ result<access_rule> parse_rule(const request& from) {
 
 reply add_rule(const call& c) {
   PESSOA_TRY(const auto rule, parse_rule(c.http));
-  return store_entry(c, {{}, {rule}}, rule_as_json(rule), 201);
+  return store_entry(c, {{}, {rule}}, reports::rule_as_json(rule), 201);
 }
 
 reply remove_rule(const call& c) {
@@ -94,13 +96,13 @@ reply remove_rule(const call& c) {
   if (std::ranges::count(all.rules, rule) == 0)
     return {ec::not_found, "there is no rule \"" + to_string(rule) + '"'};
   PESSOA_CHECK(access_of(c).change({{}, {}, {rule}}));
-  return json_response(rule_as_json(rule));
+  return json_response(reports::rule_as_json(rule));
 }
 
 reply list_quotas(const call& c) {
   PESSOA_TRY(const auto all, access_of(c).quotas());
-  auto list = json::array();
-  std::ranges::transform(all, std::back_inserter(list), quota_as_json);
+  auto list = program::json::array();
+  std::ranges::transform(all, std::back_inserter(list), reports::quota_as_json);
   return json_response({{"quotas", std::move(list)}});
 }
 
@@ -130,7 +132,7 @@ result<quota_change> parse_quota(const request& from, bool needs_rate) {
 
 reply set_quota(const call& c) {
   PESSOA_TRY(const auto quota, parse_quota(c.http, true));
-  return store_entry(c, {.users = {}, .quotas = {quota}}, quota_as_json(quota), 200);
+  return store_entry(c, {.users = {}, .quotas = {quota}}, reports::quota_as_json(quota), 200);
 }
 
 reply remove_quota(const call& c) {
@@ -139,7 +141,7 @@ reply remove_quota(const call& c) {
   const auto found = std::ranges::find(all, quota.key, &quota_change::key);
   if (found == all.end()) return {ec::not_found, "there is no such quota"};
   PESSOA_CHECK(access_of(c).change({.users = {}, .quotas = {quota}}));
-  return json_response(quota_as_json(*found));
+  return json_response(reports::quota_as_json(*found));
 }
 
 } // namespace
@@ -156,4 +158,4 @@ void add_access_routes(route_table& routes) {
   routes.push_back({"DELETE", "quotas", remove_quota});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

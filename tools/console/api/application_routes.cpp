@@ -1,10 +1,10 @@
 // transactions, streams and connectors.
-#include "services/common/reports/application_json.hpp"
-#include "services/common/reports/state_json.hpp"
 #include "services/connect/command/status.hpp"
+#include "services/reports/application_json.hpp"
+#include "services/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -12,9 +12,9 @@ namespace {
 constexpr size_t described_transactions_max = 500;
 
 // Null if they are unknown.
-json partitions_as_json(const client::result<client::transaction_info>& described) {
+program::json partitions_as_json(const client::result<client::transaction_info>& described) {
   if (!described) return {};
-  auto list = json::array();
+  auto list = program::json::array();
   for (const auto& at : described->partitions)
     list.push_back({{"topic", at.topic}, {"partition", at.partition}});
   return list;
@@ -22,12 +22,12 @@ json partitions_as_json(const client::result<client::transaction_info>& describe
 
 reply list_transactions(const call& c) {
   PESSOA_TRY(const auto all, c.admin().list_transactions());
-  auto list = json::array();
+  auto list = program::json::array();
   size_t described = 0;
   for (const auto& each : all) {
-    auto& row = list.emplace_back(transaction_as_json(each));
+    auto& row = list.emplace_back(reports::transaction_as_json(each));
     if (each.state != "Ongoing" && !each.state.starts_with("Prepare"))
-      row["partitions"] = json::array();
+      row["partitions"] = program::json::array();
     else if (described++ < described_transactions_max && !*c.http.cancelled)
       row["partitions"] = partitions_as_json(c.admin().describe_transaction(each.id));
     else
@@ -49,8 +49,8 @@ reply list_stream_applications(const call& c) {
   std::vector<std::string> names;
   for (const auto& topic : *topics)
     names.push_back(topic.name);
-  PESSOA_TRY(const auto all, find_applications(c.caller->cluster, names));
-  return json_response(applications_as_json(all));
+  PESSOA_TRY(const auto all, reports::find_applications(c.caller->cluster, names));
+  return json_response(reports::applications_as_json(all));
 }
 
 reply list_connectors(const call& c) {
@@ -67,4 +67,4 @@ void add_application_routes(route_table& routes) {
   routes.push_back({"GET", "connectors", list_connectors});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -4,9 +4,9 @@
 #include "schema/base/json_io.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -17,13 +17,14 @@ error must_be(const std::string& name, std::string_view what) {
   return {ec::invalid_argument, joined(name, " must be ", what)};
 }
 
-bool is_integer_within(const json& value, int64_t min, int64_t max) {
+bool is_integer_within(const program::json& value, int64_t min, int64_t max) {
   return value.is_number_unsigned() && value.get<uint64_t>() >= static_cast<uint64_t>(min)
          && value.get<uint64_t>() <= static_cast<uint64_t>(max);
 }
 
-bool holds_only_text(const json& container) {
-  return std::all_of(container.begin(), container.end(), [](const json& each) { return each.is_string(); });
+bool holds_only_text(const program::json& container) {
+  return std::all_of(container.begin(), container.end(),
+                     [](const program::json& each) { return each.is_string(); });
 }
 
 } // namespace
@@ -34,7 +35,7 @@ result<void> check_name(const std::string& name, const name_list& known, std::st
   return error{ec::invalid_argument, joined("there is no ", kind, ' ', pessoa::quoted(name),
                                             !meant.empty()  ? "; did you mean " + meant + '?'
                                             : known.empty() ? ""
-                                                            : "; there are " + join(known, ", "))};
+                                                            : "; there are " + program::join(known, ", "))};
 }
 
 std::optional<std::string> text_parameter(const request& from, const std::string& name) {
@@ -46,7 +47,7 @@ result<std::optional<int64_t>> integer_parameter(const request& from, const std:
                                                  int64_t max) {
   const auto text = text_parameter(from, name);
   if (!text) return std::optional<int64_t>{};
-  PESSOA_TRY(const auto number, parse_integer(*text, min, max, "a value of " + name));
+  PESSOA_TRY(const auto number, program::parse_integer(*text, min, max, "a value of " + name));
   return std::optional{number};
 }
 
@@ -61,31 +62,32 @@ result<std::vector<int64_t>> partition_parameters(const request& from) {
   for (const auto& [name, value] : from.query)
     if (name == "partition") {
       PESSOA_TRY(indexes.emplace_back(),
-                 parse_integer(value, 0, partitions_per_topic_max - 1, "a partition"));
+                 program::parse_integer(value, 0, partitions_per_topic_max - 1, "a partition"));
     }
   return indexes;
 }
 
-result<sql::time_zone> find_time_zone(const std::string& name) {
-  return name.empty() ? sql::time_zone{} : sql::time_zone::find(name);
+result<types::time_zone> find_time_zone(const std::string& name) {
+  return name.empty() ? types::time_zone{} : types::time_zone::find(name);
 }
 
 result<json_body> json_body::parse(const request& from, const name_list& fields) {
   json_body out;
   bool too_deep = false;
-  const auto within_depth = [&too_deep](int depth, json::parse_event_t, json&) {
+  const auto within_depth = [&too_deep](int depth, program::json::parse_event_t, program::json&) {
     return !(too_deep |= depth > json_body_depth_max);
   };
   if (from.body.size() <= json_body_bytes_max)
-    out.fields_ = json_io::try_parse<json>(from.body, within_depth);
+    out.fields_ = json_io::try_parse<program::json>(from.body, within_depth);
   if (too_deep || !out.fields_.is_object())
-    return must_be("the body", "a JSON object of at most 64 KiB, with the fields " + join(fields, ", "));
+    return must_be("the body",
+                   "a JSON object of at most 64 KiB, with the fields " + program::join(fields, ", "));
   for (const auto& field : out.fields_.items())
     PESSOA_CHECK(check_name(field.key(), fields, "field"));
   return out;
 }
 
-const json* json_body::find(const std::string& name) const {
+const program::json* json_body::find(const std::string& name) const {
   const auto found = fields_.find(name);
   return found == fields_.end() ? nullptr : &*found;
 }
@@ -129,7 +131,7 @@ result<std::vector<std::string>> json_body::texts(const std::string& name) const
 result<std::vector<int64_t>> json_body::partitions(const std::string& name) const {
   const auto* value = find(name);
   if (value == nullptr) return std::vector<int64_t>{};
-  const auto is_partition = [](const json& each) {
+  const auto is_partition = [](const program::json& each) {
     return is_integer_within(each, 0, partitions_per_topic_max - 1);
   };
   if (!value->is_array() || !std::all_of(value->begin(), value->end(), is_partition))
@@ -140,7 +142,7 @@ result<std::vector<int64_t>> json_body::partitions(const std::string& name) cons
 result<std::vector<int64_t>> json_body::offsets(const std::string& name) const {
   const auto* value = find(name);
   if (value == nullptr) return std::vector<int64_t>{};
-  const auto is_offset = [](const json& each) {
+  const auto is_offset = [](const program::json& each) {
     return each.is_number_unsigned() && each.get<uint64_t>() <= uint64_t{INT64_MAX};
   };
   if (!value->is_array() || value->empty() || !std::all_of(value->begin(), value->end(), is_offset))
@@ -156,4 +158,4 @@ result<std::map<std::string, std::string>> json_body::text_map(const std::string
   return value->get<std::map<std::string, std::string>>();
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -2,11 +2,11 @@
 #pragma once
 
 #include "schema/base/result.hpp"
-#include "services/common/program/json.hpp"
-#include "services/sql/text/time_zone.hpp"
+#include "services/program/json.hpp"
+#include "services/types/time_zone.hpp"
 #include "tools/console/http/message.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 using name_list = std::vector<std::string_view>;
 
@@ -20,7 +20,7 @@ result<bool> flag_parameter(const request& from, const std::string& name);
 // The values of `partition`, which may be repeated.
 result<std::vector<int64_t>> partition_parameters(const request& from);
 // An empty name gives the default.
-result<sql::time_zone> find_time_zone(const std::string& name);
+result<types::time_zone> find_time_zone(const std::string& name);
 
 class json_body {
 public:
@@ -41,8 +41,8 @@ public:
   [[nodiscard]] result<std::map<std::string, std::string>> text_map(const std::string& name) const;
 
 private:
-  [[nodiscard]] const json* find(const std::string& name) const;
-  json fields_;
+  [[nodiscard]] const program::json* find(const std::string& name) const;
+  program::json fields_;
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

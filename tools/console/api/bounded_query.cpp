@@ -9,7 +9,7 @@
 #include <condition_variable>
 #include <set>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -46,7 +46,7 @@ client::error timeout_error(std::chrono::seconds time_max, double share,
 
 // One row beyond the limit tells that the result is cut. As a LIMIT it also bounds the memory of a sort.
 // Requires: the original plan outlives the result, whose expressions refer to it.
-planned_query with_row_limit(planned_query query) {
+query::planned_query with_row_limit(query::planned_query query) {
   auto limited = std::make_shared<sql::plan>(*query.plan);
   limited->limit = std::min(limited->limit.value_or(UINT64_MAX), rows_max + 1);
   query.plan = std::move(limited);
@@ -109,9 +109,9 @@ client::result<bounded_query> bounded_query::prepare(const client::cluster& clus
                                                      query_request wanted) {
   PESSOA_TRY(auto parsed, sql::parse_statement(wanted.statement, wanted.zone));
   if (parsed.target) return refuse_insert(wanted.statement);
-  PESSOA_TRY(
-      auto planned,
-      plan_query(cluster, std::move(parsed),
+  PESSOA_TRY(auto planned,
+             query::plan_query(
+                 cluster, std::move(parsed),
                  {.zone = wanted.zone, .wording = remedy_wording::console, .decoding = wanted.decoding}));
   PESSOA_TRY(auto held, turn::take(user));
   return bounded_query{cluster, std::move(wanted), std::move(planned), std::move(held)};
@@ -125,29 +125,32 @@ client::result<std::string> bounded_query::run(const observer& observe) {
   sql::result_grid grid{*query.plan, memory, fewer_cells};
   std::vector<std::string> notices, warnings;
   bool is_cut = false;
-  const query_hooks hooks{[&](sql::values row) {
-                            is_cut = grid.size() == rows_max;
-                            if (!is_cut) grid.add(std::move(row));
-                          },
-                          [&](const std::string& text) { notices.push_back(text); },
-                          [&](const std::string& text) { warnings.push_back(text); },
-                          [&](double share) -> client::result<void> {
-                            if (!observe(share, notices)) return {ec::shutting_down, "the caller has gone"};
-                            if (std::chrono::steady_clock::now() < deadline) return {};
-                            return timeout_error(wanted_.time_max, share, notices);
-                          }};
-  const auto summary = run_query(cluster_, query, memory, wanted_.skips_bad_records, hooks);
+  const query::query_hooks hooks{[&](sql::values row) {
+                                   is_cut = grid.size() == rows_max;
+                                   if (!is_cut) grid.add(std::move(row));
+                                 },
+                                 [&](const std::string& text) { notices.push_back(text); },
+                                 [&](const std::string& text) { warnings.push_back(text); },
+                                 [&](double share) -> client::result<void> {
+                                   if (!observe(share, notices))
+                                     return {ec::shutting_down, "the caller has gone"};
+                                   if (std::chrono::steady_clock::now() < deadline) return {};
+                                   return timeout_error(wanted_.time_max, share, notices);
+                                 }};
+  const auto summary = query::run_query(cluster_, query, memory, wanted_.skips_bad_records, hooks);
   if (!summary) return summary.error();
   for (auto& each : notices)
     if (each.starts_with(waiting)) each.replace(0, waiting.size(), "waited ");
-  auto line = print({{"columns", grid.columns()},
-                     {"truncated", is_cut},
-                     {"scannedRecords", summary->records},
-                     {"skippedTombstones", summary->tombstones},
-                     {"badRecords", summary->bad_records},
-                     {"firstBadRecord", summary->bad_records > 0 ? json(summary->first_bad_record) : json{}},
-                     {"warnings", warnings},
-                     {"notices", notices}});
+  auto line =
+      program::print({{"columns", grid.columns()},
+                      {"truncated", is_cut},
+                      {"scannedRecords", summary->records},
+                      {"skippedTombstones", summary->tombstones},
+                      {"badRecords", summary->bad_records},
+                      {"firstBadRecord",
+                       summary->bad_records > 0 ? program::json(summary->first_bad_record) : program::json{}},
+                      {"warnings", warnings},
+                      {"notices", notices}});
   line.back() = ',';
   try {
     append_rows(line += "\"rows\":[", grid, wanted_.has_text_cells, memory.open("the answer", fewer_cells));
@@ -157,4 +160,4 @@ client::result<std::string> bounded_query::run(const observer& observe) {
   return std::move(line += "]}\n");
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -1,17 +1,17 @@
 // A SELECT within the console's limits: few at once, each with little time, memory and output.
 #pragma once
 
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 #include "services/query/query.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 inline constexpr std::chrono::seconds query_time_max{30};
 
 struct query_request {
   std::string statement;
-  sql::time_zone zone;
-  decoding_setup decoding;
+  types::time_zone zone;
+  schemas::decoding_setup decoding;
   bool skips_bad_records = false;
   bool has_text_cells = false; // for JSON parsers that round numbers
   std::chrono::seconds time_max = query_time_max;
@@ -32,15 +32,15 @@ public:
 
 private:
   class turn;
-  bounded_query(client::cluster cluster, query_request wanted, planned_query planned,
+  bounded_query(client::cluster cluster, query_request wanted, query::planned_query planned,
                 std::shared_ptr<turn> held)
       : cluster_(std::move(cluster)), wanted_(std::move(wanted)), planned_(std::move(planned)),
         turn_(std::move(held)) {}
 
   client::cluster cluster_;
   query_request wanted_;
-  planned_query planned_;
+  query::planned_query planned_;
   std::shared_ptr<turn> turn_;
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -1,15 +1,15 @@
 // cluster, health, moves, load, bucket, actors, events and throughput.
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/bucket_json.hpp"
-#include "services/common/reports/event_order.hpp"
-#include "services/common/reports/state_json.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/bucket_json.hpp"
+#include "services/reports/event_order.hpp"
+#include "services/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
 
 #include <future>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -17,19 +17,19 @@ namespace {
 constexpr size_t sampled_partitions_max = 1000;
 
 template <class T>
-reply report(const client::result<T>& found, json (*as_json)(const T&)) {
+reply report(const client::result<T>& found, program::json (*as_json)(const T&)) {
   if (!found) return found.error();
   return json_response(as_json(*found));
 }
 
 // Why a node's part of an answer is missing. `permanent`: a later request will not bring it.
-json gap_as_json(int32_t node, const std::string& reason, bool permanent = false) {
+program::json gap_as_json(int32_t node, const std::string& reason, bool permanent = false) {
   return {{"node", node}, {"reason", reason}, {"permanent", permanent}};
 }
 
 // Asks the nodes side by side, so that a silent one delays the answer only once. Those that fail go into `gaps`.
 template <class T>
-client::result<std::map<int32_t, T>> ask_nodes(const call& c, json& gaps,
+client::result<std::map<int32_t, T>> ask_nodes(const call& c, program::json& gaps,
                                                const std::function<client::result<T>(int32_t)>& ask) {
   PESSOA_TRY(const auto only, integer_parameter(c.http, "node", 1, INT32_MAX));
   PESSOA_TRY(const auto info, c.admin().info());
@@ -56,14 +56,14 @@ client::result<std::map<int32_t, T>> ask_nodes(const call& c, json& gaps,
 }
 
 reply list_actors(const call& c) {
-  auto gaps = json::array(), list = json::array();
+  auto gaps = program::json::array(), list = program::json::array();
   PESSOA_TRY(const auto limit, integer_parameter(c.http, "limit", 1, 10'000));
   PESSOA_TRY(const auto nodes, ask_nodes<std::vector<client::actor_info>>(
                                    c, gaps, [&c](int32_t node) { return c.admin().actors(node); }));
   for (const auto& [node, actors] : nodes) {
     const auto shown = std::min(actors.size(), static_cast<size_t>(limit.value_or(1000)));
     for (size_t i = 0; i < shown; ++i)
-      list.push_back(actor_as_json(node, actors[i]));
+      list.push_back(reports::actor_as_json(node, actors[i]));
     if (shown < actors.size())
       gaps.push_back(gap_as_json(node, joined(actors.size() - shown, " more actors are beyond the limit")));
   }
@@ -107,7 +107,7 @@ reply list_events(const call& c) {
   const auto position = [&before](int32_t node) {
     return before.contains(node) ? before.at(node) : client::event_position{};
   };
-  auto gaps = json::array(), list = json::array();
+  auto gaps = program::json::array(), list = program::json::array();
   PESSOA_TRY(const auto pages, ask_nodes<client::event_page>(c, gaps, [&](int32_t node) {
                return read_all_events(c.admin(), node, position(node));
              }));
@@ -122,14 +122,14 @@ reply list_events(const call& c) {
     events.insert(events.end(), page.events.begin(), page.events.end());
     cursor[node] = page.next;
   }
-  for (const auto& event : event_order{}.merge(std::move(events))) {
-    list.push_back(event_as_json(event));
+  for (const auto& event : reports::event_order{}.merge(std::move(events))) {
+    list.push_back(reports::event_as_json(event));
     list.back()["fromMetadata"] = event.from_metadata;
   }
   std::vector<std::string> parts;
   for (const auto& [node, at] : cursor)
     parts.push_back(joined(node, '_', at.process, '_', at.sequence));
-  return json_response({{"events", std::move(list)}, {"gaps", gaps}, {"cursor", join(parts, ".")}});
+  return json_response({{"events", std::move(list)}, {"gaps", gaps}, {"cursor", program::join(parts, ".")}});
 }
 
 // The sum of each topic's end offsets. Two answers give a rate, so the console keeps no history.
@@ -165,8 +165,8 @@ reply show_bucket(const call& c) {
   const auto topic = text_parameter(c.http, "topic");
   if (topic) PESSOA_CHECK(c.caller->cluster.topic(*topic));
   PESSOA_TRY(auto status, client::bucket_admin{c.caller->cluster}.status());
-  if (topic) keep_bucket_topic(status, *topic);
-  auto out = bucket_as_json(status);
+  if (topic) reports::keep_bucket_topic(status, *topic);
+  auto out = reports::bucket_as_json(status);
   if (!topic) out.erase("partitions");
   return json_response(out);
 }
@@ -175,15 +175,17 @@ reply show_bucket(const call& c) {
 
 void add_cluster_routes(route_table& routes) {
   routes.push_back(
-      {"GET", "cluster", [](const call& c) { return report(c.admin().info(), cluster_as_json); }});
+      {"GET", "cluster", [](const call& c) { return report(c.admin().info(), reports::cluster_as_json); }});
   routes.push_back(
-      {"GET", "health", [](const call& c) { return report(c.admin().health(), health_as_json); }});
-  routes.push_back({"GET", "moves", [](const call& c) { return report(c.admin().moves(), moves_as_json); }});
-  routes.push_back({"GET", "load", [](const call& c) { return report(c.admin().load(), load_as_json); }});
+      {"GET", "health", [](const call& c) { return report(c.admin().health(), reports::health_as_json); }});
+  routes.push_back(
+      {"GET", "moves", [](const call& c) { return report(c.admin().moves(), reports::moves_as_json); }});
+  routes.push_back(
+      {"GET", "load", [](const call& c) { return report(c.admin().load(), reports::load_as_json); }});
   routes.push_back({"GET", "bucket", show_bucket, {"topic"}});
   routes.push_back({"GET", "actors", list_actors, {"node", "limit"}});
   routes.push_back({"GET", "events", list_events, {"node", "cursor"}});
   routes.push_back({"GET", "throughput", sample_end_offsets});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

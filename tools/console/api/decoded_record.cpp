@@ -3,7 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "tools/console/api/arguments.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 // Records that cannot be decoded do not end a request, so each would ask again, and wait as long as the first.
 // So it remembers recent failures, and also the source's doubts.
@@ -45,8 +45,10 @@ namespace {
 void append_part_members(std::string& out, std::string_view name, const decoded_part& part) {
   if (part.schema_id) out += joined(",\"", name, "SchemaId\":", *part.schema_id);
   if (!part.schema_guid.empty()) out += joined(",\"", name, "SchemaGuid\":\"", part.schema_guid, '"');
-  if (part.failure) out += joined(",\"", name, "Error\":", print(json(part.failure->message)));
-  if (!part.warning.empty()) out += joined(",\"", name, "Warning\":", print(json(part.warning)));
+  if (part.failure)
+    out += joined(",\"", name, "Error\":", program::print(program::json(part.failure->message)));
+  if (!part.warning.empty())
+    out += joined(",\"", name, "Warning\":", program::print(program::json(part.warning)));
 }
 
 } // namespace
@@ -65,12 +67,13 @@ std::string decoded_record::schema_members() const {
   return out;
 }
 
-result<decode_options> parse_decode_choice(const std::string& text) {
+result<schemas::decode_options> parse_decode_choice(const std::string& text) {
   PESSOA_CHECK(check_name(text, {"true", "false", "keys", "values"}, "value of decode"));
-  return decode_options{text == "true" || text == "keys", text == "true" || text == "values"};
+  return schemas::decode_options{text == "true" || text == "keys", text == "true" || text == "values"};
 }
 
-request_decoder::request_decoder(decode_options parts, std::shared_ptr<registry::schema_source> source)
+request_decoder::request_decoder(schemas::decode_options parts,
+                                 std::shared_ptr<registry::schema_source> source)
     : parts_(parts), source_(std::make_shared<request_source>(std::move(source))),
       decoder_(source_, [to = source_](const std::string& text) { to->warnings.push_back(text); }) {}
 
@@ -100,4 +103,4 @@ decoded_record request_decoder::decode(const client::received& stored) {
   return {stored, readable_, std::move(key), std::move(value)};
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

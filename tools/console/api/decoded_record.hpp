@@ -2,9 +2,9 @@
 #pragma once
 
 #include "pessoa/record.hpp"
-#include "services/common/schemas/schema_options.hpp"
+#include "services/schemas/schema_options.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 struct decoded_part {
   std::optional<int32_t> schema_id;     // none: it has none or a GUID, or was not to be decoded
@@ -28,11 +28,11 @@ struct decoded_record {
 };
 
 // "true", "false", "keys" or "values". Error: invalid_argument.
-result<decode_options> parse_decode_choice(const std::string& text);
+result<schemas::decode_options> parse_decode_choice(const std::string& text);
 
 class request_decoder {
 public:
-  request_decoder(decode_options parts, std::shared_ptr<registry::schema_source> source);
+  request_decoder(schemas::decode_options parts, std::shared_ptr<registry::schema_source> source);
 
   [[nodiscard]] bool is_on() const { return parts_.any(); }
   // Valid until the next call.
@@ -45,11 +45,11 @@ private:
 
   decoded_part decode_part(const registry::record_part& part, std::string& json_text);
 
-  decode_options parts_;
+  schemas::decode_options parts_;
   std::shared_ptr<request_source> source_;
   registry::record_decoder decoder_;
   std::string key_, value_;
   client::received readable_;
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -2,11 +2,11 @@
 #pragma once
 
 #include "pessoa/record.hpp"
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 
 #include <chrono>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 // Which records were acknowledged, and how often each was read. Record N goes to partition N % partition_count.
 class delivery_tally {
@@ -38,7 +38,7 @@ public:
       partition.read_end = INT64_MAX;
   }
 
-  [[nodiscard]] json counters() const {
+  [[nodiscard]] program::json counters() const {
     uint64_t acknowledged = 0, read = 0, lost = 0, doubled = 0;
     for (size_t number = 0; number < entries_.size(); ++number) {
       const auto [offset, reads] = entries_[number];
@@ -77,4 +77,4 @@ private:
   uint64_t failed_ = 0;
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

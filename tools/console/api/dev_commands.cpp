@@ -2,7 +2,7 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/json_io.hpp"
-#include "services/common/program/files.hpp"
+#include "services/program/files.hpp"
 
 #include <csignal>
 #include <fcntl.h>
@@ -13,7 +13,7 @@
 #include <thread>
 #include <unistd.h>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -27,7 +27,7 @@ public:
   memory_file& operator=(const memory_file&) = delete;
   ~memory_file() { ::close(descriptor); }
   [[nodiscard]] std::string text() const {
-    const auto read = read_file("/proc/self/fd/" + std::to_string(descriptor));
+    const auto read = program::read_file("/proc/self/fd/" + std::to_string(descriptor));
     return read ? *read : "";
   }
   const int descriptor = ::memfd_create("output", MFD_CLOEXEC);
@@ -45,7 +45,7 @@ result<int> run_child(std::vector<std::string> arguments, const memory_file& out
   pid_t child = 0;
   const int failure = ::posix_spawn(&child, pointers.front(), &files, nullptr, pointers.data(), environ);
   ::posix_spawn_file_actions_destroy(&files);
-  if (failure != 0) return file_error("cannot run", arguments.front(), failure);
+  if (failure != 0) return program::file_error("cannot run", arguments.front(), failure);
   const auto deadline = std::chrono::steady_clock::now() + dev_command_timeout;
   int status = 0;
   while (::waitpid(child, &status, WNOHANG) == 0) {
@@ -57,13 +57,14 @@ result<int> run_child(std::vector<std::string> arguments, const memory_file& out
 
 } // namespace
 
-std::shared_ptr<dev_commands> dev_commands::find(const connection_options& options, const console& term) {
-  const profile_store store{term.env()};
+std::shared_ptr<dev_commands> dev_commands::find(const program::connection_options& options,
+                                                 const program::console& term) {
+  const program::profile_store store{term.env()};
   const auto found = store.load(options.profile.value_or(store.selected()));
   return found && found->dev.is_object() ? std::make_shared<dev_commands>(store, found->name) : nullptr;
 }
 
-dev_commands::dev_commands(profile_store store, std::string name)
+dev_commands::dev_commands(program::profile_store store, std::string name)
     : store_(std::move(store)), name_(std::move(name)),
       program_(std::filesystem::read_symlink("/proc/self/exe").replace_filename("pessoa")) {}
 
@@ -77,13 +78,14 @@ client::result<void> dev_commands::check_caller(const session& caller) const {
   return {};
 }
 
-client::result<json> dev_commands::status() const {
+client::result<program::json> dev_commands::status() const {
   PESSOA_TRY(const auto text, run({"status", "--output", "json"}));
   PESSOA_TRY(const auto saved, store_.load(name_));
-  const auto printed = json_io::parse<json>(text);
-  return json{{"name", name_},
-              {"canCut", saved.dev.is_object() && saved.dev.value("faults", json{}) == true},
-              {"nodes", printed.at("nodes")}};
+  const auto printed = json_io::parse<program::json>(text);
+  return program::json{
+      {"name", name_},
+      {"canCut", saved.dev.is_object() && saved.dev.value("faults", program::json{}) == true},
+      {"nodes", printed.at("nodes")}};
 }
 
 client::result<std::string> dev_commands::run(std::vector<std::string> words) const {
@@ -99,4 +101,4 @@ client::result<std::string> dev_commands::run(std::vector<std::string> words) co
                              "'pessoa dev status' shows the nodes");
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -1,15 +1,15 @@
 // dev: faults in a development cluster, and the sample load. A request names only a node id and a listed action.
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/console/api/dev_commands.hpp"
 #include "tools/console/api/routes.hpp"
 #include "tools/console/api/sample_load.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
 result<std::vector<std::string>> words_of_node_action(const call& c) {
-  PESSOA_TRY(const auto node, parse_integer(c.names.at(0), 1, INT32_MAX, "a node id"));
+  PESSOA_TRY(const auto node, program::parse_integer(c.names.at(0), 1, INT32_MAX, "a node id"));
   const auto& action = c.names.at(1);
   PESSOA_CHECK(check_name(action, {"kill", "pause", "resume", "start", "cut"}, "action"));
   if (action == "cut")
@@ -49,4 +49,4 @@ void add_dev_routes(route_table& routes, const std::shared_ptr<dev_commands>& co
   });
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -1,37 +1,37 @@
 // groups, groups/G and groups/G/offsets.
 #include "schema/mirror_report.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/reports/group_progress.hpp"
-#include "services/common/reports/seek_plan.hpp"
-#include "services/common/reports/state_json.hpp"
+#include "services/reports/group_progress.hpp"
+#include "services/reports/seek_plan.hpp"
+#include "services/reports/state_json.hpp"
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
 reply list_groups(const call& c) {
   PESSOA_TRY(auto groups, c.admin().list_groups());
   std::erase_if(groups, [](const auto& group) { return is_mirror_group(group.id); });
-  auto list = json::array();
-  std::ranges::transform(groups, std::back_inserter(list), group_summary_as_json);
+  auto list = program::json::array();
+  std::ranges::transform(groups, std::back_inserter(list), reports::group_summary_as_json);
   return json_response({{"groups", std::move(list)}});
 }
 
 reply describe_group(const call& c) {
   PESSOA_TRY(const auto group, c.admin().describe_group(c.name()));
   std::vector<std::string> warnings;
-  PESSOA_TRY(const auto offsets, measure_progress(c.caller->cluster, group, [&](const std::string& text) {
-               warnings.push_back(text);
-             }));
-  auto out = group_as_json(group, offsets);
+  PESSOA_TRY(const auto offsets,
+             reports::measure_progress(c.caller->cluster, group,
+                                       [&](const std::string& text) { warnings.push_back(text); }));
+  auto out = reports::group_as_json(group, offsets);
   out["protocolType"] = group.group.protocol_type;
   out["warnings"] = warnings;
   return json_response(out);
 }
 
 // The cluster refuses with invalid_argument while members are in the way.
-reply outcome_of_change(const client::result<void>& done, const json& body) {
+reply outcome_of_change(const client::result<void>& done, const program::json& body) {
   if (done) return json_response(body);
   if (done.error().code != ec::invalid_argument) return done.error();
   return error_response(409, ec::invalid_argument, done.error().message,
@@ -51,9 +51,9 @@ reply delete_offsets(const call& c) {
 
 reply reset_offsets(const call& c) {
   PESSOA_TRY(const auto body, json_body::parse(c.http, {"to", "topics", "partitions", "dryRun"}));
-  seek_target target;
+  reports::seek_target target;
   PESSOA_TRY(const auto to, body.text("to"));
-  PESSOA_TRY(target.to, parse_place_now(to));
+  PESSOA_TRY(target.to, reports::parse_place_now(to));
   PESSOA_TRY(target.topics, body.texts("topics"));
   PESSOA_TRY(target.partitions, body.partitions("partitions"));
   PESSOA_TRY(const bool dry_run, body.flag("dryRun"));
@@ -67,12 +67,12 @@ reply reset_offsets(const call& c) {
   std::vector<std::string> warnings;
   const auto warn = [&](const std::string& text) { warnings.push_back(text); };
   const auto is_cancelled = [&] { return c.http.cancelled->load(); };
-  PESSOA_TRY(const auto plan, plan_seek(c.caller->cluster, *group, target, warn, is_cancelled));
+  PESSOA_TRY(const auto plan, reports::plan_seek(c.caller->cluster, *group, target, warn, is_cancelled));
   if (plan.empty()) return {ec::invalid_argument, "the group has no committed offsets: name its topics"};
-  const json answer{{"dryRun", dry_run},
-                    {"members", group->members.size()},
-                    {"offsets", seek_plan_as_json(plan)},
-                    {"warnings", warnings}};
+  const program::json answer{{"dryRun", dry_run},
+                             {"members", group->members.size()},
+                             {"offsets", reports::seek_plan_as_json(plan)},
+                             {"warnings", warnings}};
   if (dry_run) return json_response(answer);
   std::map<client::topic_partition, int64_t> offsets;
   for (const auto& [at, change] : plan)
@@ -91,4 +91,4 @@ void add_group_routes(route_table& routes) {
   routes.push_back({"DELETE", "groups/{group}/offsets", delete_offsets, {"topic"}});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

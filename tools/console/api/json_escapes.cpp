@@ -2,7 +2,7 @@
 
 #include "schema/base/utf8.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -36,4 +36,4 @@ std::string resolve_json_escapes(std::string_view text) {
   return out;
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -5,12 +5,12 @@
 #include "schema/base/joined.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/schemas/text_encoder.hpp"
+#include "services/program/values.hpp"
+#include "services/schemas/text_encoder.hpp"
 #include "tools/console/api/decoded_record.hpp"
 #include "tools/console/api/record_output.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -21,10 +21,10 @@ std::string entity_tag(const client::keyed_topic& topic, int64_t offset) {
 client::result<std::string> stored_key_of(const call& c) {
   PESSOA_TRY(const bool encodes, flag_parameter(c.http, "encodeKeys"));
   if (!encodes) return c.names[1];
-  PESSOA_TRY(const auto encoders,
-             make_encoders({.keys = "", .wording = remedy_wording::console}, *c.schema_source(), c.name()));
+  PESSOA_TRY(const auto encoders, schemas::make_encoders({.keys = "", .wording = remedy_wording::console},
+                                                         *c.schema_source(), c.name()));
   std::string bytes;
-  PESSOA_CHECK(encode_key(*encoders.keys, c.names[1], bytes));
+  PESSOA_CHECK(schemas::encode_key(*encoders.keys, c.names[1], bytes));
   return bytes;
 }
 
@@ -73,10 +73,10 @@ reply get_history(const call& c) {
   std::vector<std::string> records;
   for (const auto& record : page.records)
     records.push_back(keyed_record_as_json(c, key, record, decoder));
-  response out{.body = print(json{
+  response out{.body = program::print(program::json{
                    {"next", page.next}, {"more", page.has_more}, {"mayLackRecords", page.may_lack_records}})};
   out.body.back() = ',';
-  out.body += "\"records\":[" + join(records, ",") + "]}\n";
+  out.body += "\"records\":[" + program::join(records, ",") + "]}\n";
   return out;
 }
 
@@ -84,8 +84,8 @@ reply get_history(const call& c) {
 client::result<std::optional<int64_t>> offset_in_tag(std::string_view tag, const client::keyed_topic& topic) {
   const auto colon = tag.find(':');
   const bool is_tag = tag.starts_with('"') && tag.ends_with('"') && colon != std::string_view::npos;
-  const auto offset =
-      parse_integer(is_tag ? tag.substr(colon + 1, tag.size() - colon - 2) : "", 0, INT64_MAX, "an offset");
+  const auto offset = program::parse_integer(is_tag ? tag.substr(colon + 1, tag.size() - colon - 2) : "", 0,
+                                             INT64_MAX, "an offset");
   if (!offset) return {ec::invalid_argument, "If-Match must be one ETag of this key, with its quotes"};
   return tag.substr(1, colon - 1) == topic.id() ? std::optional{*offset} : std::nullopt;
 }
@@ -124,4 +124,4 @@ void add_key_routes(route_table& routes) {
       {"GET", "topics/{topic}/keys/{key}/history", get_history, {"from", "limit", "decode", "encodeKeys"}});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -1,9 +1,9 @@
 // GET mirrors: the report of `pessoa mirror status`.
 #include "schema/topic_config.hpp"
-#include "services/common/reports/mirror_status.hpp"
+#include "services/reports/mirror_status.hpp"
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -17,8 +17,8 @@ reply describe_mirrors(const call& c) {
     PESSOA_TRY(const auto rows, c.caller->topics());
     topics = as_topic_infos(*rows);
   }
-  PESSOA_TRY(const auto status, read_mirror_status(c.caller->cluster, topics));
-  return json_response(mirror_status_as_json(status));
+  PESSOA_TRY(const auto status, reports::read_mirror_status(c.caller->cluster, topics));
+  return json_response(reports::mirror_status_as_json(status));
 }
 
 } // namespace
@@ -27,4 +27,4 @@ void add_mirror_route(route_table& routes) {
   routes.push_back({"GET", "mirrors", describe_mirrors, {"topic"}});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -4,17 +4,17 @@
 #include "schema/due_time.hpp"
 #include "schema/id_headers.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/formats/record_input.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/mirror_status.hpp"
-#include "services/common/schemas/schema_options.hpp"
-#include "services/common/schemas/text_encoder.hpp"
+#include "services/formats/record_input.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/mirror_status.hpp"
+#include "services/schemas/schema_options.hpp"
+#include "services/schemas/text_encoder.hpp"
 #include "tools/console/api/key_routes.hpp"
 #include "tools/console/api/routes.hpp"
 
 #include <latch>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -22,7 +22,7 @@ namespace {
 constexpr uint64_t posted_records_max = 100'000;
 constexpr std::array format_parameters{"format", "keyField", "delimiter", "headerLine", "numbers"};
 
-class body_source final : public byte_source {
+class body_source final : public formats::byte_source {
 public:
   explicit body_source(std::string_view body) : rest_(body) {}
   result<size_t> read(char* into, size_t size) override {
@@ -53,10 +53,11 @@ std::optional<std::string> subject_parameter(const request& from, const std::str
   return text == "false" ? std::nullopt : std::optional{text == "true" ? "" : text};
 }
 
-result<input_options> parse_input_options(const request& from) {
-  input_options options{.key_field = text_parameter(from, "keyField"), .wording = remedy_wording::console};
+result<formats::input_options> parse_input_options(const request& from) {
+  formats::input_options options{.key_field = text_parameter(from, "keyField"),
+                                 .wording = remedy_wording::console};
   if (const auto text = text_parameter(from, "delimiter")) {
-    PESSOA_TRY(options.delimiter, parse_delimiter(*text));
+    PESSOA_TRY(options.delimiter, formats::parse_delimiter(*text));
   }
   PESSOA_TRY(options.header_line, integer_parameter(from, "headerLine", 1, INT32_MAX));
   PESSOA_TRY(options.numbers, flag_parameter(from, "numbers"));
@@ -72,9 +73,10 @@ result<warning_list> for_each_parsed_record(const request& from, const record_si
   const auto name = format_name(from);
   PESSOA_CHECK(check_name(name, {"json", "jsonl", "csv"}, "format"));
   PESSOA_TRY(const auto options, parse_input_options(from));
-  PESSOA_TRY(const auto format, input_format::choose(input_format::parse(name).value(), options));
+  PESSOA_TRY(const auto format,
+             formats::input_format::choose(formats::input_format::parse(name).value(), options));
   body_source source{from.body};
-  record_input input{format, source, options};
+  formats::record_input input{format, source, options};
   for (;;) {
     PESSOA_TRY(const auto next, input.next());
     if (!next) return input.take_warnings();
@@ -99,7 +101,7 @@ result<warning_list> for_each_parsed_record(const request& from, const record_si
 result<client::record_ref> timing_parameters(const request& from) {
   client::record_ref out;
   if (const auto text = text_parameter(from, "delay")) {
-    PESSOA_TRY(out.delay, parse_duration(*text));
+    PESSOA_TRY(out.delay, program::parse_duration(*text));
   }
   if (const auto text = text_parameter(from, "at")) {
     const auto time = parse_due_time(*text);
@@ -133,25 +135,25 @@ result<warning_list> for_each_posted_record(const request& from, const record_si
   return warning_list{};
 }
 
-client::result<topic_encoders> find_encoders(const call& c, warning_list& warnings) {
+client::result<schemas::topic_encoders> find_encoders(const call& c, warning_list& warnings) {
   PESSOA_TRY(const bool has_literal_times, flag_parameter(c.http, "literalTimes"));
-  const encode_options options{subject_parameter(c.http, "encode"), subject_parameter(c.http, "encodeKeys"),
-                               text_parameter(c.http, "message").value_or(""), has_literal_times,
-                               remedy_wording::console};
+  const schemas::encode_options options{
+      subject_parameter(c.http, "encode"), subject_parameter(c.http, "encodeKeys"),
+      text_parameter(c.http, "message").value_or(""), has_literal_times, remedy_wording::console};
   if (!options.values && !options.message.empty()) return {ec::invalid_argument, "message needs encode"};
-  if (!options.any()) return topic_encoders{};
-  auto made = make_encoders(options, *c.schema_source(), c.name());
+  if (!options.any()) return schemas::topic_encoders{};
+  auto made = schemas::make_encoders(options, *c.schema_source(), c.name());
   if (!made) return made;
-  PESSOA_CHECK(prepare_writing(*made, *c.schema_source(), c.name(),
-                               [&](const std::string& text) { warnings.push_back(text); }));
+  PESSOA_CHECK(schemas::prepare_writing(*made, *c.schema_source(), c.name(),
+                                        [&](const std::string& text) { warnings.push_back(text); }));
   return made;
 }
 
 // `take` gets no record after one that cannot be encoded.
-result<warning_list> for_each_encoded_record(const request& from, const topic_encoders& by,
+result<warning_list> for_each_encoded_record(const request& from, const schemas::topic_encoders& by,
                                              const record_sink& take) {
   const bool has_rows = format_name(from) == "csv";
-  csv_row_encoder rows;
+  schemas::csv_row_encoder rows;
   std::string key, value;
   size_t number = 0;
   std::optional<error> failure;
@@ -164,15 +166,15 @@ result<warning_list> for_each_encoded_record(const request& from, const topic_en
   bool has_lost_null = false;
   const auto encode_json_string = [&has_lost_null](const registry::record_encoder& encoder,
                                                    std::string_view content, std::string& bytes) {
-    has_lost_null = has_lost_null || loses_null_string(encoder, content);
-    return encode_string(encoder, content, bytes);
+    has_lost_null = has_lost_null || schemas::loses_null_string(encoder, content);
+    return schemas::encode_string(encoder, content, bytes);
   };
   auto warnings = for_each_posted_record(from, [&](posted_record record) {
     if (failure) return;
     ++number;
     if (by.keys && record.key) {
-      const auto done = !record.has_string_key ? encode_key(*by.keys, *record.key, key)
-                        : has_key_field        ? encode_field_key(*by.keys, *record.key, key)
+      const auto done = !record.has_string_key ? schemas::encode_key(*by.keys, *record.key, key)
+                        : has_key_field        ? schemas::encode_field_key(*by.keys, *record.key, key)
                                                : encode_json_string(*by.keys, *record.key, key);
       if (!done) return refuse("key", done.error());
       record.key = key;
@@ -191,7 +193,7 @@ result<warning_list> for_each_encoded_record(const request& from, const topic_en
     take(record);
   });
   if (failure) return *failure;
-  if (warnings && has_lost_null) warnings->emplace_back(null_string_warning);
+  if (warnings && has_lost_null) warnings->emplace_back(schemas::null_string_warning);
   return warnings;
 }
 
@@ -213,16 +215,16 @@ public:
   response wait(const warning_list& warnings) {
     open_.wait();
     response out;
-    auto fields = json::object();
+    auto fields = program::json::object();
     if (first_error_) {
       out = error_response(*first_error_);
-      fields = json_io::parse<json>(out.body);
+      fields = json_io::parse<program::json>(out.body);
     }
     fields["acknowledged"] = std::ranges::count(outcomes_, ec::none, &record_outcome::failure);
     for (const auto& each : warnings)
       fields["warnings"].push_back(each);
     // As text, because a tree of 100,000 objects takes ten times the memory.
-    out.body = print(fields);
+    out.body = program::print(fields);
     out.body.back() = ',';
     out.body += "\"records\":[";
     for (const auto& [stored, failure] : outcomes_)
@@ -257,7 +259,7 @@ reply produce_records(const call& c) {
   PESSOA_TRY(const auto topic,
              c.caller->cluster.topic(c.name())); // a slip in the URL must not create a topic
   // The producer would wait for a promotion until its timeout, and might store the records long after the request.
-  if (is_unpromoted_mirror(topic))
+  if (reports::is_unpromoted_mirror(topic))
     return error_response(409, ec::topic_restoring,
                           joined("topic ", pessoa::quoted(topic.name), " is a mirror, and takes no records"),
                           "write to its source, or make it writable with 'pessoa mirror promote'");
@@ -291,7 +293,7 @@ reply append_records(const call& c) {
              }));
   warnings.insert(warnings.end(), of_input.begin(), of_input.end());
   auto key = c.names[1];
-  if (encoders.keys) PESSOA_CHECK(encode_key(*encoders.keys, c.names[1], key));
+  if (encoders.keys) PESSOA_CHECK(schemas::encode_key(*encoders.keys, c.names[1], key));
   return append_to_key(c, key, std::move(records), warnings);
 }
 
@@ -305,4 +307,4 @@ void add_produce_route(route_table& routes) {
   routes.push_back({"POST", "topics/{topic}/records", produce_records, parameters});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

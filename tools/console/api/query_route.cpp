@@ -3,7 +3,7 @@
 #include "tools/console/api/decoded_record.hpp"
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -34,7 +34,7 @@ bool stream_query(bounded_query& query, const body_writer& write) {
     const auto now = std::chrono::steady_clock::now();
     if (now - written_at < progress_interval) return write({});
     written_at = now;
-    return write(print({{"progress", share}, {"notices", notices}}) + '\n');
+    return write(program::print({{"progress", share}, {"notices", notices}}) + '\n');
   });
   return write(outcome ? std::move(*outcome) : error_response(outcome.error()).body);
 }
@@ -64,4 +64,4 @@ void add_query_route(route_table& routes) {
   routes.push_back({.method = "POST", .path = "query", .handle = run_select, .only_reads = true});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

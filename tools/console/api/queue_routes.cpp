@@ -1,9 +1,9 @@
 // queues, queues/Q, queues/Q/dead, queues/Q/retry and queues/Q/discard.
-#include "services/common/reports/dead_job_json.hpp"
-#include "services/common/reports/queue_report.hpp"
+#include "services/reports/dead_job_json.hpp"
+#include "services/reports/queue_report.hpp"
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -15,15 +15,15 @@ client::queue_admin queue_admin_of(const call& c) { return client::queue_admin{c
 
 reply list_queue_names(const call& c) {
   PESSOA_TRY(const auto names, queue_admin_of(c).list());
-  auto list = json::array();
+  auto list = program::json::array();
   for (const auto& name : names)
     list.push_back({{"name", name}});
   return json_response({{"queues", std::move(list)}});
 }
 
 reply describe_queue(const call& c) {
-  PESSOA_TRY(const auto report, measure_queue(c.caller->cluster, c.name()));
-  return json_response(queue_as_json(report));
+  PESSOA_TRY(const auto report, reports::measure_queue(c.caller->cluster, c.name()));
+  return json_response(reports::queue_as_json(report));
 }
 
 reply delete_queue(const call& c) {
@@ -42,7 +42,7 @@ reply list_dead_jobs(const call& c) {
   PESSOA_TRY(const auto limit, integer_parameter(c.http, "limit", 1, limit_max));
   PESSOA_TRY(const auto page, client::list_dead_jobs(c.caller->cluster, c.name(), first.value_or(0),
                                                      static_cast<size_t>(limit.value_or(limit_default))));
-  return json_response(dead_jobs_as_json(page));
+  return json_response(reports::dead_jobs_as_json(page));
 }
 
 reply submit_dead_letters(const call& c, bool discards) {
@@ -63,12 +63,12 @@ reply submit_dead_letters(const call& c, bool discards) {
     PESSOA_TRY(const auto report,
                letters.empty() ? queue_admin_of(c).discard(c.name(), options)
                                : client::discard_dead_jobs(c.caller->cluster, c.name(), letters, options));
-    return json_response(discard_as_json(report));
+    return json_response(reports::discard_as_json(report));
   }
   PESSOA_TRY(const auto report, letters.empty()
                                     ? queue_admin_of(c).retry(c.name(), options)
                                     : client::retry_dead_jobs(c.caller->cluster, c.name(), letters, options));
-  return json_response(retry_as_json(report));
+  return json_response(reports::retry_as_json(report));
 }
 
 } // namespace
@@ -84,4 +84,4 @@ void add_queue_routes(route_table& routes) {
       {"POST", "queues/{queue}/discard", [](const call& c) { return submit_dead_letters(c, true); }});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -2,13 +2,13 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/json_io.hpp"
-#include "services/common/formats/json_members.hpp"
+#include "services/formats/json_members.hpp"
 #include "tools/console/api/record_filter.hpp"
 #include "tools/console/api/record_output.hpp"
 #include "tools/console/api/record_scan.hpp"
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -48,7 +48,7 @@ result<scan_request> parse_scan_request(const call& c) {
   const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::system_clock::now().time_since_epoch());
   const auto offset = restore_plus_signs(text_parameter(c.http, "offset").value_or("start"));
-  PESSOA_TRY(wanted.range, parse_offset(offset, timestamp{now.count()}));
+  PESSOA_TRY(wanted.range, formats::parse_offset(offset, timestamp{now.count()}));
   PESSOA_TRY(wanted.partitions, partition_parameters(c.http));
   PESSOA_TRY(wanted.follow, flag_parameter(c.http, "follow"));
   wanted.is_cancelled = [cancelled = c.http.cancelled] { return cancelled->load(); };
@@ -57,7 +57,7 @@ result<scan_request> parse_scan_request(const call& c) {
   return wanted;
 }
 
-client::result<record_filter> parse_filter(const call& c, const decoding_setup& decoding) {
+client::result<record_filter> parse_filter(const call& c, const schemas::decoding_setup& decoding) {
   record_filter filter{
       {text_parameter(c.http, "key"), text_parameter(c.http, "contains"), text_parameter(c.http, "header")}};
   PESSOA_TRY(const auto zone, find_time_zone(text_parameter(c.http, "timeZone").value_or("")));
@@ -132,12 +132,13 @@ size_t size_of(const client::received& record) {
   return bytes;
 }
 
-json blocked_as_json(const client::admin& admin, const std::vector<blocked_partition>& blocked) {
-  auto list = json::array();
+program::json blocked_as_json(const client::admin& admin,
+                              const std::vector<reports::blocked_partition>& blocked) {
+  auto list = program::json::array();
   if (blocked.empty()) return list;
-  const auto transactions = unfinished_transactions(admin);
+  const auto transactions = reports::unfinished_transactions(admin);
   for (const auto& [at, missing, cause] : blocked) {
-    auto ids = json::array();
+    auto ids = program::json::array();
     for (const auto& transaction : transactions)
       if (std::ranges::count(transaction.partitions, at) > 0) ids.push_back(transaction.id);
     list.push_back({{"partition", at.partition},
@@ -148,7 +149,7 @@ json blocked_as_json(const client::admin& admin, const std::vector<blocked_parti
   return list;
 }
 
-json deleted_as_json(const client::omission& deleted) {
+program::json deleted_as_json(const client::omission& deleted) {
   return {{"partition", deleted.at.partition},
           {"startOffset", deleted.missing.start},
           {"endOffset", deleted.missing.end},
@@ -164,7 +165,7 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
   std::unique_lock large_record_turn{large_records, std::defer_lock};
   std::string body = "{\"records\":[";
   int64_t found = 0, scanned = 0, bad = 0;
-  json first_bad;
+  program::json first_bad;
   size_t scanned_bytes = 0;
   while (!scan.is_done() && found < options.limit.value_or(100) && body.size() < page_bytes_max
          && scanned_bytes < search_bytes_max) {
@@ -185,8 +186,9 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
     append_record_line(body, shown, options.preview_bytes);
     if (large_record_turn) break;
   }
-  json progress{{"cursor", scan.cursor()},       {"done", scan.is_done()},        {"scannedRecords", scanned},
-                {"scannedBytes", scanned_bytes}, {"remaining", scan.remaining()}, {"blocked", blocked}};
+  program::json progress{{"cursor", scan.cursor()},       {"done", scan.is_done()},
+                         {"scannedRecords", scanned},     {"scannedBytes", scanned_bytes},
+                         {"remaining", scan.remaining()}, {"blocked", blocked}};
   if (options.filter.where || options.decoder.is_on()) {
     progress["badRecords"] = bad;
     progress["firstBadRecord"] = first_bad;
@@ -209,14 +211,14 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
                               "of which 'pessoa bucket' tells more"
                             : troubles.back()));
   }
-  body += "]," + print(progress).substr(1) + '\n';
+  body += "]," + program::print(progress).substr(1) + '\n';
   return response{200, std::move(body)};
 }
 
 // A key that was decoded to a string has no quotes in its cell, as with `consume -f csv`.
 void append_table_row(std::string& out, client::received record, bool has_decoded_key) {
   const bool is_string = has_decoded_key && record.key.value_or("").starts_with('"');
-  const auto key = is_string ? json_text(*record.key) : "";
+  const auto key = is_string ? formats::json_text(*record.key) : "";
   if (is_string) record.key = key;
   append_csv_row(out, record);
 }
@@ -257,13 +259,13 @@ bool stream_records(record_scan& scan, read_options& options, bool follows, cons
     if (!record) return fail(record.error());
     if (follows)
       for (const auto& each : scan.take_deleted())
-        chunk += notice_line(options, "deleted", print({{"deleted", deleted_as_json(each)}}) + '\n');
+        chunk += notice_line(options, "deleted", program::print({{"deleted", deleted_as_json(each)}}) + '\n');
     if (*record != nullptr) {
       const auto decoded = options.decoder.decode(**record);
       const auto judged = judge_record(options, decoded);
       if (!judged) return fail(judged.error());
       if (const auto& why = judged->why_bad; why && options.on_bad_record == "report")
-        chunk += notice_line(options, "badRecord", print({{"badRecord", *why}}) + '\n');
+        chunk += notice_line(options, "badRecord", program::print({{"badRecord", *why}}) + '\n');
       if (judged->is_returned && !append_streamed(chunk, decoded, options, scan, write)) return false;
       found += judged->is_returned ? 1 : 0;
     }
@@ -307,7 +309,7 @@ client::result<std::vector<std::string>> try_export(const call& c, const scan_re
 // A JSON array in ASCII, because warnings quote the names of members. It is shortened to fit a header.
 std::string warnings_as_header(std::vector<std::string> warnings) {
   for (;;) {
-    auto text = json_io::print(json(warnings), {.ascii_only = true, .replaces_invalid_utf8 = true});
+    auto text = json_io::print(program::json(warnings), {.ascii_only = true, .replaces_invalid_utf8 = true});
     if (text.size() <= header_bytes_max) return text;
     if (warnings.size() > 1)
       warnings.pop_back();
@@ -331,7 +333,8 @@ reply read_records(const call& c) {
         joined("attachment; filename=\"", c.name(), '.', options.format, '"');
   // The body has only records. The text has no control characters: describe_blocked() escapes them.
   if (!scan.blocked().empty())
-    out.headers["Pessoa-Blocked"] = describe_blocked(c.admin(), scan.blocked()).substr(0, header_bytes_max);
+    out.headers["Pessoa-Blocked"] =
+        reports::describe_blocked(c.admin(), scan.blocked()).substr(0, header_bytes_max);
   if ((options.filter.where || options.decoder.is_on()) && !wanted.follow) {
     PESSOA_TRY(auto warnings, try_export(c, wanted));
     if (!warnings.empty()) out.headers["Pessoa-Warnings"] = warnings_as_header(std::move(warnings));
@@ -353,4 +356,4 @@ void add_read_route(route_table& routes) {
                      "timeZone", "onBadRecord", "preview", "follow", "format", "decode", "keepBytes"}});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

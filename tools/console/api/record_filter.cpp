@@ -1,14 +1,14 @@
 #include "tools/console/api/record_filter.hpp"
 
 #include "client/worker/remedy.hpp"
-#include "services/common/formats/json_members.hpp"
+#include "services/formats/json_members.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "tools/console/api/json_escapes.hpp"
 
 #include <algorithm>
 #include <cstring>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -41,7 +41,8 @@ bool has_header(const client::received& record, std::string_view wanted) {
 // The content of a key that was decoded to a string.
 std::optional<std::string> unquoted_key(const decoded_record& record) {
   const auto text = record.readable.key.value_or("");
-  return record.key.is_json() && text.starts_with('"') ? std::optional{json_text(text)} : std::nullopt;
+  return record.key.is_json() && text.starts_with('"') ? std::optional{formats::json_text(text)}
+                                                       : std::nullopt;
 }
 
 } // namespace
@@ -63,18 +64,18 @@ result<bool> text_filter::matches(const decoded_record& record) const {
 
 client::result<record_condition> record_condition::compile(const client::cluster& cluster,
                                                            const std::string& topic, std::string text,
-                                                           const sql::time_zone& zone,
-                                                           const decoding_setup& decoding) {
+                                                           const types::time_zone& zone,
+                                                           const schemas::decoding_setup& decoding) {
   PESSOA_TRY(const auto parsed, sql::parse_condition(std::move(text), topic));
   std::vector<std::string> warnings;
-  query_setup setup{.zone = zone, .wording = remedy_wording::console, .decoding = decoding};
+  query::query_setup setup{.zone = zone, .wording = remedy_wording::console, .decoding = decoding};
   setup.on_registry_outage = [&warnings](const client::error& why) {
     warnings.push_back("the condition is applied without the types and defaults of the topic's schema: "
                        + why.message);
     return false;
   };
-  auto found = plan_query(cluster, parsed, setup);
-  if (!warnings.empty()) found = plan_query(cluster, parsed, {.zone = zone, .wording = setup.wording});
+  auto found = query::plan_query(cluster, parsed, setup);
+  if (!warnings.empty()) found = query::plan_query(cluster, parsed, {.zone = zone, .wording = setup.wording});
   PESSOA_TRY(auto planned, std::move(found));
   if (planned.plan->grouping)
     return client::with_remedy(ec::invalid_argument, "a condition on one record cannot have an aggregate",
@@ -126,4 +127,4 @@ result<bool> record_filter::matches(const decoded_record& record) {
   return where->holds(record);
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

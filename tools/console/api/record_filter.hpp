@@ -5,7 +5,7 @@
 #include "services/sql/execution/row_reader.hpp"
 #include "tools/console/api/decoded_record.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 // Never a pattern. Text also matches where JSON has escaped it.
 struct text_filter {
@@ -21,8 +21,8 @@ class record_condition {
 public:
   // During an outage of the registry it does without the schema, and warns. Errors: those of plan_query().
   static client::result<record_condition> compile(const client::cluster& cluster, const std::string& topic,
-                                                  std::string text, const sql::time_zone& zone,
-                                                  const decoding_setup& decoding);
+                                                  std::string text, const types::time_zone& zone,
+                                                  const schemas::decoding_setup& decoding);
 
   // False for a tombstone. Error: invalid_record, with the record's place.
   result<bool> holds(const decoded_record& record);
@@ -50,4 +50,4 @@ struct record_filter {
   result<bool> matches(const decoded_record& record);
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

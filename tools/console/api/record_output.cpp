@@ -4,13 +4,13 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/json_string.hpp"
 #include "schema/base/utf8.hpp"
-#include "services/common/formats/csv_output.hpp"
-#include "services/common/formats/record_json.hpp"
-#include "services/common/program/values.hpp"
+#include "services/formats/csv_output.hpp"
+#include "services/formats/record_json.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -23,7 +23,7 @@ std::string readable(const optional_text& bytes) {
 
 void append_cell(std::string& out, std::string_view text) {
   out += ',';
-  append_csv_cell(out, text, csv_cells::guarded);
+  formats::append_csv_cell(out, text, formats::csv_cells::guarded);
 }
 
 } // namespace
@@ -44,7 +44,8 @@ void append_record_line(std::string& out, const shown_record& line, std::optiona
     if (header_bytes > bytes_max) break;
     view.headers.push_back({header.key, shown(header.value)});
   }
-  append_json_record(out, {record.topic, partition_id{record.partition}, offset{record.offset}, &view});
+  formats::append_json_record(out,
+                              {record.topic, partition_id{record.partition}, offset{record.offset}, &view});
   out.resize(out.size() - 2); // reopens the object
   out += line.more_members;
   if (preview_bytes)
@@ -82,8 +83,8 @@ void append_csv_row(std::string& out, const client::received& record) {
   std::vector<std::string> headers;
   for (const auto& header : record.headers)
     headers.push_back(readable(header.key) + '=' + readable(header.value));
-  append_cell(out, join(headers, ","));
+  append_cell(out, program::join(headers, ","));
   out += "\r\n";
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -4,7 +4,7 @@
 #include "pessoa/record.hpp"
 #include "tools/console/http/message.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 struct shown_record {
   const client::received& record;
@@ -24,4 +24,4 @@ inline constexpr std::string_view csv_header = "\xef\xbb\xbfpartition,offset,tim
 // For spreadsheets: a cell that would be a formula gets an apostrophe in front, and binary data becomes base64:....
 void append_csv_row(std::string& out, const client::received& record);
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

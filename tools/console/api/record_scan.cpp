@@ -4,15 +4,15 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
-#include "services/common/program/values.hpp"
-#include "services/common/reports/open_transactions.hpp"
-#include "services/common/reports/partition_choice.hpp"
-#include "services/common/reports/place_offsets.hpp"
+#include "services/program/values.hpp"
+#include "services/reports/open_transactions.hpp"
+#include "services/reports/partition_choice.hpp"
+#include "services/reports/place_offsets.hpp"
 #include "tools/console/http/message.hpp"
 
 #include <algorithm>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -33,12 +33,13 @@ client::result<record_scan> record_scan::open(const client::cluster& cluster, co
 
 client::result<void> record_scan::locate_range(const client::cluster& cluster,
                                                const client::topic_info& topic, const scan_request& wanted) {
-  PESSOA_TRY(const auto all, select_partitions({topic}, wanted.partitions));
+  PESSOA_TRY(const auto all, reports::select_partitions({topic}, wanted.partitions));
   PESSOA_TRY(const auto logs, reader_.source().offsets_of(all));
-  PESSOA_TRY(const auto begins, offsets_of_place(cluster, wanted.range.from, all, logs, wanted.is_cancelled));
+  PESSOA_TRY(const auto begins,
+             reports::offsets_of_place(cluster, wanted.range.from, all, logs, wanted.is_cancelled));
   std::vector<int64_t> limits;
   if (wanted.range.to) {
-    PESSOA_TRY(limits, offsets_of_place(cluster, *wanted.range.to, all, logs, wanted.is_cancelled));
+    PESSOA_TRY(limits, reports::offsets_of_place(cluster, *wanted.range.to, all, logs, wanted.is_cancelled));
   }
   for (size_t i = 0; i < all.size(); ++i) {
     const auto& log = logs[i];
@@ -76,8 +77,8 @@ client::result<void> record_scan::parse_cursor(const std::string& text, size_t p
   for (size_t i = 1; i < parts.size(); ++i) {
     if (parts[i].empty()) continue;
     const auto numbers = split_at(parts[i], '_');
-    const auto position = parse_integer(numbers.front(), 0, INT64_MAX, ""),
-               limit = parse_integer(numbers.back(), 0, INT64_MAX, "");
+    const auto position = program::parse_integer(numbers.front(), 0, INT64_MAX, ""),
+               limit = program::parse_integer(numbers.back(), 0, INT64_MAX, "");
     if (!position || !limit || numbers.size() > 2) return malformed;
     spans_[static_cast<int32_t>(i - 1)] = {*position,
                                            numbers.size() == 2 ? std::optional{*limit} : std::nullopt};
@@ -104,7 +105,7 @@ client::result<void> record_scan::start(const client::cluster& cluster, const sc
     ranges[all[i]] = {each.position, end};
   }
   // A limit that was given as the end, or as a time, is the last stable offset itself.
-  const bool is_limit_exact = wanted.range.to && wanted.range.to->of == place::kind::exact;
+  const bool is_limit_exact = wanted.range.to && wanted.range.to->of == formats::place::kind::exact;
   for (auto each : logs.blocked) {
     const auto limit = spans_[each.at.partition].limit.value_or(INT64_MAX);
     if (limit != each.missing.start || is_limit_exact) each.missing.end = std::min(each.missing.end, limit);
@@ -135,4 +136,4 @@ int64_t record_scan::remaining() const {
   return sum;
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

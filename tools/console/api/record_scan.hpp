@@ -3,14 +3,14 @@
 
 #include "client/scan.hpp"
 #include "pessoa/consumer.hpp"
-#include "services/common/formats/offset_expression.hpp"
-#include "services/common/reports/open_transactions.hpp"
+#include "services/formats/offset_expression.hpp"
+#include "services/reports/open_transactions.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 struct scan_request {
   std::string topic;
-  reading_range range;
+  formats::reading_range range;
   std::vector<int64_t> partitions;        // empty: all
   std::optional<std::string> cursor;      // replaces range and partitions
   bool follow = false;                    // go on beyond the present end
@@ -29,7 +29,7 @@ public:
   // Offsets up to the end. Requires: the scan does not follow.
   [[nodiscard]] int64_t remaining() const;
   // The offsets of the caller's range that open transactions kept from the scan when it began.
-  [[nodiscard]] const std::vector<blocked_partition>& blocked() const { return blocked_; }
+  [[nodiscard]] const std::vector<reports::blocked_partition>& blocked() const { return blocked_; }
   // Why records do not come.
   [[nodiscard]] std::vector<std::string> troubles() const { return reader_.source().troubles(); }
   // The offsets that were deleted before the scan read them, since the last call.
@@ -55,9 +55,9 @@ private:
   client::scan reader_;
   std::string topic_, topic_id_;
   spans spans_;
-  std::vector<blocked_partition> blocked_;
+  std::vector<reports::blocked_partition> blocked_;
   client::records batch_;
   size_t index_ = 0;
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -2,11 +2,11 @@
 
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/console/embedded_file.hpp"
 #include "tools/console/http/path_pattern.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -76,7 +76,7 @@ router::router(console_settings settings, session_store& sessions, const std::sh
 }
 
 response router::list_routes() const {
-  auto list = json::array();
+  auto list = program::json::array();
   for (const auto& each : routes_)
     list.push_back({{"method", each.method},
                     {"path", std::string{api_prefix} + each.path},
@@ -99,8 +99,8 @@ response router::refuse_without_route(const request& head) const {
                           "/api/v1/routes lists the routes");
   auto refusal =
       error_response(405, ec::invalid_argument, "this route has no method " + pessoa::quoted(head.method),
-                     "use " + join(methods, " or "));
-  refusal.headers["Allow"] = join(methods, ", ");
+                     "use " + program::join(methods, " or "));
+  refusal.headers["Allow"] = program::join(methods, ", ");
   return refusal;
 }
 
@@ -137,4 +137,4 @@ response router::handle(const request& whole) const {
   return answer ? std::move(*answer) : failure_response(answer.error());
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

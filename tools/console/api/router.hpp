@@ -3,7 +3,7 @@
 
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 class router {
 public:
@@ -25,4 +25,4 @@ private:
   route_table routes_;
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

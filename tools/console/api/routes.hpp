@@ -6,7 +6,7 @@
 #include "tools/console/api/sessions.hpp"
 #include "tools/console/http/guards.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 struct console_settings {
   bool read_only = false;
@@ -43,7 +43,9 @@ struct route {
 };
 using route_table = std::vector<route>;
 
-inline response json_response(const json& body, int status = 200) { return {status, print(body) + '\n'}; }
+inline response json_response(const program::json& body, int status = 200) {
+  return {status, program::print(body) + '\n'};
+}
 
 class dev_commands;
 
@@ -69,4 +71,4 @@ void add_usage_routes(route_table& routes);
 // 401 for denied, which here means that the login is missing or wrong.
 response login_failure(const request& from, const client::error& why);
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

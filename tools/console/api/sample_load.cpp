@@ -1,11 +1,11 @@
 #include "tools/console/api/sample_load.hpp"
 
 #include "schema/base/crypto.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/console/api/delivery_tally.hpp"
 #include "tools/console/api/record_scan.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -33,11 +33,11 @@ public:
     set_state("stopped", outcome);
   }
 
-  json status() const {
+  program::json status() const {
     const std::lock_guard lock{mutex_};
     auto out = tally_.counters();
     out["state"] = state_;
-    out["error"] = error_.empty() ? json{} : json(error_);
+    out["error"] = error_.empty() ? program::json{} : program::json(error_);
     return out;
   }
 
@@ -73,7 +73,7 @@ private:
   client::result<void> read_one(record_scan& scan) {
     PESSOA_TRY(const auto* record, scan.next());
     if (record == nullptr) return {};
-    const auto number = parse_integer(record->value.value_or(""), 0, load_records_max - 1, "");
+    const auto number = program::parse_integer(record->value.value_or(""), 0, load_records_max - 1, "");
     const std::lock_guard lock{mutex_};
     tally_.on_read(*record, number && record->key == id_ ? std::optional<size_t>{*number} : std::nullopt);
     return {};
@@ -114,8 +114,9 @@ client::result<void> sample_load::start(const client::cluster& cluster) {
   const auto created =
       client::admin{cluster}.create_topic({topic, load_partitions, {}, {{"retention.ms", "7200000"}}});
   if (!created && created.error().code != ec::topic_exists) return created.error();
-  PESSOA_TRY(auto tail,
-             record_scan::open(cluster, {.topic = topic, .range = {{place::kind::end}}, .follow = true}));
+  PESSOA_TRY(
+      auto tail,
+      record_scan::open(cluster, {.topic = topic, .range = {{formats::place::kind::end}}, .follow = true}));
   PESSOA_TRY(auto producer, client::producer::create(cluster));
   const std::lock_guard lock{mutex_};
   if (current_ && current_->status()["state"] != "stopped") return {};
@@ -129,9 +130,9 @@ void sample_load::stop() {
   thread_.request_stop();
 }
 
-json sample_load::status() const {
+program::json sample_load::status() const {
   const std::lock_guard lock{mutex_};
-  return current_ ? current_->status() : json{};
+  return current_ ? current_->status() : program::json{};
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

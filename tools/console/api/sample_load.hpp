@@ -5,12 +5,12 @@
 #pragma once
 
 #include "pessoa/client.hpp"
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 
 #include <mutex>
 #include <thread>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 // Thread-safe.
 class sample_load {
@@ -21,7 +21,7 @@ public:
   client::result<void> start(const client::cluster& cluster);
   // Returns at once; the state goes from "verifying" to "stopped".
   void stop();
-  [[nodiscard]] json status() const;
+  [[nodiscard]] program::json status() const;
 
 private:
   class run;
@@ -30,4 +30,4 @@ private:
   std::jthread thread_;
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

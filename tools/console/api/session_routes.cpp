@@ -2,7 +2,7 @@
 #include "tools/console/api/dev_commands.hpp"
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -45,13 +45,13 @@ void add_session_routes(route_table& routes, session_store& sessions, const cons
     return json_response(
         {{"version", PESSOA_VERSION},
          {"secured", sessions.needs_login()},
-         {"user", caller && sessions.needs_login() ? json((*caller)->user) : json{}},
+         {"user", caller && sessions.needs_login() ? program::json((*caller)->user) : program::json{}},
          {"readOnly", settings.read_only},
          {"dev", dev && (caller ? dev->check_caller(**caller).ok() : !sessions.needs_login())}});
   };
   const auto log_out = [&sessions, &settings](const call& c) {
     sessions.log_out(c.http);
-    auto answer = json_response(json::object());
+    auto answer = json_response(program::json::object());
     answer.headers["Set-Cookie"] = session_cookie(c.http, settings, "");
     return answer;
   };
@@ -64,4 +64,4 @@ void add_session_routes(route_table& routes, session_store& sessions, const cons
   routes.push_back({"DELETE", "session", log_out, {}, false});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -8,11 +8,11 @@
 #include "schema/internal_topics.hpp"
 #include "schema/tls/certificates.hpp"
 #include "schema/tls/tls_endpoint.hpp"
-#include "services/common/reports/state_json.hpp"
+#include "services/reports/state_json.hpp"
 
 #include <set>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -119,8 +119,8 @@ client::result<topic_rows> session::topics() {
   const auto compacted = compacted_names(all);
   std::vector<topic_row> rows;
   for (const auto& topic : all) {
-    auto& row =
-        rows.emplace_back(topic_row{topic.name, topic.id, topic.partitions.size(), replicas_of(topic)});
+    auto& row = rows.emplace_back(
+        topic_row{topic.name, topic.id, topic.partitions.size(), reports::replicas_of(topic)});
     row.is_internal = is_hidden_topic(topic.name) || holds_state(topic.name, compacted);
     row.is_mirror = topic.mirror;
     row.is_restoring = topic.restoring;
@@ -166,8 +166,8 @@ client::result<client::keyed_topic> session::keyed_topic(const std::string& name
   return kept;
 }
 
-result<std::unique_ptr<session_store>> session_store::make(const target& to, service served) {
-  const auto given = settings_for(to);
+result<std::unique_ptr<session_store>> session_store::make(const program::target& to, service served) {
+  const auto given = program::settings_for(to);
   auto store = std::make_unique<session_store>();
   auto& settings = store->settings_;
   store->served_ = served;
@@ -289,4 +289,4 @@ client::result<std::shared_ptr<session>> session_store::open(const std::string& 
       .first->second.of;
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -5,13 +5,13 @@
 #pragma once
 
 #include "pessoa/keyed_topic.hpp"
-#include "services/common/program/connection.hpp"
+#include "services/program/connection.hpp"
 #include "services/registry/store/store.hpp"
 #include "tools/console/http/message.hpp"
 
 #include <mutex>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 // A topic without its settings, which would take kilobytes for each.
 struct topic_row {
@@ -63,7 +63,7 @@ public:
   static constexpr std::chrono::minutes idle_max{30};
 
   // Does not connect: the cluster may be down. Error: invalid_config.
-  static result<std::unique_ptr<session_store>> make(const target& to, service served);
+  static result<std::unique_ptr<session_store>> make(const program::target& to, service served);
 
   [[nodiscard]] bool needs_login() const { return needs_login_; }
   // Those of every session, without credentials.
@@ -99,4 +99,4 @@ private:
   std::map<std::string, entry> sessions_; // by a digest of the credentials
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -4,14 +4,14 @@
 
 #include <chrono>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
-client::result<status_report> gather_callers_status(const call& c) {
+client::result<status::status_report> gather_callers_status(const call& c) {
   PESSOA_TRY(const auto seconds, integer_parameter(c.http, "timeoutSeconds", 1, 30));
   const auto& settings = c.caller->cluster.settings();
-  status_options options{std::chrono::seconds{seconds.value_or(5)}, {}};
+  status::status_options options{std::chrono::seconds{seconds.value_or(5)}, {}};
   // On a secured cluster the commands need the login of the user's profile, which -b would leave out.
   if (c.caller->user.empty()) options.connection_flags = {"-b", settings.get("bootstrap.servers").value()};
   // A fresh list of a large cluster takes much time and memory.
@@ -19,17 +19,17 @@ client::result<status_report> gather_callers_status(const call& c) {
     if (const auto rows = c.caller->topics()) options.topics = as_topic_infos(**rows);
   auto pinned = settings;
   PESSOA_CHECK(pinned.set("cluster.id", c.caller->cluster.id()));
-  return gather_status(pinned, options);
+  return status::gather_status(pinned, options);
 }
 
 reply show_status_report(const call& c) {
   PESSOA_TRY(const auto report, gather_callers_status(c));
-  return json_response(status_as_json(report));
+  return json_response(status::status_as_json(report));
 }
 
 reply show_status_metrics(const call& c) {
   PESSOA_TRY(const auto report, gather_callers_status(c));
-  return response{200, status_as_metrics(report), "text/plain; version=0.0.4; charset=utf-8"};
+  return response{200, status::status_as_metrics(report), "text/plain; version=0.0.4; charset=utf-8"};
 }
 
 } // namespace
@@ -39,4 +39,4 @@ void add_status_routes(route_table& routes) {
   routes.push_back({"GET", "status/metrics", show_status_metrics, {"timeoutSeconds"}});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -4,22 +4,22 @@
 #include "schema/limits.hpp"
 #include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/reports/partition_choice.hpp"
-#include "services/common/reports/place_offsets.hpp"
-#include "services/common/reports/record_counts.hpp"
-#include "services/common/reports/seek_plan.hpp"
-#include "services/common/reports/state_json.hpp"
-#include "services/common/schemas/column_report.hpp"
+#include "services/reports/partition_choice.hpp"
+#include "services/reports/place_offsets.hpp"
+#include "services/reports/record_counts.hpp"
+#include "services/reports/seek_plan.hpp"
+#include "services/reports/state_json.hpp"
+#include "services/schemas/column_report.hpp"
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
 // After it, the remaining topics of a page go without sizes.
 constexpr std::chrono::seconds sizing_time_max{2};
 
-void add_sizes(json& row, const client::result<client::topic_description>& found) {
+void add_sizes(program::json& row, const client::result<client::topic_description>& found) {
   if (!found) return;
   int64_t records = 0;
   uint64_t bytes = 0, disk_bytes = 0;
@@ -46,7 +46,7 @@ reply list_topics(const call& c) {
     PESSOA_TRY(all, c.caller->topics());
   }
   const auto deadline = std::chrono::steady_clock::now() + sizing_time_max;
-  auto page = json::array();
+  auto page = program::json::array();
   int64_t total = 0, hidden = 0;
   for (const auto& topic : *all) {
     if (lower_case(topic.name).find(search) == std::string::npos) continue;
@@ -62,7 +62,7 @@ reply list_topics(const call& c) {
                     {"leaderless", topic.leaderless},
                     {"underReplicated", topic.under_replicated},
                     {"internal", topic.is_internal}});
-    if (topic.is_mirror) page.back()["mirror"] = mirror_mark_as_json(topic.is_restoring);
+    if (topic.is_mirror) page.back()["mirror"] = reports::mirror_mark_as_json(topic.is_restoring);
     if (sizes && topic.leaderless == 0 && std::chrono::steady_clock::now() < deadline && !*c.http.cancelled)
       add_sizes(page.back(), c.admin().describe_topic(topic.name));
   }
@@ -88,15 +88,16 @@ reply create_topic(const call& c) {
   PESSOA_TRY(const auto created,
              c.admin().create_topic({name, wanted.partitions, wanted.replicas, wanted.config}));
   c.caller->forget_topics();
-  return json_response(topic_summary_as_json(created), 201);
+  return json_response(reports::topic_summary_as_json(created), 201);
 }
 
 // Only a small topic is read, because a page asks again every few seconds.
-void add_record_count(json& out, const client::cluster& cluster, const client::topic_description& found) {
+void add_record_count(program::json& out, const client::cluster& cluster,
+                      const client::topic_description& found) {
   client::partition_ranges ranges;
   uint64_t bytes = 0;
   bool has_evicted = false;
-  record_count total;
+  reports::record_count total;
   for (const auto& each : found.partitions) {
     if (each.error) return;
     ranges[{found.topic.name, each.partition.index}] = {each.log_start, each.high_watermark};
@@ -105,9 +106,9 @@ void add_record_count(json& out, const client::cluster& cluster, const client::t
     total.records += each.high_watermark - each.log_start;
   }
   total.is_exact = total.records == 0;
-  if (bytes <= counted_partition_bytes_max && !has_evicted) {
+  if (bytes <= reports::counted_partition_bytes_max && !has_evicted) {
     total = {};
-    for (const auto& [at, count] : count_records(cluster, ranges)) {
+    for (const auto& [at, count] : reports::count_records(cluster, ranges)) {
       total.records += count.records;
       total.is_exact = total.is_exact && count.is_exact;
     }
@@ -119,12 +120,12 @@ void add_record_count(json& out, const client::cluster& cluster, const client::t
 reply describe_topic(const call& c) {
   PESSOA_TRY(const bool counts, flag_parameter(c.http, "count"));
   PESSOA_TRY(const auto found, c.admin().describe_topic(c.name()));
-  auto out = topic_as_json(found);
+  auto out = reports::topic_as_json(found);
   for (size_t i = 0; i < found.partitions.size(); ++i)
     out["partitions"][i]["bytes"] = found.partitions[i].bytes;
   if (counts) add_record_count(out, c.caller->cluster, found);
-  const auto config = shown_config(found);
-  auto settings = json::array();
+  const auto config = reports::shown_config(found);
+  auto settings = program::json::array();
   for (const auto& key : topic_config_keys())
     if (const auto value = config.find(std::string{key.name}); value != config.end())
       settings.push_back({{"name", key.name},
@@ -139,10 +140,10 @@ reply describe_columns(const call& c) {
   std::vector<std::string> warnings;
   const auto warn = [&warnings](const std::string& text) { warnings.push_back(text); };
   PESSOA_TRY(const auto report,
-             read_column_report(c.caller->cluster, c.name(), c.schema_source().get(), warn));
+             schemas::read_column_report(c.caller->cluster, c.name(), c.schema_source().get(), warn));
   if (report.schema_error && registry::is_outage(*report.schema_error)) return *report.schema_error;
-  if (report.schema_error) warn(describe_schema_error(report));
-  return json_response({{"description", columns_as_json(report)}, {"warnings", warnings}});
+  if (report.schema_error) warn(schemas::describe_schema_error(report));
+  return json_response({{"description", schemas::columns_as_json(report)}, {"warnings", warnings}});
 }
 
 reply alter_topic(const call& c) {
@@ -152,7 +153,7 @@ reply alter_topic(const call& c) {
     return {ec::invalid_argument, "nothing to alter: give partitions, replicas or config"};
   PESSOA_TRY(const auto altered, c.admin().alter_topic(change));
   c.caller->forget_topics();
-  return json_response(topic_summary_as_json(altered));
+  return json_response(reports::topic_summary_as_json(altered));
 }
 
 reply delete_topic(const call& c) {
@@ -166,20 +167,21 @@ reply delete_records(const call& c) {
   if (!text)
     return {ec::invalid_argument,
             "the parameter before is missing: an offset, a time, or end for all records"};
-  PESSOA_TRY(const auto before, parse_place_now(*text));
+  PESSOA_TRY(const auto before, reports::parse_place_now(*text));
   PESSOA_TRY(const auto indexes, partition_parameters(c.http));
   PESSOA_TRY(const auto topic, c.caller->cluster.topic(c.name()));
-  PESSOA_TRY(const auto partitions, select_partitions({topic}, indexes));
+  PESSOA_TRY(const auto partitions, reports::select_partitions({topic}, indexes));
   PESSOA_TRY(const auto reader, client::consumer::create(c.caller->cluster));
   PESSOA_TRY(const auto logs, reader.offsets_of(partitions));
   const auto is_cancelled = [&] { return c.http.cancelled->load(); };
-  PESSOA_TRY(const auto starts, offsets_of_place(c.caller->cluster, before, partitions, logs, is_cancelled));
+  PESSOA_TRY(const auto starts,
+             reports::offsets_of_place(c.caller->cluster, before, partitions, logs, is_cancelled));
   // All are checked first, so that a wrong offset deletes nothing.
   for (size_t i = 0; i < partitions.size(); ++i)
     if (starts[i] > logs[i].end)
       return {ec::offset_out_of_range,
               joined(partitions[i], " ends at ", logs[i].end, ", before ", starts[i])};
-  auto list = json::array();
+  auto list = program::json::array();
   for (size_t i = 0; i < partitions.size(); ++i) {
     PESSOA_TRY(const auto start, c.admin().delete_records(partitions[i], starts[i]));
     list.push_back({{"index", partitions[i].partition}, {"logStart", start}});
@@ -199,4 +201,4 @@ void add_topic_routes(route_table& routes) {
   routes.push_back({"DELETE", "topics/{topic}/records", delete_records, {"before", "partition"}});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -1,10 +1,10 @@
 // disk and topics/T/groups: answers that are gathered from every topic, or from every group.
 #include "pessoa/queue_admin.hpp"
 #include "schema/mirror_report.hpp"
-#include "services/common/reports/group_progress.hpp"
+#include "services/reports/group_progress.hpp"
 #include "tools/console/api/routes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -46,7 +46,7 @@ reply measure_disks(const call& c) {
         bytes_by_node[node] += each.bytes;
     }
   }
-  auto nodes = json::array();
+  auto nodes = program::json::array();
   for (const auto& [node, bytes] : bytes_by_node)
     nodes.push_back({{"id", node}, {"bytes", bytes}});
   return json_response({{"nodes", std::move(nodes)}, {"unmeasuredPartitions", unmeasured}});
@@ -61,7 +61,7 @@ void narrow_to_topic(client::group_description& group, const std::string& topic)
 }
 
 // Adds the queue to `list` if it reads the call's topic. Returns false if that is not known.
-bool add_if_queue_of_topic(json& list, const call& c, const std::string& name) {
+bool add_if_queue_of_topic(program::json& list, const call& c, const std::string& name) {
   const auto queue = client::queue_admin{c.caller->cluster}.describe(name);
   if (!queue) return queue.error().code == ec::not_found || queue.error().code == ec::invalid_argument;
   if (std::ranges::any_of(queue->partitions, [&c](const auto& each) { return each.at.topic == c.name(); }))
@@ -73,7 +73,7 @@ reply list_groups_of_topic(const call& c) {
   PESSOA_CHECK(c.caller->cluster.topic(c.name()));
   PESSOA_TRY(const auto all, c.admin().list_groups());
   const gathering_deadline deadline{c.http};
-  auto list = json::array(), queues = json::array();
+  auto list = program::json::array(), queues = program::json::array();
   size_t unchecked = 0;
   for (const auto& listed : all) {
     if (is_mirror_group(listed.id)) continue;
@@ -87,10 +87,10 @@ reply list_groups_of_topic(const call& c) {
     narrow_to_topic(*group, c.name());
     if (group->offsets.empty() && group->members.empty()) continue;
     std::vector<std::string> warnings;
-    PESSOA_TRY(const auto offsets, measure_progress(c.caller->cluster, *group, [&](const std::string& text) {
-                 warnings.push_back(text);
-               }));
-    list.push_back(group_as_json(*group, offsets));
+    PESSOA_TRY(const auto offsets,
+               reports::measure_progress(c.caller->cluster, *group,
+                                         [&](const std::string& text) { warnings.push_back(text); }));
+    list.push_back(reports::group_as_json(*group, offsets));
     list.back()["protocolType"] = listed.protocol_type;
     list.back()["warnings"] = warnings;
   }
@@ -105,4 +105,4 @@ void add_usage_routes(route_table& routes) {
   routes.push_back({"GET", "topics/{topic}/groups", list_groups_of_topic});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -327,4 +327,4 @@ std::shared_ptr<node::stream_protocol> make_http_protocol(request_handlers handl
   return std::make_shared<http_protocol>(server_state{std::move(handlers), threads});
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

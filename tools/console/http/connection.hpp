@@ -8,9 +8,9 @@
 #include "tools/console/http/request_handlers.hpp"
 #include "tools/console/http/workers.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 // `threads` must outlive the listener.
 std::shared_ptr<node::stream_protocol> make_http_protocol(request_handlers handlers, workers& threads);
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

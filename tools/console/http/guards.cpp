@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -92,4 +92,4 @@ std::optional<response> check_caller(const request& head, const served_names& na
                         "send application/json (curl --json)" + others);
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

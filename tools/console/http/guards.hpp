@@ -4,7 +4,7 @@
 #include "schema/base/result.hpp"
 #include "tools/console/http/message.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 // Where browsers reach the console through a proxy or a name.
 struct public_url {
@@ -37,4 +37,4 @@ struct service_profile {
 std::optional<response> check_caller(const request& head, const served_names& names,
                                      const service_profile& service);
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

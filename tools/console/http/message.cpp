@@ -3,9 +3,9 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/reason_names.hpp"
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -95,11 +95,11 @@ int http_status_of(ec code) {
 }
 
 response error_response(int status, ec code, std::string message, std::string hint, error_reason reason) {
-  const json why{{"name", describe(code).name},
-                 {"message", message},
-                 {"hint", hint},
-                 {"reason", pessoa::name_of(reason)}};
-  response out{status, print({{"error", why}}) + '\n'};
+  const program::json why{{"name", describe(code).name},
+                          {"message", message},
+                          {"hint", hint},
+                          {"reason", pessoa::name_of(reason)}};
+  response out{status, program::print({{"error", why}}) + '\n'};
   out.failure = {std::move(message), std::move(hint)};
   return out;
 }
@@ -111,4 +111,4 @@ response error_response(const client::error& why) {
                         why.hint.empty() ? std::string{describe(why.code).hint} : why.hint, why.reason);
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 inline constexpr size_t body_bytes_max = 16U << 20U;
 
@@ -56,4 +56,4 @@ int http_status_of(ec code);
 response error_response(const client::error& why);
 response error_response(int status, ec code, std::string message, std::string hint, error_reason reason = {});
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 std::optional<std::vector<std::string>> match_pattern(std::string_view pattern, std::string_view path) {
   if (std::ranges::count(path, '/') != std::ranges::count(pattern, '/')) return std::nullopt;
@@ -20,4 +20,4 @@ std::optional<std::vector<std::string>> match_pattern(std::string_view pattern, 
   return names;
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -1,6 +1,6 @@
 #include "tools/console/http/probes.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace {
 
@@ -38,4 +38,4 @@ request_handlers with_probes(const request_handlers& service, readiness_probe& p
   return {answer_head, handle, service.restate_error};
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

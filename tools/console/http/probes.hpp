@@ -9,7 +9,7 @@
 #include <future>
 #include <mutex>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 // Thread-safe. The destructor waits for a check that is running.
 class readiness_probe {
@@ -29,4 +29,4 @@ private:
 // `probe` must outlive every call of the result's `handle`.
 request_handlers with_probes(const request_handlers& service, readiness_probe& probe);
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

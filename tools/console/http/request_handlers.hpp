@@ -3,7 +3,7 @@
 
 #include "tools/console/http/message.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 struct request_handlers {
   // On the loop, before the body is read; must not block. None: the request goes on to `handle`.
@@ -14,4 +14,4 @@ struct request_handlers {
   std::function<response(int status, const error_text&)> restate_error = {};
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

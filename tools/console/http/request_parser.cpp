@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <boost/beast/http/basic_parser.hpp>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 namespace beast = boost::beast;
 
@@ -119,4 +119,4 @@ std::optional<response> request_parser::parse(std::string& input) {
   return parser_->refusal;
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

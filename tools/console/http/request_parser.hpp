@@ -5,7 +5,7 @@
 
 #include "tools/console/http/message.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 class request_parser {
 public:
@@ -23,4 +23,4 @@ private:
   std::unique_ptr<beast_parser> parser_;
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -1,6 +1,6 @@
 #include "tools/console/http/workers.hpp"
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 workers::~workers() {
   const std::lock_guard lock{mutex_};
@@ -41,4 +41,4 @@ void workers::work() {
   }
 }
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace pessoa::cli::web {
+namespace pessoa::console {
 
 class workers {
 public:
@@ -40,4 +40,4 @@ private:
   std::vector<std::jthread> pool_; // ends first: it starts streams
 };
 
-} // namespace pessoa::cli::web
+} // namespace pessoa::console

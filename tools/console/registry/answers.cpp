@@ -1,6 +1,6 @@
 #include "tools/console/registry/answers.hpp"
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 namespace {
 
@@ -19,7 +19,7 @@ outcome<std::string> text_of(const registry::known_schema& schema, text_form for
   return source.text;
 }
 
-outcome<json> with_schema(json out, const registry::known_schema& schema, text_form form) {
+outcome<program::json> with_schema(program::json out, const registry::known_schema& schema, text_form form) {
   out["guid"] = schema.guid;
   if (schema.source.format != schema_format::avro) out["schemaType"] = to_string(schema.source.format);
   for (const auto& each : schema.source.references)
@@ -30,17 +30,17 @@ outcome<json> with_schema(json out, const registry::known_schema& schema, text_f
 
 } // namespace
 
-outcome<json> version_json(const registry::store_view& store, const registry::subject_version& which,
-                           text_form form) {
+outcome<program::json> version_json(const registry::store_view& store, const registry::subject_version& which,
+                                    text_form form) {
   const auto source = store.state.schemas().find(which.id);
   if (source == store.state.schemas().end())
     return refusal{refusal_code::schema_not_found, "the store has no schema " + std::to_string(which.id)};
   registry::known_schema schema{which.id, source->second, true, {}, store.state.about(which.id).guid};
   if (schema.source.format == schema_format::protobuf)
     schema.parsed = store.cache.parsed(store.state, which.id);
-  json out{
+  program::json out{
       {"subject", which.subject}, {"version", which.version}, {"id", which.id}, {"deleted", which.deleted}};
   return with_schema(std::move(out), schema, form);
 }
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

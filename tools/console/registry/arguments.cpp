@@ -4,10 +4,10 @@
 #include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "services/registry/formats/json_text.hpp"
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 namespace {
 
@@ -23,7 +23,7 @@ std::string parameter(const request& from, const std::string& name) {
 outcome<int64_t> number_parameter(const request& from, const std::string& name, int64_t min) {
   const auto text = parameter(from, name);
   if (text.empty()) return min;
-  const auto number = parse_integer(text, min, INT32_MAX, "a value of " + name);
+  const auto number = program::parse_integer(text, min, INT32_MAX, "a value of " + name);
   if (!number) return http_refusal(400, number.error().message);
   return *number;
 }
@@ -42,28 +42,30 @@ size_t commas_outside_strings(std::string_view text) {
   return count;
 }
 
-outcome<json> object_in(const request& from) {
+outcome<program::json> object_in(const request& from) {
   if (from.body.empty()) return http_refusal(422, "the request has no body; send a JSON object");
   if (registry::is_nested_deeper(from.body, body_depth_max)
       || commas_outside_strings(from.body) >= body_values_max)
     return http_refusal(400, joined("the body has more than ", body_depth_max, " levels or ", body_values_max,
                                     " values; send the schema as a string"));
-  auto body = json_io::try_parse<json>(from.body);
+  auto body = json_io::try_parse<program::json>(from.body);
   if (!body.is_object()) return http_refusal(400, "the body is not a JSON object in UTF-8");
   return body;
 }
 
 // Null if it is missing, or `object` is none.
-const json& member(const json& object, const char* name) {
-  static const json missing;
+const program::json& member(const program::json& object, const char* name) {
+  static const program::json missing;
   const auto found = object.find(name);
   return found == object.end() ? missing : *found;
 }
 
-bool is_blank(const json& value) { return value.empty() || value == false || value == std::string{}; }
+bool is_blank(const program::json& value) {
+  return value.empty() || value == false || value == std::string{};
+}
 
 // Clients send {"tags":{},"properties":null} for no metadata.
-bool says_nothing(const json& value) {
+bool says_nothing(const program::json& value) {
   return value.is_object() ? std::all_of(value.begin(), value.end(), is_blank) : is_blank(value);
 }
 
@@ -71,22 +73,23 @@ refusal unsupported(std::string_view name) {
   return {refusal_code::unsupported_rules, joined("this registry does not support ", name, "; leave it out")};
 }
 
-outcome<> refuse_members(const json& body, std::initializer_list<const char*> names) {
+outcome<> refuse_members(const program::json& body, std::initializer_list<const char*> names) {
   for (const auto* name : names)
     if (!says_nothing(member(body, name))) return unsupported(name);
   return {};
 }
 
 // Confluent's clients send 0 or -1 for none, and its server also takes digits in a string.
-outcome<std::optional<int32_t>> positive_number(const json& value, refusal_code code, std::string_view what) {
+outcome<std::optional<int32_t>> positive_number(const program::json& value, refusal_code code,
+                                                std::string_view what) {
   if (value.is_null()) return std::optional<int32_t>{};
-  const auto number =
-      parse_integer(value.is_string() ? value.get<std::string>() : print(value), -1, INT32_MAX, what);
+  const auto number = program::parse_integer(
+      value.is_string() ? value.get<std::string>() : program::print(value), -1, INT32_MAX, what);
   if (!number) return refusal{code, number.error().message};
   return *number > 0 ? std::optional{static_cast<int32_t>(*number)} : std::nullopt;
 }
 
-outcome<registry::reference> reference_in(const json& entry) {
+outcome<registry::reference> reference_in(const program::json& entry) {
   const auto &name = member(entry, "name"), &subject = member(entry, "subject");
   const auto& version = member(entry, "version");
   PESSOA_TRY(const auto number, positive_number(version, refusal_code::invalid_schema, "a version"));
@@ -98,7 +101,7 @@ outcome<registry::reference> reference_in(const json& entry) {
                              number.value_or(registry::latest_version)};
 }
 
-outcome<registry::schema_text> schema_in(const json& body) {
+outcome<registry::schema_text> schema_in(const program::json& body) {
   registry::schema_text schema;
   if (const auto& type = member(body, "schemaType"); !type.is_null() && type != std::string{}) {
     const auto format =
@@ -141,7 +144,7 @@ outcome<std::string> subject_in(std::string_view text) {
 
 outcome<int32_t> version_in(std::string_view text) {
   if (lower_case(text) == "latest" || text == "-1") return registry::latest_version;
-  if (const auto number = parse_integer(text, 1, INT32_MAX, "a version"))
+  if (const auto number = program::parse_integer(text, 1, INT32_MAX, "a version"))
     return static_cast<int32_t>(*number);
   return refusal{refusal_code::invalid_version,
                  pessoa::quoted(text) + " is not a version; use a number from 1 to 2147483647, or latest"};
@@ -210,7 +213,7 @@ outcome<config_change> config_in(const request& from) {
   if (const auto& policy = member(body, "compatibilityPolicy"); !is_blank(policy) && policy != "STRICT")
     return unsupported("a compatibilityPolicy other than STRICT");
   const auto& name = member(body, "compatibility");
-  config_change out{{}, {}, json::object()};
+  config_change out{{}, {}, program::json::object()};
   if (name.is_string()) out.level = registry::parse_compatibility(name.get<std::string>());
   if (out.level) out.answer["compatibility"] = to_string(*out.level);
   if (const auto& validates = member(body, "validateNewSchemas"); !validates.is_null()) {
@@ -234,4 +237,4 @@ outcome<registry::write_mode> mode_in(const request& from) {
   return refusal{refusal_code::invalid_mode, "the field mode must be READWRITE, READONLY or IMPORT"};
 }
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

@@ -1,13 +1,13 @@
 // The parts of a request to the registry, checked. An argument that we cannot honour is refused unless it is empty.
 #pragma once
 
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 #include "services/registry/store/rules.hpp"
 #include "tools/console/http/message.hpp"
 
 #include <span>
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 using registry::outcome;
 using registry::refusal;
@@ -58,9 +58,9 @@ outcome<registry::registration> registration_in(const request& from);
 struct config_change {
   std::optional<registry::compatibility> level;
   std::optional<bool> validates;
-  json answer; // also with the settings that are always in force
+  program::json answer; // also with the settings that are always in force
 };
 outcome<config_change> config_in(const request& from);
 outcome<registry::write_mode> mode_in(const request& from);
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

@@ -13,7 +13,7 @@
 #include <memory>
 #include <utility>
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 namespace {
 
@@ -87,8 +87,8 @@ client::result<void> check_cluster(session_store& sessions, io_loop& loop) {
                                 : check_open_cluster(sessions);
 }
 
-client::result<bool> await_cluster(console& term, session_store& sessions, io_loop& loop,
-                                   const interrupts& signals) {
+client::result<bool> await_cluster(program::console& term, session_store& sessions, io_loop& loop,
+                                   const program::interrupts& signals) {
   constexpr std::chrono::milliseconds pause{500};
   for (bool has_warned = false;;) {
     const auto checked = check_cluster(sessions, loop);
@@ -103,4 +103,4 @@ client::result<bool> await_cluster(console& term, session_store& sessions, io_lo
   }
 }
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "schema/seams/io_loop.hpp"
-#include "services/common/program/interrupt.hpp"
+#include "services/program/interrupt.hpp"
 #include "tools/console/api/sessions.hpp"
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 // For a registry that was started for an open cluster, and that the cluster denies.
 inline constexpr const char* secured_cluster_remedy =
@@ -17,7 +17,7 @@ client::result<void> check_cluster(session_store& sessions, io_loop& loop);
 
 // Waits until a node accepts the registry's connection, and says why it waits. Returns false after a signal.
 // Errors: those that waiting cannot mend, such as denied.
-client::result<bool> await_cluster(console& term, session_store& sessions, io_loop& loop,
-                                   const interrupts& signals);
+client::result<bool> await_cluster(program::console& term, session_store& sessions, io_loop& loop,
+                                   const program::interrupts& signals);
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

@@ -2,12 +2,12 @@
 
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/console/http/path_pattern.hpp"
 #include "tools/console/registry/readiness.hpp"
 #include "tools/console/registry/routes.hpp"
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 namespace {
 
@@ -30,7 +30,7 @@ std::string answer_type(const request& from) {
 
 response refusal_response(const refusal& why) {
   response out{why.http_status(),
-               print({{"error_code", static_cast<int>(why.code)}, {"message", why.message}}),
+               program::print({{"error_code", static_cast<int>(why.code)}, {"message", why.message}}),
                std::string{registry_profile().body_types.front()}};
   if (out.status == 401) out.headers["WWW-Authenticate"] = "Basic realm=\"pessoa\"";
   return out;
@@ -97,8 +97,8 @@ private:
     if (methods.empty())
       return refusal_response(http_refusal(404, "this registry has nothing at " + pessoa::quoted(head.path)));
     auto out = refusal_response(http_refusal(405, "this route has no method " + pessoa::quoted(head.method)
-                                                      + "; use " + join(methods, " or ")));
-    out.headers["Allow"] = join(methods, ", ");
+                                                      + "; use " + program::join(methods, " or ")));
+    out.headers["Allow"] = program::join(methods, ", ");
     return out;
   }
 
@@ -135,4 +135,4 @@ request_handlers make_handlers(session_store& sessions, const served_names& name
           [routes](const request& whole) { return routes->handle(whole); }, restate_error};
 }
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

@@ -5,9 +5,9 @@
 #include "tools/console/http/guards.hpp"
 #include "tools/console/http/request_handlers.hpp"
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 // `sessions` outlives them.
 request_handlers make_handlers(session_store& sessions, const served_names& names, bool read_only);
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

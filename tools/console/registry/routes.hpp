@@ -3,7 +3,7 @@
 
 #include "tools/console/registry/answers.hpp"
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 // One request that has found its route.
 struct call {
@@ -27,4 +27,4 @@ void add_schema_routes(route_table& routes);
 void add_setting_routes(route_table& routes);
 void add_subject_routes(route_table& routes);
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

@@ -1,11 +1,11 @@
 // schemas and contexts: the list of all versions, and schemas by their id.
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/console/api/arguments.hpp"
 #include "tools/console/registry/routes.hpp"
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 namespace {
 
@@ -19,20 +19,20 @@ refusal no_such_schema(std::string_view id) {
 // The parameter `subject` is no filter.
 outcome<int32_t> id_of(const call& c) {
   PESSOA_CHECK(unqualified(text_parameter(c.http, "subject").value_or("")));
-  const auto id = parse_integer(c.names[0], 0, INT32_MAX, "an id");
+  const auto id = program::parse_integer(c.names[0], 0, INT32_MAX, "an id");
   if (!id) return no_such_schema(c.names[0]);
   return static_cast<int32_t>(*id);
 }
 
 // As a version of the parameter `subject` if it is one, and as a deleted one only if there is no other.
-outcome<json> find_schema_by(const call& c,
-                             const std::function<int32_t(const registry::store_state&)>& find_id) {
+outcome<program::json> find_schema_by(const call& c,
+                                      const std::function<int32_t(const registry::store_state&)>& find_id) {
   PESSOA_TRY(const auto form, text_form_of(c.http));
   PESSOA_TRY(const auto subject, unqualified(text_parameter(c.http, "subject").value_or("")));
   const auto rank = [&](const subject_version& each) {
     return std::pair{each.subject != subject, each.deleted};
   };
-  outcome<json> answer = no_such_schema(c.names[0]);
+  outcome<program::json> answer = no_such_schema(c.names[0]);
   PESSOA_CHECK(c.store.recall([&](const store_view& view) {
     const auto versions = view.state.versions_with_id(find_id(view.state), true);
     if (!versions.empty()) answer = version_json(view, std::ranges::min(versions, {}, rank), form);
@@ -41,7 +41,7 @@ outcome<json> find_schema_by(const call& c,
   return answer;
 }
 
-outcome<json> find_schema(const call& c) {
+outcome<program::json> find_schema(const call& c) {
   PESSOA_TRY(const auto id, id_of(c));
   return find_schema_by(c, [id](const registry::store_state&) { return id; });
 }
@@ -54,10 +54,10 @@ reply get_schema_by_guid(const call& c) {
 reply get_schema(const call& c) {
   PESSOA_TRY(const bool with_highest_id, flag(c.http, "fetchMaxId"));
   PESSOA_TRY(auto answer, find_schema(c));
-  if (!with_highest_id) return print(answer);
+  if (!with_highest_id) return program::print(answer);
   return c.store.read([&](const store_view& view) -> reply {
     answer["maxId"] = view.state.highest_id();
-    return print(answer);
+    return program::print(answer);
   });
 }
 
@@ -87,10 +87,10 @@ reply list_subjects_with_id(const call& c) {
 reply list_versions_with_id(const call& c) {
   PESSOA_TRY(const auto wanted, page_of(c.http));
   PESSOA_TRY(const auto versions, versions_with_id(c));
-  auto list = json::array();
+  auto list = program::json::array();
   for (const auto& each : wanted.of(versions))
     list.push_back({{"subject", each.subject}, {"version", each.version}});
-  return print(list);
+  return program::print(list);
 }
 
 std::vector<subject_version> versions_below(const registry::store_state& state, const std::string& prefix,
@@ -149,4 +149,4 @@ void add_schema_routes(route_table& routes) {
                                {"GET", "contexts", list_contexts}});
 }
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

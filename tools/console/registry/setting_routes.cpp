@@ -2,7 +2,7 @@
 #include "schema/topic_config.hpp"
 #include "tools/console/registry/routes.hpp"
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 namespace {
 
@@ -39,10 +39,10 @@ reply get_level(const call& c) {
     const auto& own = view.state.subject(subject);
     if (!subject.empty() && !inherits && !own.level && !own.validates)
       return not_configured(refusal_code::compatibility_not_configured, subject, "compatibility level");
-    json answer{{"compatibilityLevel", to_string(view.state.level_of(subject))}};
+    program::json answer{{"compatibilityLevel", to_string(view.state.level_of(subject))}};
     if (own.validates || view.state.subject("").validates)
       answer["validateNewSchemas"] = view.state.validates_new_schemas(subject);
-    return print(answer);
+    return program::print(answer);
   });
 }
 
@@ -50,13 +50,13 @@ reply put_level(const call& c) {
   PESSOA_TRY(const auto subject, owner_of_setting(c));
   PESSOA_TRY(const auto change, config_in(c.http));
   if (change.level || change.validates) PESSOA_CHECK(store_level(c, subject, change.level, change.validates));
-  return print(change.answer);
+  return program::print(change.answer);
 }
 
 reply delete_level(const call& c) {
   PESSOA_TRY(const auto subject, owner_of_setting(c));
   PESSOA_TRY(const auto former, store_level(c, subject, std::nullopt));
-  return print({{"compatibilityLevel", to_string(former)}});
+  return program::print({{"compatibilityLevel", to_string(former)}});
 }
 
 reply get_mode(const call& c) {
@@ -65,19 +65,19 @@ reply get_mode(const call& c) {
   return c.store.read([&](const store_view& view) -> reply {
     if (!subject.empty() && !inherits && !view.state.subject(subject).mode)
       return not_configured(refusal_code::mode_not_configured, subject, "mode");
-    return print({{"mode", to_string(view.state.mode_of(subject))}});
+    return program::print({{"mode", to_string(view.state.mode_of(subject))}});
   });
 }
 
 reply put_mode(const call& c) {
   PESSOA_TRY(const auto mode, mode_in(c.http));
   PESSOA_CHECK(store_mode(c, mode));
-  return print({{"mode", to_string(mode)}});
+  return program::print({{"mode", to_string(mode)}});
 }
 
 reply delete_mode(const call& c) {
   PESSOA_TRY(const auto former, store_mode(c, std::nullopt));
-  return print({{"mode", to_string(former)}});
+  return program::print({{"mode", to_string(former)}});
 }
 
 } // namespace
@@ -91,4 +91,4 @@ void add_setting_routes(route_table& routes) {
                   {{"GET", path, get_mode}, {"PUT", path, put_mode}, {"DELETE", path, delete_mode}});
 }
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

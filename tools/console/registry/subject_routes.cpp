@@ -1,13 +1,13 @@
 // subjects and compatibility: the versions of a subject, and whether a schema could be the next one.
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/formats/printable_text.hpp"
+#include "services/formats/printable_text.hpp"
 #include "services/registry/store/provenance_notes.hpp"
 #include "tools/console/registry/routes.hpp"
 
 #include <cstdio>
 
-namespace pessoa::cli::web::rest {
+namespace pessoa::console::rest {
 
 namespace {
 
@@ -54,12 +54,12 @@ reply list_versions(const call& c) {
   });
 }
 
-outcome<json> find_version(const call& c) {
+outcome<program::json> find_version(const call& c) {
   PESSOA_TRY(const auto subject, subject_in(c.names[0]));
   PESSOA_TRY(const auto version, version_in(c.names[1]));
   PESSOA_TRY(const bool with_deleted, flag(c.http, "deleted"));
   PESSOA_TRY(const auto form, text_form_of(c.http));
-  return c.store.read([&](const store_view& view) -> outcome<json> {
+  return c.store.read([&](const store_view& view) -> outcome<program::json> {
     PESSOA_TRY(const auto found, view.state.find_version(subject, version, with_deleted));
     return version_json(view, found, form);
   });
@@ -110,7 +110,7 @@ void log_changed_scales(const std::string& subject, const registry::registered& 
     const auto warning =
         joined("warning: version ", done.version, " of subject ", pessoa::quoted(subject, 300), " changes ",
                change, "; to refuse such versions, run: pessoa schema scales --set FIXED");
-    (void)std::fputs((printable_text(warning) + '\n').c_str(), stderr);
+    (void)std::fputs((formats::printable_text(warning) + '\n').c_str(), stderr);
   }
 }
 
@@ -121,7 +121,7 @@ reply register_schema(const call& c) {
                                              : registry::register_schema(c.store, request));
   log_changed_scales(request.subject, done);
   PESSOA_TRY(const auto stored, c.store.find(done.id));
-  return print({{"id", done.id}, {"version", done.version}, {"guid", stored.guid}});
+  return program::print({{"id", done.id}, {"version", done.version}, {"guid", stored.guid}});
 }
 
 reply delete_subject(const call& c) {
@@ -155,9 +155,9 @@ reply check_compatibility(const call& c) {
   if (!reasons && reasons.error().code == refusal_code::subject_not_found)
     return refusal{refusal_code::version_not_found, reasons.error().message};
   if (!reasons) return reasons.error();
-  json answer{{"is_compatible", reasons->empty()}};
+  program::json answer{{"is_compatible", reasons->empty()}};
   if (verbose) answer["messages"] = *reasons;
-  return print(answer);
+  return program::print(answer);
 }
 
 } // namespace
@@ -177,4 +177,4 @@ void add_subject_routes(route_table& routes) {
                  {"POST", "compatibility/subjects/{subject}/versions/{version}", check_compatibility}});
 }
 
-} // namespace pessoa::cli::web::rest
+} // namespace pessoa::console::rest

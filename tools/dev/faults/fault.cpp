@@ -2,14 +2,14 @@
 
 #include "node/settings/settings_values.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -36,7 +36,7 @@ bool takes_option(fault_kind kind, std::string_view key) {
 
 error bad_fault(std::string message) { return {ec::invalid_argument, std::move(message)}; }
 
-result<fault_kind> read_kind(const json& keys) {
+result<fault_kind> read_kind(const program::json& keys) {
   if (!keys.contains("do")) return bad_fault("the fault lacks 'do', such as do = \"kill\"");
   const auto word = scalar_text(keys["do"]);
   if (word == "power")
@@ -61,7 +61,7 @@ result<fault_target> read_target(const std::string& text) {
   if (word == "coordinator" && !argument.empty()) return fault_target{coordinator, 0, argument};
   if (word == "site" && !argument.empty()) return fault_target{site, 0, argument};
   const auto slash = argument.rfind('/'); // npos + 1 is 0: the whole argument is the number
-  if (const auto number = parse_integer(argument.substr(slash + 1), 0, INT32_MAX, "a number")) {
+  if (const auto number = program::parse_integer(argument.substr(slash + 1), 0, INT32_MAX, "a number")) {
     const bool has_topic = slash != std::string::npos;
     if (word == "node" && !has_topic) return fault_target{node, static_cast<int>(*number)};
     if ((word == "leader" || word == "follower") && has_topic && slash > 0)
@@ -73,7 +73,7 @@ result<fault_target> read_target(const std::string& text) {
                          "coordinator GROUP", "site NAME", "all"});
 }
 
-result<void> read_option(const std::string& key, const json& value, fault& into) {
+result<void> read_option(const std::string& key, const program::json& value, fault& into) {
   const auto text = scalar_text(value);
   if (key == "who" || key == "to") {
     PESSOA_TRY((key == "who" ? into.who : into.to), read_target(text));
@@ -95,7 +95,7 @@ result<void> read_option(const std::string& key, const json& value, fault& into)
     if (text.empty()) return bad_fault("topic is empty: name one, or leave it out for all topics");
     into.topic = text;
   } else if (key == "count") {
-    PESSOA_TRY(into.count, parse_integer(text, 1, INT32_MAX, "a count of acknowledgements"));
+    PESSOA_TRY(into.count, program::parse_integer(text, 1, INT32_MAX, "a count of acknowledgements"));
   }
   return {};
 }
@@ -114,7 +114,7 @@ std::string text_of(const fault_target& who) {
   return who.is == all ? "all" : "controller";
 }
 
-result<fault> read_fault(const json& keys) {
+result<fault> read_fault(const program::json& keys) {
   fault out;
   PESSOA_TRY(out.kind, read_kind(keys));
   const auto name = std::string{name_of(out.kind)};
@@ -139,26 +139,26 @@ result<fault> read_fault(const json& keys) {
   return out;
 }
 
-json keys_of(const fault& what) {
-  json out{{"do", name_of(what.kind)}, {"who", text_of(what.who)}};
-  const json options{{"to", text_of(what.to)},
-                     {"one_way", what.one_way},
-                     {"delay", length_text(what.delay)},
-                     {"free", what.free_bytes},
-                     {"topic", what.topic.empty() ? json{} : json(what.topic)},
-                     {"count", what.count ? json(*what.count) : json{}}};
+program::json keys_of(const fault& what) {
+  program::json out{{"do", name_of(what.kind)}, {"who", text_of(what.who)}};
+  const program::json options{{"to", text_of(what.to)},
+                              {"one_way", what.one_way},
+                              {"delay", length_text(what.delay)},
+                              {"free", what.free_bytes},
+                              {"topic", what.topic.empty() ? program::json{} : program::json(what.topic)},
+                              {"count", what.count ? program::json(*what.count) : program::json{}}};
   for (auto& option : options.items())
     if (takes_option(what.kind, option.key())) out[option.key()] = option.value();
-  out["for"] = what.length ? json(length_text(*what.length)) : json{};
+  out["for"] = what.length ? program::json(length_text(*what.length)) : program::json{};
   return out;
 }
 
-std::string scalar_text(const json& value) {
-  return value.is_string() ? value.get<std::string>() : print(value);
+std::string scalar_text(const program::json& value) {
+  return value.is_string() ? value.get<std::string>() : program::print(value);
 }
 
-result<std::chrono::milliseconds> read_length(std::string_view key, const json& value) {
-  auto length = parse_duration(scalar_text(value));
+result<std::chrono::milliseconds> read_length(std::string_view key, const program::json& value) {
+  auto length = program::parse_duration(scalar_text(value));
   if (!length) return bad_fault(fmt::format("{}: {}", key, length.error().message));
   return length;
 }
@@ -167,11 +167,12 @@ std::string length_text(std::chrono::milliseconds length) {
   return fmt::format("{}s", static_cast<double>(length.count()) / 1000);
 }
 
-std::string summary_of(const json& described) {
+std::string summary_of(const program::json& described) {
   const auto who = scalar_text(described["who"]);
   const auto ids = described["nodes"].get<std::vector<int>>();
   auto out = scalar_text(described["do"]) + " " + who;
-  if (!who.starts_with("node ")) out += (ids.size() == 1 ? " (node " : " (nodes ") + join(ids, ", ") + ")";
+  if (!who.starts_with("node "))
+    out += (ids.size() == 1 ? " (node " : " (nodes ") + program::join(ids, ", ") + ")";
   for (const auto* key : {"to", "delay", "free", "topic", "count"})
     if (described.contains(key) && !described[key].is_null())
       out += fmt::format(", {} {}", key, scalar_text(described[key]));
@@ -184,7 +185,8 @@ error unknown_choice(std::string_view what, std::string_view word,
                      const std::vector<std::string_view>& valid) {
   const auto guess = nearest(word, valid);
   return bad_fault(fmt::format("unknown {} {}{} Valid are: {}", what, pessoa::quoted(word),
-                               guess.empty() ? "." : "; did you mean " + guess + "?", join(valid, ", ")));
+                               guess.empty() ? "." : "; did you mean " + guess + "?",
+                               program::join(valid, ", ")));
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

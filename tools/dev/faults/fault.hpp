@@ -3,12 +3,12 @@
 #pragma once
 
 #include "schema/base/result.hpp"
-#include "services/common/program/json.hpp"
+#include "services/program/json.hpp"
 
 #include <chrono>
 #include <optional>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 enum class fault_kind : uint8_t {
   kill,
@@ -55,21 +55,21 @@ struct fault {
 };
 
 // From an object with the keys do, who, for and the options of that kind. Error: invalid_argument, with what is valid.
-result<fault> read_fault(const json& keys);
+result<fault> read_fault(const program::json& keys);
 // The keys that read_fault() reads back.
-json keys_of(const fault& what);
+program::json keys_of(const fault& what);
 
 // A value of such an object as text: 4096 and "4096" are the same.
-std::string scalar_text(const json& value);
+std::string scalar_text(const program::json& value);
 // Error: invalid_argument, naming `key`.
-result<std::chrono::milliseconds> read_length(std::string_view key, const json& value);
+result<std::chrono::milliseconds> read_length(std::string_view key, const program::json& value);
 std::string length_text(std::chrono::milliseconds length); // "2s", "1.25s"
 
 // A line for people about a fault as the guardian describes it: "cut_off leader orders/0 (node 2) for 20s".
-std::string summary_of(const json& described);
+std::string summary_of(const program::json& described);
 
 // "unknown WHAT 'x'; did you mean y? Valid are: y, z"
 error unknown_choice(std::string_view what, std::string_view word,
                      const std::vector<std::string_view>& valid);
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

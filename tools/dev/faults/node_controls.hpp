@@ -4,7 +4,7 @@
 #include <atomic>
 #include <cstdint>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 // Has the file's path. A node would take a name that begins with PESSOA_ for a setting.
 inline constexpr const char* node_controls_variable = "DEV_FAULTS_FILE";
@@ -23,4 +23,4 @@ struct node_controls {
 };
 static_assert(std::atomic<uint64_t>::is_always_lock_free, "two processes share these");
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

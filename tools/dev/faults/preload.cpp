@@ -20,11 +20,11 @@
 
 namespace {
 
-using pessoa::cli::node_controls;
+using pessoa::dev::node_controls;
 
 node_controls* map_controls() {
   static node_controls healthy{};
-  const char* path = std::getenv(pessoa::cli::node_controls_variable);
+  const char* path = std::getenv(pessoa::dev::node_controls_variable);
   if (path == nullptr) return &healthy;
   const int file = ::open(path, O_RDWR | O_CLOEXEC);
   void* mapped = ::mmap(nullptr, sizeof(node_controls), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
@@ -93,7 +93,7 @@ Function* next_definition(const char* name) {
 }
 
 [[gnu::constructor]] void prepare_node() {
-  pessoa::cli::refuse_io_uring();
+  pessoa::dev::refuse_io_uring();
   ::setenv("PESSOA_ALWAYS_CHECK_SPACE", "on", 1); // a full disk refuses the very next write
 }
 

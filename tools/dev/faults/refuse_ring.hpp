@@ -10,7 +10,7 @@
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 // Refuses io_uring as a container does, so that a thread writes the journal. Requires: the process has one thread.
 inline void refuse_io_uring() {
@@ -24,4 +24,4 @@ inline void refuse_io_uring() {
     ::setenv("PESSOA_ASYNC_JOURNAL", "off", 1);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

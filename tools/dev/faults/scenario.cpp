@@ -4,8 +4,8 @@
 
 #include "node/settings/settings.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/files.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/files.hpp"
+#include "services/program/values.hpp"
 #include "tools/dev/dev_sites.hpp"
 
 #include <fmt/format.h>
@@ -13,7 +13,7 @@
 
 #include <algorithm>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -24,9 +24,9 @@ error at_line(const toml::source_region& where, const error& what) {
 }
 
 // A table as one object. TOML reads `retention.ms` as a table within a table, so inner keys get their dots back.
-result<json> flattened(const toml::node& value, const std::string& prefix = {}) {
+result<program::json> flattened(const toml::node& value, const std::string& prefix = {}) {
   if (!value.is_table()) return bad_scenario("a table in braces is expected");
-  auto out = json::object();
+  auto out = program::json::object();
   for (auto&& [key, entry] : *value.as_table()) {
     const auto name = prefix + std::string{key.str()};
     if (entry.is_table()) {
@@ -74,7 +74,7 @@ result<std::vector<std::string>> read_site_list(const toml::node& value) {
   std::vector<std::string> names;
   for (const auto& entry : *value.as_array())
     names.push_back(entry.value_or(std::string{}));
-  auto sites = parse_site_names(join(names, ","));
+  auto sites = parse_site_names(program::join(names, ","));
   if (!sites) return bad_scenario("sites: " + sites.error().message);
   return sites;
 }
@@ -94,8 +94,8 @@ result<void> read_cluster_table(const toml::node& value, dev_scenario& into) {
                   : key == "partitions" ? &into.partitions
                                         : nullptr;
     if (field != nullptr) {
-      PESSOA_TRY(*field, parse_integer(scalar_text(entry.value()), 1, key == "nodes" ? 100 : 1000,
-                                       "a number of " + key));
+      PESSOA_TRY(*field, program::parse_integer(scalar_text(entry.value()), 1, key == "nodes" ? 100 : 1000,
+                                                "a number of " + key));
     } else if (key == "round_trip") {
       const auto text = scalar_text(entry.value());
       if (const auto valid = parse_round_trip(text); !valid)
@@ -176,29 +176,29 @@ result<dev_scenario> parse_dev_scenario(std::string_view text) {
 }
 
 // JSON's texts, numbers and switches are TOML's too.
-std::string inline_table(const json& keys) {
+std::string inline_table(const program::json& keys) {
   std::vector<std::string> pairs;
   for (auto& entry : keys.items())
-    if (!entry.value().is_null()) pairs.push_back(entry.key() + " = " + print(entry.value()));
-  return "{ " + join(pairs, ", ") + " }";
+    if (!entry.value().is_null()) pairs.push_back(entry.key() + " = " + program::print(entry.value()));
+  return "{ " + program::join(pairs, ", ") + " }";
 }
 
 } // namespace
 
 result<dev_scenario> read_scenario(const std::string& path) {
-  PESSOA_TRY(auto text, read_file(path));
+  PESSOA_TRY(auto text, program::read_file(path));
   auto parsed = parse_dev_scenario(text);
   if (!parsed) return bad_scenario("scenario " + path + ": " + parsed.error().message);
   return parsed;
 }
 
 std::string scenario_text(const dev_scenario& scenario) {
-  const auto sites = scenario.sites.empty() ? json{} : json(scenario.sites);
+  const auto sites = scenario.sites.empty() ? program::json{} : program::json(scenario.sites);
   auto out = "cluster = " + inline_table({{"nodes", scenario.nodes}, {"sites", sites}}) + "\n";
   if (!scenario.node_settings.empty()) out += "node = " + inline_table(scenario.node_settings) + "\n";
   out += "timeline = [\n";
   for (auto& step : scenario.steps) {
-    json keys{{"at", length_text(step.at)}};
+    program::json keys{{"at", length_text(step.at)}};
     keys.update(keys_of(step.what));
     out += "  " + inline_table(keys) + ",\n";
   }
@@ -233,4 +233,4 @@ fault_step chaos_steps::next() {
   return step;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -6,7 +6,7 @@
 
 #include <map>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 struct fault_step {
   std::chrono::milliseconds at{}; // from the start of the command
@@ -41,4 +41,4 @@ private:
   std::chrono::milliseconds calm_until_{1000};
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -3,14 +3,14 @@
 #include "schema/base/murmur2.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <fmt/format.h>
 #include <pessoa/admin.hpp>
 
 #include <thread>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -48,7 +48,7 @@ private:
     if (!out.empty()) return out;
     return no_target("there is no site " + pessoa::quoted(site) + ": "
                      + (cluster_.sites.empty() ? "start the cluster with --sites east,west,north"
-                                               : "the sites are " + join(cluster_.sites, ", ")));
+                                               : "the sites are " + program::join(cluster_.sites, ", ")));
   }
 
   template <class Ask>
@@ -70,7 +70,7 @@ private:
         (cut_off_.contains(node.id) ? isolated : connected).push_back(node.at.rpc);
     if (connected.empty() && isolated.empty()) return no_target("no node is running");
     auto made = client::cluster::connect(dev_client_settings(
-        cluster_, join(connected.empty() ? isolated : connected, ","), std::chrono::seconds{5}));
+        cluster_, program::join(connected.empty() ? isolated : connected, ","), std::chrono::seconds{5}));
     if (!made) return no_target("no node answers: " + made.error().message);
     return connection_.emplace(*made);
   }
@@ -86,7 +86,7 @@ private:
     }
     return no_target(
         "the topic " + pessoa::quoted(name) + " does not exist; "
-        + (names.empty() ? "'pessoa topic create' makes one" : "there are " + join(names, ", ")));
+        + (names.empty() ? "'pessoa topic create' makes one" : "there are " + program::join(names, ", ")));
   }
 
   result<client::partition_info> partition_of(const fault_target& who) {
@@ -170,4 +170,4 @@ result<resolved_fault> resolve_fault(const fault& what, const dev_cluster& clust
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

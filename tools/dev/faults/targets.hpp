@@ -6,7 +6,7 @@
 
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 struct resolved_fault {
   fault what;
@@ -20,4 +20,4 @@ struct resolved_fault {
 result<resolved_fault> resolve_fault(const fault& what, const dev_cluster& cluster,
                                      const std::set<int>& cut_off);
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -6,9 +6,9 @@
 
 #include <csignal>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
-timeline_player::timeline_player(console& term, std::string control_socket, step_source next,
+timeline_player::timeline_player(program::console& term, std::string control_socket, step_source next,
                                  void (*signal_command)(int))
     : thread_([this, &term, socket = std::move(control_socket), next = std::move(next), signal_command] {
         outcome_ = play(term, socket, next);
@@ -33,7 +33,7 @@ bool timeline_player::await_finish(std::chrono::steady_clock::time_point until) 
   return finishing_changed_.wait_until(lock, until, [this] { return finishing_; });
 }
 
-result<size_t> timeline_player::play(console& term, const std::string& control_socket,
+result<size_t> timeline_player::play(program::console& term, const std::string& control_socket,
                                      const step_source& next) {
   const auto began = std::chrono::steady_clock::now();
   size_t played = 0;
@@ -53,4 +53,4 @@ result<size_t> timeline_player::play(console& term, const std::string& control_s
   return played;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

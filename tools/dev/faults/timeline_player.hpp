@@ -1,7 +1,7 @@
 // Asks a guardian for each step when its time has come, and prints what struck. Has a thread of its own.
 #pragma once
 
-#include "services/common/program/console.hpp"
+#include "services/program/console.hpp"
 #include "tools/dev/faults/scenario.hpp"
 
 #include <condition_variable>
@@ -9,14 +9,15 @@
 #include <mutex>
 #include <thread>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 class timeline_player {
 public:
   using step_source = std::function<std::optional<fault_step>()>; // none: no step is left
 
   // `term` is the player's until finish(). After a step that fails, `signal_command` gets SIGTERM, and SIGKILL 10 s later.
-  timeline_player(console& term, std::string control_socket, step_source next, void (*signal_command)(int));
+  timeline_player(program::console& term, std::string control_socket, step_source next,
+                  void (*signal_command)(int));
   timeline_player(const timeline_player&) = delete;
   timeline_player& operator=(const timeline_player&) = delete;
   ~timeline_player() { (void)finish(); }
@@ -27,7 +28,7 @@ public:
 private:
   // False if the time came first.
   bool await_finish(std::chrono::steady_clock::time_point until);
-  result<size_t> play(console& term, const std::string& control_socket, const step_source& next);
+  result<size_t> play(program::console& term, const std::string& control_socket, const step_source& next);
 
   std::mutex mutex_;
   std::condition_variable finishing_changed_;
@@ -36,4 +37,4 @@ private:
   std::thread thread_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

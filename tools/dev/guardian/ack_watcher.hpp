@@ -6,7 +6,7 @@
 #include <memory>
 #include <optional>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 // Requests name a topic in one of two ways; the other field is empty.
 struct acked_topic {
@@ -31,4 +31,4 @@ protected:
 std::unique_ptr<ack_watcher> watch_kafka_acks();
 std::unique_ptr<ack_watcher> watch_rpc_acks();
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <deque>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -59,4 +59,4 @@ private:
 
 std::unique_ptr<ack_watcher> watch_kafka_acks() { return std::make_unique<kafka_ack_watcher>(); }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -7,7 +7,7 @@
 
 #include <map>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -108,4 +108,4 @@ private:
 
 std::unique_ptr<ack_watcher> watch_rpc_acks() { return std::make_unique<rpc_ack_watcher>(); }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

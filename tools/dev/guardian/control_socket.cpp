@@ -2,7 +2,7 @@
 
 #include "schema/base/json_io.hpp"
 #include "schema/reason_names.hpp"
-#include "services/common/program/files.hpp"
+#include "services/program/files.hpp"
 
 #include <cerrno>
 #include <cstring>
@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -21,10 +21,10 @@ constexpr size_t control_line_bytes_max = 1 << 20;
 // Calls bind or connect. An address holds 107 bytes, so a longer path goes through a descriptor of its directory.
 int call_with_address(int (*call)(int, const sockaddr*, socklen_t), int socket, std::string path) {
   sockaddr_un address{AF_UNIX, {}};
-  owned_descriptor directory;
+  program::owned_descriptor directory;
   if (path.size() >= sizeof address.sun_path) {
     const std::filesystem::path whole{path};
-    directory = owned_descriptor{::open(whole.parent_path().c_str(), O_PATH | O_CLOEXEC)};
+    directory = program::owned_descriptor{::open(whole.parent_path().c_str(), O_PATH | O_CLOEXEC)};
     path = "/proc/self/fd/" + std::to_string(directory.get()) + "/" + whole.filename().string();
   }
   path.copy(address.sun_path, sizeof address.sun_path - 1);
@@ -46,22 +46,24 @@ std::optional<std::string> receive_line(int connection, std::string& buffer) {
 }
 
 // Printing or copying a value recurses, and no request needs more than a few levels.
-json parse_request(const std::string& line) {
+program::json parse_request(const std::string& line) {
   bool too_deep = false;
-  auto request = json_io::try_parse<json>(
-      line, [&](int depth, json::parse_event_t, json&) { return !(too_deep = too_deep || depth > 8); });
-  return too_deep ? json{} : request;
+  auto request =
+      json_io::try_parse<program::json>(line, [&](int depth, program::json::parse_event_t, program::json&) {
+        return !(too_deep = too_deep || depth > 8);
+      });
+  return too_deep ? program::json{} : request;
 }
 
 } // namespace
 
-result<json> ask_guardian(const std::string& path, const json& request) {
-  const owned_descriptor connection{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+result<program::json> ask_guardian(const std::string& path, const program::json& request) {
+  const program::owned_descriptor connection{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
   if (const int number = call_with_address(::connect, connection.get(), path); number != 0)
     return error{ec::disconnected, "the cluster's guardian is not at " + path + ": " + std::strerror(number)};
-  (void)write_all(connection.get(), print(request) + "\n");
+  (void)program::write_all(connection.get(), program::print(request) + "\n");
   std::string buffer;
-  auto answer = json_io::try_parse<json>(receive_line(connection.get(), buffer).value_or(""));
+  auto answer = json_io::try_parse<program::json>(receive_line(connection.get(), buffer).value_or(""));
   if (!answer.is_object() || !answer["ok"].is_boolean())
     return error{ec::disconnected, "the cluster's guardian at " + path + " did not answer"};
   if (answer["ok"].get<bool>()) {
@@ -74,17 +76,17 @@ result<json> ask_guardian(const std::string& path, const json& request) {
   return failure;
 }
 
-result<owned_descriptor> listen_for_control(const std::string& path) {
-  owned_descriptor listener{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+result<program::owned_descriptor> listen_for_control(const std::string& path) {
+  program::owned_descriptor listener{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
   ::unlink(path.c_str());
   int number = call_with_address(::bind, listener.get(), path);
   if (number == 0 && (::chmod(path.c_str(), 0600) != 0 || ::listen(listener.get(), SOMAXCONN) != 0))
     number = errno;
-  if (number != 0) return file_error("cannot listen at", path, number);
+  if (number != 0) return program::file_error("cannot listen at", path, number);
   return listener;
 }
 
-void serve_control(int connection, const std::function<result<json>(const json&)>& answer) {
+void serve_control(int connection, const std::function<result<program::json>(const program::json&)>& answer) {
   std::string buffer;
   while (auto line = receive_line(connection, buffer)) {
     const auto request = parse_request(*line);
@@ -93,13 +95,13 @@ void serve_control(int connection, const std::function<result<json>(const json&)
             ? answer(request)
             : error{ec::malformed_message,
                     R"(a request is a JSON object on one line, such as {"command":"status"})"};
-    json out{{"ok", fields.ok()}};
+    program::json out{{"ok", fields.ok()}};
     out.update(fields ? *fields
-                      : json{{"code", describe(fields.error().code).name},
-                             {"error", fields.error().message},
-                             {"reason", pessoa::name_of(fields.error().reason)}});
-    if (write_all(connection, print(out) + "\n") != 0) return;
+                      : program::json{{"code", describe(fields.error().code).name},
+                                      {"error", fields.error().message},
+                                      {"reason", pessoa::name_of(fields.error().reason)}});
+    if (program::write_all(connection, program::print(out) + "\n") != 0) return;
   }
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -1,6 +1,6 @@
 #include "tools/dev/guardian/guardian.hpp"
 
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 #include "tools/dev/cluster_lock.hpp"
 #include "tools/dev/dev_bucket.hpp"
 #include "tools/dev/guardian/control_socket.hpp"
@@ -12,7 +12,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -31,7 +31,7 @@ bool await(std::unique_lock<std::mutex>& held, const std::function<bool()>& cond
   return true;
 }
 
-result<void> check_keys_beside_id(const json& request) {
+result<void> check_keys_beside_id(const program::json& request) {
   for (auto& entry : request.items())
     if (entry.key() != "command" && entry.key() != "id")
       return unknown_choice("key", entry.key(), {"command", "id"});
@@ -40,7 +40,7 @@ result<void> check_keys_beside_id(const json& request) {
 
 } // namespace
 
-guardian::guardian(dev_cluster identity, const environment& env, owned_descriptor listener)
+guardian::guardian(dev_cluster identity, const program::environment& env, program::owned_descriptor listener)
     : identity_(std::move(identity)), store_(store_of(env, identity_)), listener_(std::move(listener)) {
   bring_bucket_up(identity_.bucket()); // an earlier guardian may have been killed
   // The proxies need two descriptors for each connection of each node.
@@ -56,11 +56,12 @@ void guardian::serve(int watched) {
     (void)::poll(waits, 2, static_cast<int>(guardian_tick.count()));
     if (waits[1].revents != 0) return;
     if (waits[0].revents != 0)
-      if (owned_descriptor connection{::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC)}; connection)
+      if (program::owned_descriptor connection{::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC)};
+          connection)
         std::thread{[this, connection = std::move(connection)] {
           bool quits = false;
-          serve_control(connection.get(), [&](const json& request) {
-            quits = quits || (!identity_.temporary && request.value("command", json{}) == "quit");
+          serve_control(connection.get(), [&](const program::json& request) {
+            quits = quits || (!identity_.temporary && request.value("command", program::json{}) == "quit");
             return answer(request);
           });
           if (quits) quitting_ = true;
@@ -87,8 +88,8 @@ std::string guardian::shut_down() {
   return scenario_text(played);
 }
 
-result<json> guardian::answer(const json& request) {
-  const auto command = scalar_text(request.value("command", json("")));
+result<program::json> guardian::answer(const program::json& request) {
+  const auto command = scalar_text(request.value("command", program::json("")));
   if (command == "fault") return on_fault(request);
   if (command == "status") return on_status(request);
   if (command == "heal") return on_heal(request);
@@ -97,20 +98,20 @@ result<json> guardian::answer(const json& request) {
   if (command == "begin") {
     const lock held{mutex_};
     faults_.begin_timeline();
-    return json::object();
+    return program::json::object();
   }
   if (command == "identify" || command == "quit") { // it quits when that connection ends
     const auto self = identify(::getpid());
-    return json{{"name", identity_.name},
-                {"directory", identity_.directory},
-                {"temporary", identity_.temporary},
-                {"pid", self.pid},
-                {"startTime", self.start_time}};
+    return program::json{{"name", identity_.name},
+                         {"directory", identity_.directory},
+                         {"temporary", identity_.temporary},
+                         {"pid", self.pid},
+                         {"startTime", self.start_time}};
   }
   return unknown_choice("command", command, {"fault", "status", "heal"});
 }
 
-result<json> guardian::on_fault(json request) {
+result<program::json> guardian::on_fault(program::json request) {
   request.erase("command");
   PESSOA_TRY(const auto what, read_fault(request));
   lock held{mutex_};
@@ -133,33 +134,34 @@ result<json> guardian::on_fault(json request) {
     return error{ec::timed_out, fmt::format("{} is still running 60 s after the signal for {}",
                                             text_of(what.who), name_of(what.kind))};
   nodes_.reap();
-  return json{{"fault", faults_.describe(id)}};
+  return program::json{{"fault", faults_.describe(id)}};
 }
 
-result<size_t> guardian::fault_named_in(const json& request) const {
-  PESSOA_TRY(const auto id, parse_integer(scalar_text(request["id"]), 1, INT32_MAX, "the id of a fault"));
+result<size_t> guardian::fault_named_in(const program::json& request) const {
+  PESSOA_TRY(const auto id,
+             program::parse_integer(scalar_text(request["id"]), 1, INT32_MAX, "the id of a fault"));
   if (faults_.has(static_cast<size_t>(id))) return static_cast<size_t>(id);
   return error{ec::not_found,
                fmt::format("there is no fault {}: 'pessoa dev status' lists those in force", id)};
 }
 
-result<json> guardian::on_status(const json& request) {
+result<program::json> guardian::on_status(const program::json& request) {
   PESSOA_CHECK(check_keys_beside_id(request));
   const lock held{mutex_};
   faults_.expire();
   if (request.contains("id")) {
     PESSOA_TRY(const auto id, fault_named_in(request));
-    return json{{"fault", faults_.describe(id)}};
+    return program::json{{"fault", faults_.describe(id)}};
   }
   PESSOA_TRY(const auto cluster, load());
   auto out = to_json(cluster);
-  out["faults"] = json::array();
+  out["faults"] = program::json::array();
   for (const auto id : faults_.active())
     out["faults"].push_back(faults_.describe(id));
   return out;
 }
 
-result<json> guardian::on_heal(const json& request) {
+result<program::json> guardian::on_heal(const program::json& request) {
   PESSOA_CHECK(check_keys_beside_id(request));
   lock held{mutex_};
   PESSOA_TRY(const auto cluster, load());
@@ -169,7 +171,7 @@ result<json> guardian::on_heal(const json& request) {
     PESSOA_TRY(const auto id, fault_named_in(request));
     ids = {id};
   }
-  auto ended = json::array();
+  auto ended = program::json::array();
   std::set<int> affected;
   for (const auto id : ids) {
     faults_.end(id);
@@ -190,7 +192,7 @@ result<json> guardian::on_heal(const json& request) {
       all || (faults_.active().empty() && std::ranges::none_of(cluster.nodes, is_impaired));
   held.unlock();
   PESSOA_CHECK(await_started(affected, until_ready));
-  return json{{"faults", ended}};
+  return program::json{{"faults", ended}};
 }
 
 result<void> guardian::await_started(const std::set<int>& ids, bool until_ready) {
@@ -238,10 +240,10 @@ void guardian::start_due_nodes() {
 }
 
 // The caller holds the cluster's lock, and sends the cluster as it will save it.
-result<json> guardian::on_launch(const json& request) {
-  PESSOA_TRY(auto cluster, read_dev_state(identity_.name, request.value("cluster", json{})));
-  cluster.secret_file = scalar_text(request.value("secretFile", json("")));
-  const auto id = request.value("node", json{});
+result<program::json> guardian::on_launch(const program::json& request) {
+  PESSOA_TRY(auto cluster, read_dev_state(identity_.name, request.value("cluster", program::json{})));
+  cluster.secret_file = scalar_text(request.value("secretFile", program::json("")));
+  const auto id = request.value("node", program::json{});
   const auto* node = id.is_number_integer() ? cluster.find(id.get<int>()) : nullptr;
   if (node == nullptr) return error{ec::invalid_argument, "launch names no node of its cluster"};
   std::packaged_task<result<launched_node>()> launch{[&] { return nodes_.launch(cluster, *node); }};
@@ -252,17 +254,17 @@ result<json> guardian::on_launch(const json& request) {
     launches_.push_back(std::move(launch));
   }
   PESSOA_TRY(const auto launched, outcome.get());
-  return json{{"pid", launched.runs.pid}, {"startTime", launched.runs.start_time}};
+  return program::json{{"pid", launched.runs.pid}, {"startTime", launched.runs.start_time}};
 }
 
 // Before `dev down`: the nodes can stop, and none is started again.
-result<json> guardian::on_release() {
+result<program::json> guardian::on_release() {
   const lock held{mutex_};
   while (!faults_.active().empty())
     faults_.end(*faults_.active().begin());
   faults_.due_starts().clear();
   restarts_.clear();
-  return json::object();
+  return program::json::object();
 }
 
 result<void> ensure_guardian(const dev_cluster& cluster) {
@@ -281,4 +283,4 @@ result<void> ensure_guardian(const dev_cluster& cluster) {
                ready.error().reason};
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -8,12 +8,12 @@
 
 #include <future>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 class guardian {
 public:
   // Of `identity` the name, the directory and `temporary` count. `listener` is its control socket.
-  guardian(dev_cluster identity, const environment& env, owned_descriptor listener);
+  guardian(dev_cluster identity, const program::environment& env, program::owned_descriptor listener);
   // Threads of connections use it until the process ends.
   ~guardian() = delete;
 
@@ -25,21 +25,21 @@ public:
 private:
   using lock = std::unique_lock<std::mutex>;
 
-  result<json> answer(const json& request);
-  result<json> on_fault(json request);
-  result<json> on_status(const json& request);
-  result<json> on_heal(const json& request);
-  result<json> on_launch(const json& request);
-  result<json> on_release();
+  result<program::json> answer(const program::json& request);
+  result<program::json> on_fault(program::json request);
+  result<program::json> on_status(const program::json& request);
+  result<program::json> on_heal(const program::json& request);
+  result<program::json> on_launch(const program::json& request);
+  result<program::json> on_release();
 
-  [[nodiscard]] result<size_t> fault_named_in(const json& request) const;
+  [[nodiscard]] result<size_t> fault_named_in(const program::json& request) const;
   [[nodiscard]] result<dev_cluster> load() const { return load_dev_cluster(store_, identity_.name); }
   void start_due_nodes();
   result<void> await_started(const std::set<int>& ids, bool until_ready);
 
   const dev_cluster identity_;
-  const profile_store store_;
-  const owned_descriptor listener_;
+  const program::profile_store store_;
+  const program::owned_descriptor listener_;
   std::atomic<bool> quitting_{false};
 
   std::mutex mutex_; // for all below
@@ -52,4 +52,4 @@ private:
 // For a cluster of `dev up`: starts its guardian unless that runs. Requires: the cluster's lock.
 result<void> ensure_guardian(const dev_cluster& cluster);
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -4,7 +4,7 @@
 
 #include <csignal>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -140,12 +140,12 @@ std::set<int> injector::nodes_under(std::initializer_list<fault_kind> kinds) con
   return out;
 }
 
-json injector::describe(size_t id) const {
+program::json injector::describe(size_t id) const {
   const auto& one = faults_[id - 1];
   const auto hits = one.hits + (one.ended ? 0 : counted_for(one));
-  json out{{"id", id}};
+  program::json out{{"id", id}};
   out.update(keys_of(one.what));
-  out["nodes"] = json::array();
+  out["nodes"] = program::json::array();
   for (auto& node : one.nodes)
     out["nodes"].push_back(node.id);
   out.update({{"active", !one.ended}, {"struck", hits > 0}, {"hits", hits}});
@@ -168,4 +168,4 @@ std::vector<fault_step> injector::timeline() const {
   return out;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -6,7 +6,7 @@
 #include "tools/dev/faults/targets.hpp"
 #include "tools/dev/guardian/node_launcher.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 class injector {
 public:
@@ -21,7 +21,7 @@ public:
 
   [[nodiscard]] bool has(size_t id) const { return id >= 1 && id <= faults_.size(); }
   [[nodiscard]] const std::set<size_t>& active() const { return active_; }
-  [[nodiscard]] json describe(size_t id) const;
+  [[nodiscard]] program::json describe(size_t id) const;
   // The ids of the nodes under a fault of one of these kinds.
   [[nodiscard]] std::set<int> nodes_under(std::initializer_list<fault_kind> kinds) const;
 
@@ -56,4 +56,4 @@ private:
   clock::time_point began_ = clock::now();
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

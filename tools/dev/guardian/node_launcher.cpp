@@ -1,7 +1,7 @@
 #include "tools/dev/guardian/node_launcher.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/files.hpp"
+#include "services/program/files.hpp"
 #include "tools/dev/dev_sites.hpp"
 
 #include <cerrno>
@@ -11,19 +11,20 @@
 #include <sys/mman.h>
 #include <sys/wait.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
 result<std::shared_ptr<node_controls>> create_controls(const std::string& path) {
-  PESSOA_CHECK(make_directories(std::filesystem::path{path}.parent_path().string()));
+  PESSOA_CHECK(program::make_directories(std::filesystem::path{path}.parent_path().string()));
   ::unlink(path.c_str()); // an earlier guardian's, with its faults
-  const owned_descriptor file{::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
-  if (!file) return file_error("cannot create", path, errno);
-  if (const int number = write_all(file.get(), std::string(sizeof(node_controls), '\0')); number != 0)
-    return file_error("cannot write", path, number);
+  const program::owned_descriptor file{::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
+  if (!file) return program::file_error("cannot create", path, errno);
+  if (const int number = program::write_all(file.get(), std::string(sizeof(node_controls), '\0'));
+      number != 0)
+    return program::file_error("cannot write", path, number);
   void* mapped = ::mmap(nullptr, sizeof(node_controls), PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
-  if (mapped == MAP_FAILED) return file_error("cannot map", path, errno);
+  if (mapped == MAP_FAILED) return program::file_error("cannot map", path, errno);
   return std::shared_ptr<node_controls>{static_cast<node_controls*>(mapped),
                                         [](node_controls* at) { ::munmap(at, sizeof *at); }};
 }
@@ -46,12 +47,12 @@ result<std::string> find_faults_library() {
 result<std::string> node_launcher::preload_path() {
   PESSOA_TRY(auto path, find_faults_library());
   if (path.find_first_of(" :$") == std::string::npos) return path;
-  if (!library_) library_ = owned_descriptor{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-  if (!library_) return file_error("cannot open", path, errno);
+  if (!library_) library_ = program::owned_descriptor{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  if (!library_) return program::file_error("cannot open", path, errno);
   return joined("/proc/", ::getpid(), "/fd/", library_.get());
 }
 
-result<environment> node_launcher::prepare_faults(const dev_cluster& cluster, dev_node& node) {
+result<program::environment> node_launcher::prepare_faults(const dev_cluster& cluster, dev_node& node) {
   PESSOA_TRY(const auto library, preload_path());
   const auto path = cluster.folder_of(node) + "/faults";
   if (!controls_.contains(node.place())) {
@@ -63,7 +64,7 @@ result<environment> node_launcher::prepare_faults(const dev_cluster& cluster, de
     proxy_.set_distance(
         {static_cast<int>(cluster.sites.size()), std::chrono::microseconds{round_trip_of(cluster)} / 2});
   PESSOA_CHECK(proxy_.open(node.place(), node.at, cluster.secret_file.empty()));
-  auto variables = process_environment();
+  auto variables = program::process_environment();
   variables[node_controls_variable] = path;
   append_to_list(variables["LD_PRELOAD"], library);
   // A node that is built with AddressSanitizer would refuse any library in front of that.
@@ -73,7 +74,7 @@ result<environment> node_launcher::prepare_faults(const dev_cluster& cluster, de
 
 result<launched_node> node_launcher::launch(const dev_cluster& cluster, dev_node node) {
   reap();
-  auto variables = process_environment();
+  auto variables = program::process_environment();
   if (cluster.with_faults) {
     PESSOA_TRY(variables, prepare_faults(cluster, node));
   }
@@ -107,4 +108,4 @@ node_controls* node_launcher::controls_of(int place) const {
   return found == controls_.end() ? nullptr : found->second.get();
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -1,11 +1,11 @@
 // The nodes that a guardian starts: their processes, and with --faults their proxies and controls. Not thread-safe.
 #pragma once
 
-#include "services/common/program/descriptor.hpp"
+#include "services/program/descriptor.hpp"
 #include "tools/dev/faults/node_controls.hpp"
 #include "tools/dev/guardian/proxy.hpp"
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 // The path of libpessoa_faults.so: beside this program, or where it is installed. Error: not_found.
 result<std::string> find_faults_library();
@@ -26,12 +26,12 @@ public:
 
 private:
   result<std::string> preload_path();
-  result<environment> prepare_faults(const dev_cluster& cluster, dev_node& node);
+  result<program::environment> prepare_faults(const dev_cluster& cluster, dev_node& node);
 
-  owned_descriptor library_; // see preload_path()
+  program::owned_descriptor library_; // see preload_path()
   proxy proxy_;
   std::map<pid_t, dev_node> running_;
   std::map<int, std::shared_ptr<node_controls>> controls_; // by place; they outlast a restart
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -4,7 +4,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -23,10 +23,10 @@ void send_without_delay(int socket) {
 
 } // namespace
 
-proxied_connection::proxied_connection(owned_descriptor accepted, int caller, int node,
+proxied_connection::proxied_connection(program::owned_descriptor accepted, int caller, int node,
                                        const sockaddr_in& node_address, std::unique_ptr<ack_watcher> watcher)
-    : sides_{side{std::move(accepted), caller}, side{owned_descriptor{}, node}}, node_address_(node_address),
-      watcher_(std::move(watcher)) {
+    : sides_{side{std::move(accepted), caller}, side{program::owned_descriptor{}, node}},
+      node_address_(node_address), watcher_(std::move(watcher)) {
   send_without_delay(sides_[caller_side].socket.get());
 }
 
@@ -65,7 +65,7 @@ bool proxied_connection::advance(const traffic_rules& rules, const pollfd* polle
 
 void proxied_connection::dial() {
   auto& node = sides_[node_side];
-  node.socket = owned_descriptor{::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+  node.socket = program::owned_descriptor{::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
   send_without_delay(node.socket.get());
   if (::connect(node.socket.get(), reinterpret_cast<const sockaddr*>(&node_address_), sizeof node_address_)
           != 0
@@ -148,4 +148,4 @@ void proxied_connection::end(side& from, bool aborted) {
   from.aborted = aborted;
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

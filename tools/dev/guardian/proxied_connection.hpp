@@ -3,7 +3,7 @@
 // A cut direction delivers neither bytes nor its end until it is healed, as a network that loses packets would. Never blocks.
 #pragma once
 
-#include "services/common/program/descriptor.hpp"
+#include "services/program/descriptor.hpp"
 #include "tools/dev/guardian/traffic_rules.hpp"
 
 #include <array>
@@ -11,15 +11,15 @@
 #include <netinet/in.h>
 #include <poll.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 class proxied_connection {
 public:
   using clock = std::chrono::steady_clock;
 
   // `caller` and `node` are as in traffic_rules. `watcher` is null where no acknowledgement is ever dropped.
-  proxied_connection(owned_descriptor accepted, int caller, int node, const sockaddr_in& node_address,
-                     std::unique_ptr<ack_watcher> watcher);
+  proxied_connection(program::owned_descriptor accepted, int caller, int node,
+                     const sockaddr_in& node_address, std::unique_ptr<ack_watcher> watcher);
 
   // Appends two entries for poll(), and lowers `wake` to when delayed bytes are due.
   void prepare(const traffic_rules& rules, std::vector<pollfd>& waits, clock::time_point& wake) const;
@@ -34,7 +34,7 @@ private:
   };
   // A socket, and the bytes that came from it.
   struct side {
-    owned_descriptor socket;
+    program::owned_descriptor socket;
     int place = 0;
     std::deque<chunk> queue = {};
     size_t queued_bytes = 0;
@@ -56,4 +56,4 @@ private:
   std::unique_ptr<ack_watcher> watcher_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

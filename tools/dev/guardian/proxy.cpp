@@ -8,7 +8,7 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 namespace {
 
@@ -20,8 +20,8 @@ int place_of_caller(const sockaddr_in& caller) {
 }
 
 // Replaces a port 0 by the one that it got.
-result<owned_descriptor> listen_on_loopback(uint16_t& port) {
-  owned_descriptor made{::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+result<program::owned_descriptor> listen_on_loopback(uint16_t& port) {
+  program::owned_descriptor made{::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
   const int on = 1;
   ::setsockopt(made.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   sockaddr_in address{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
@@ -131,7 +131,7 @@ void proxy::run() {
 void proxy::accept_from(int place, const listener& at) {
   sockaddr_in from{};
   socklen_t size = sizeof from;
-  owned_descriptor accepted{
+  program::owned_descriptor accepted{
       ::accept4(at.socket.get(), reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC)};
   if (!accepted) return;
   const int caller = place_of_caller(from);
@@ -141,4 +141,4 @@ void proxy::accept_from(int place, const listener& at) {
                             caller == 0 && at.watch != nullptr ? at.watch() : nullptr);
 }
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

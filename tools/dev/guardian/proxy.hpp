@@ -11,7 +11,7 @@
 #include <mutex>
 #include <thread>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 // The address that the connections of this node must come from, in network order.
 uint32_t source_address_of(int place);
@@ -35,7 +35,7 @@ public:
 private:
   using watcher_factory = std::unique_ptr<ack_watcher> (*)();
   struct listener {
-    owned_descriptor socket;
+    program::owned_descriptor socket;
     uint16_t port = 0;
     watcher_factory watch = nullptr;
   };
@@ -50,8 +50,8 @@ private:
   bool stopping_ = false;
 
   std::list<proxied_connection> connections_; // the thread's own
-  owned_descriptor wake_;                     // an eventfd
+  program::owned_descriptor wake_;            // an eventfd
   std::thread thread_;
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

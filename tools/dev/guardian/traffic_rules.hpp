@@ -8,7 +8,7 @@
 #include <chrono>
 #include <set>
 
-namespace pessoa::cli {
+namespace pessoa::dev {
 
 struct link_rule {
   std::set<int> from, to;                         // empty: every node
@@ -66,4 +66,4 @@ private:
   static bool covers(const std::set<int>& nodes, int node) { return nodes.empty() || nodes.contains(node); }
 };
 
-} // namespace pessoa::cli
+} // namespace pessoa::dev

@@ -1,7 +1,7 @@
 #include "services/connect/connectors/file/synced_files.hpp"
 
-#include "services/common/program/console.hpp"
 #include "services/connect/connectors/file/tailed_file.hpp"
+#include "services/program/console.hpp"
 
 #include <fcntl.h>
 #include <random>
@@ -29,7 +29,7 @@ public:
     if (const auto text = std::to_string(next_offset.value_or(0));
         next_offset && ::fsetxattr(file, next_offset_attribute, text.data(), text.size(), 0) != 0)
       return file_failure("cannot set an extended attribute in", path_.parent_path());
-    errno = cli::write_all(file, content);
+    errno = program::write_all(file, content);
     if (errno != 0 || ::fsync(file) != 0) return file_failure("cannot write in", path_.parent_path());
     return {};
   }

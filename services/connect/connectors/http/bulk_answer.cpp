@@ -57,22 +57,22 @@ bool blames_document(const item_facts& item, bool has_pipeline, bool others_were
 
 bool blames_request(const http_response& answer) {
   if (answer.status != 400) return answer.status == 413;
-  return is_parse_error(text_at(json_io::try_parse<cli::json>(answer.body), "/error/type"));
+  return is_parse_error(text_at(json_io::try_parse<program::json>(answer.body), "/error/type"));
 }
 
 result<std::vector<item_outcome>> judge_items(const search_client& client, const http_response& answer,
                                               size_t count, const std::string& index, bool has_pipeline) {
   using kind = item_outcome::kind;
-  const auto body = json_io::try_parse<cli::json>(answer.body);
+  const auto body = json_io::try_parse<program::json>(answer.body);
   const auto& items = member_at(body, "/items");
-  const auto is_item = [](const cli::json& each) {
+  const auto is_item = [](const program::json& each) {
     return each.is_object() && each.size() == 1 && member_at(each.front(), "/status").is_number_integer();
   };
   if (!items.is_array() || !std::all_of(items.begin(), items.end(), is_item))
     return unavailable("the bulk answer cannot be read: " + client.describe(answer));
   if (items.size() != count)
     return unavailable(joined("the bulk answer has ", items.size(), " items instead of ", count));
-  const bool any_was_stored = std::any_of(items.begin(), items.end(), [](const cli::json& each) {
+  const bool any_was_stored = std::any_of(items.begin(), items.end(), [](const program::json& each) {
     return each.contains("index") && each.front().at("status") < 300;
   });
   std::vector<item_outcome> outcomes;
@@ -81,7 +81,7 @@ result<std::vector<item_outcome>> judge_items(const search_client& client, const
     const auto& item = each.front();
     http_response reply{item.at("status").get<long>()};
     if (reply.succeeded() || (each.contains("delete") && reply.status == 404 && !item.contains("error"))) {
-      outcomes.push_back({item.value("result", cli::json{}) == "noop" ? kind::dropped : kind::stored, "",
+      outcomes.push_back({item.value("result", program::json{}) == "noop" ? kind::dropped : kind::stored, "",
                           item.value("_index", "")});
       continue;
     }
@@ -94,7 +94,7 @@ result<std::vector<item_outcome>> judge_items(const search_client& client, const
       reply.body = joined(facts.type, ": ", facts.reason, cause.empty() ? "" : ": ", cause);
       outcomes.push_back({kind::refused, client.describe(reply)});
     } else {
-      reply.body = cli::print(item);
+      reply.body = program::print(item);
       return client.failure("index " + index + " does not take a document", reply,
                             "look at the server's log");
     }

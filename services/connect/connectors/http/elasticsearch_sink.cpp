@@ -3,8 +3,6 @@
 #include "schema/base/json_string.hpp"
 #include "schema/base/result.hpp"
 #include "schema/base/text.hpp"
-#include "services/common/formats/json_members.hpp"
-#include "services/common/formats/record_json.hpp"
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/findings.hpp"
 #include "services/connect/connectors/http/bulk_answer.hpp"
@@ -12,6 +10,8 @@
 #include "services/connect/connectors/names.hpp"
 #include "services/connect/runtime/resuming_sink.hpp"
 #include "services/connect/select/select_setting.hpp"
+#include "services/formats/json_members.hpp"
+#include "services/formats/record_json.hpp"
 
 #include <algorithm>
 
@@ -35,7 +35,7 @@ result<void> append_action(std::string& body, const index_claim& index, const si
             joined("its key cannot be an id, which has 1 to ", id_bytes_max, " bytes of UTF-8")};
   if (!record.value && !record.key) return {ec::invalid_record, "it has neither a key nor a value"};
   PESSOA_TRY(const auto document,
-             record.value ? cli::validate_json_object(*record.value) : std::string_view{});
+             record.value ? formats::validate_json_object(*record.value) : std::string_view{});
   body += record.value ? R"({"index":{"_index":)" : R"({"delete":{"_index":)";
   append_json_string(body, index.name());
   body += R"(,"_id":)";

@@ -17,13 +17,13 @@ constexpr const char* sink_member = "pessoa_sink";
 constexpr const char* no_keys_remedy =
     R"(; if no record needs its key as an id, set select = "*, NULL AS _key")";
 
-cli::json claim_of(const client::topic_info& topic) {
+program::json claim_of(const client::topic_info& topic) {
   return {{"topic", topic.name}, {"id", topic.id}, {"partitions", topic.partitions.size()}};
 }
 
-cli::json meta_of(const search_index& index) {
+program::json meta_of(const search_index& index) {
   const auto& meta = index.at("/mappings/_meta");
-  return meta.is_object() ? meta : cli::json::object();
+  return meta.is_object() ? meta : program::json::object();
 }
 
 // After a rollover, only the older indexes of an alias have it.
@@ -68,8 +68,8 @@ result<search_index> index_claim::find_or_create() {
 }
 
 // Returns the _meta with the topic in it. A sink that resumes in an index without it was run by an earlier release.
-result<cli::json> index_claim::register_topic(search_index& index, const client::topic_info& topic,
-                                              notes& warnings) {
+result<program::json> index_claim::register_topic(search_index& index, const client::topic_info& topic,
+                                                  notes& warnings) {
   auto short_ids = find_short_ids(index, topic.name);
   std::optional<bool> is_foreign;
   if (!short_ids && short_ids_for_ && (index.is_alias() || index.at("/settings/index/uuid") == uuid_))
@@ -96,17 +96,17 @@ result<cli::json> index_claim::register_topic(search_index& index, const client:
   auto meta = meta_of(index);
   auto& own = meta[sink_member];
   if (!own.is_object() || !member_at(own, "/shortIds").is_object())
-    own = {{"foreign", false}, {"shortIds", cli::json::object()}};
+    own = {{"foreign", false}, {"shortIds", program::json::object()}};
   if (is_foreign) own["foreign"] = *is_foreign;
   own["shortIds"][topic.name] = *short_ids;
   return meta;
 }
 
 // Versions of one key compare only within one partition of one topic, and within one index.
-result<void> index_claim::check_keys(const search_index& index, const cli::json& meta,
+result<void> index_claim::check_keys(const search_index& index, const program::json& meta,
                                      const client::topic_info& topic) {
   const auto wanted = claim_of(topic);
-  const auto claim = meta.value(claim_member, cli::json{});
+  const auto claim = meta.value(claim_member, program::json{});
   if (index.is_alias() && (claim.is_null() || index.members.size() > 1))
     return blocked(
         name_ + " is an alias, so updates and deletions of records with keys could miss their documents",
@@ -126,8 +126,8 @@ result<void> index_claim::check_keys(const search_index& index, const cli::json&
                    "if the sink has not run since the backup, remove \"pessoa\" from the _meta of the "
                    "index's mapping; otherwise choose a new index, and run pessoa connect reset");
   if (nlohmann::json(claim) == nlohmann::json(wanted)) return {};
-  return blocked("index " + name_ + " has the keys of " + cli::print(claim)
-                     + ", whose offsets do not compare with those of " + cli::print(wanted),
+  return blocked("index " + name_ + " has the keys of " + program::print(claim)
+                     + ", whose offsets do not compare with those of " + program::print(wanted),
                  "give each topic an index of its own; after a topic was recreated or has got more "
                  "partitions, choose a new one, and run pessoa connect reset");
 }
@@ -176,7 +176,7 @@ void index_claim::check(const client::topic_info& topic, bool may_have_keys, che
   // A sink that has run without claiming the index has seen no key so far.
   const auto keys = check_keys(*index, *meta, topic);
   const bool is_claimed =
-      std::any_of(index->members.begin(), index->members.end(), [](const cli::json& member) {
+      std::any_of(index->members.begin(), index->members.end(), [](const program::json& member) {
         return member_at(member, "/mappings/_meta").contains(claim_member);
       });
   if (!keys && resumes_ && !is_claimed)

@@ -28,8 +28,9 @@ public:
 
 private:
   result<search_index> find_or_create();
-  result<cli::json> register_topic(search_index& index, const client::topic_info& topic, notes& warnings);
-  result<void> check_keys(const search_index& index, const cli::json& meta, const client::topic_info& topic);
+  result<program::json> register_topic(search_index& index, const client::topic_info& topic, notes& warnings);
+  result<void> check_keys(const search_index& index, const program::json& meta,
+                          const client::topic_info& topic);
   [[nodiscard]] error deleted() const;
 
   search_client& client_;

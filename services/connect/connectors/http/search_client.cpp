@@ -45,12 +45,14 @@ constexpr known_refusal known_refusals[] = {
 
 std::string path_of(const std::string& index) { return '/' + percent_encode(index); }
 
-cli::json parse_body(const http_response& answer) { return json_io::try_parse<cli::json>(answer.body); }
+program::json parse_body(const http_response& answer) {
+  return json_io::try_parse<program::json>(answer.body);
+}
 
 } // namespace
 
-const cli::json& member_at(const cli::json& object, std::string_view path) {
-  static const cli::json missing;
+const program::json& member_at(const program::json& object, std::string_view path) {
+  static const program::json missing;
   const auto* at = &object;
   for (const auto& name : split_at(path.substr(1), '/')) {
     const auto found = at->find(name);
@@ -60,7 +62,7 @@ const cli::json& member_at(const cli::json& object, std::string_view path) {
   return *at;
 }
 
-std::string text_at(const cli::json& object, std::string_view path) {
+std::string text_at(const program::json& object, std::string_view path) {
   const auto& found = member_at(object, path);
   return found.is_string() ? found.get<std::string>() : "";
 }
@@ -100,10 +102,11 @@ error search_client::failure(const std::string& what, const http_response& answe
   return why;
 }
 
-result<cli::json> search_client::get(const std::string& path, const std::string& what) {
+result<program::json> search_client::get(const std::string& path, const std::string& what) {
   PESSOA_TRY(const auto answer, send("GET", path));
   auto body = parse_body(answer);
-  if (answer.status == 404 && text_at(body, "/error/type") == "index_not_found_exception") return cli::json{};
+  if (answer.status == 404 && text_at(body, "/error/type") == "index_not_found_exception")
+    return program::json{};
   if (!answer.succeeded()) return failure(what + " cannot be read", answer, "check the url");
   if (!body.is_object()) return unavailable(what + " cannot be read: " + describe(answer));
   return body;
@@ -135,7 +138,7 @@ result<std::optional<search_index>> search_client::find(const std::string& name)
 
 result<std::string> search_client::definition_of(const std::string& name) {
   PESSOA_TRY(const auto all, get(path_of(name), "index " + name));
-  return cli::print(all);
+  return program::print(all);
 }
 
 // A count misses documents that were written since the last refresh, which needs a right of its own.
@@ -155,9 +158,9 @@ result<void> search_client::create(const std::string& name) {
   return failure("index " + name + " cannot be created", answer, "create it");
 }
 
-result<void> search_client::store_meta(const search_index& index, const cli::json& meta) {
+result<void> search_client::store_meta(const search_index& index, const program::json& meta) {
   PESSOA_TRY(const auto answer,
-             send("PUT", path_of(index.target) + "/_mapping", cli::print({{"_meta", meta}})));
+             send("PUT", path_of(index.target) + "/_mapping", program::print({{"_meta", meta}})));
   if (answer.succeeded()) return {};
   return failure("the mapping of index " + index.name + " cannot be changed", answer,
                  "make the index writable");

@@ -1,23 +1,23 @@
 // The requests to Elasticsearch or OpenSearch.
 #pragma once
 
-#include "services/common/program/json.hpp"
 #include "services/connect/connectors/http/http_client.hpp"
+#include "services/program/json.hpp"
 
 namespace pessoa::connect {
 
 // The member at a path such as "/error/type"; null or empty if it is missing or of another type.
-const cli::json& member_at(const cli::json& object, std::string_view path);
-std::string text_at(const cli::json& object, std::string_view path);
+const program::json& member_at(const program::json& object, std::string_view path);
+std::string text_at(const program::json& object, std::string_view path);
 
 // An index, or the indexes of an alias.
 struct search_index {
   std::string name;
-  cli::json members;  // by name: a part of their settings and mappings
-  std::string target; // the member that takes writes
+  program::json members; // by name: a part of their settings and mappings
+  std::string target;    // the member that takes writes
 
   [[nodiscard]] bool is_alias() const { return target != name; }
-  [[nodiscard]] const cli::json& at(std::string_view path) const {
+  [[nodiscard]] const program::json& at(std::string_view path) const {
     return member_at(members.at(target), path);
   }
   // Of ingest, which each document passes.
@@ -38,7 +38,7 @@ public:
   result<bool> has_documents(const std::string& name);
   result<void> create(const std::string& name);
   // Replaces the _meta of the target's mapping. Errors also: denied.
-  result<void> store_meta(const search_index& index, const cli::json& meta);
+  result<void> store_meta(const search_index& index, const program::json& meta);
 
   // Adds the problems of the credentials and the whole cluster. False: no request can be answered.
   bool check(check_report& report);
@@ -54,7 +54,7 @@ private:
   result<http_response> send(const char* method, const std::string& path,
                              std::optional<std::string_view> body = {},
                              const char* type = "application/json");
-  result<cli::json> get(const std::string& path, const std::string& what);
+  result<program::json> get(const std::string& path, const std::string& what);
 
   http_client client_;
   http_login login_;

@@ -2,7 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
@@ -15,7 +15,7 @@ std::string identity_statement(const table_facts::part& part, const char* identi
 }
 
 std::string as_remedy(const std::vector<std::string>& statements) {
-  return "as the owner or a superuser, run: " + cli::join(statements, "; ");
+  return "as the owner or a superuser, run: " + program::join(statements, "; ");
 }
 
 class examination {
@@ -258,7 +258,7 @@ private:
     const auto may_publish = [](const table_facts& table) { return !table.exists || table.is_owned; };
     publish(seen_.may_create && std::ranges::all_of(seen_.tables, may_publish),
             "publication " + ours_.name + " does not exist, and the user may not create it",
-            joined("CREATE PUBLICATION ", name_, " FOR TABLE ", cli::join(names, ", "),
+            joined("CREATE PUBLICATION ", name_, " FOR TABLE ", program::join(names, ", "),
                    " WITH (publish_via_partition_root = true",
                    seen_.checks_generated_columns ? ", publish_generated_columns = stored)" : ")"));
   }

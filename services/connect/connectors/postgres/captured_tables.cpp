@@ -4,9 +4,9 @@
 #include "schema/base/result.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 #include "services/connect/runtime/table_topics.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
@@ -122,7 +122,7 @@ result<captured_tables> captured_tables::load(std::string connector, const catal
     out.tables_.back().connector = out.connector_;
     lines.insert(facts.quoted_name() + ' ' + facts.topic);
   }
-  out.unsaved_[list_key] = cli::join(lines, "\n");
+  out.unsaved_[list_key] = program::join(lines, "\n");
   out.take_requests(committed);
   return out;
 }

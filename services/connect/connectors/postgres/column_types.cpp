@@ -131,8 +131,8 @@ std::string listed_type(std::string_view type, bool is_in_key) {
 }
 
 // Empty for a kind whose values are not scalars of JSON.
-std::string scalar_type_for(const sql::data_type& described, bool is_in_key) {
-  using kind = sql::data_kind;
+std::string scalar_type_for(const types::data_type& described, bool is_in_key) {
+  using kind = types::data_kind;
   switch (described.kind) {
   case kind::boolean:
     return "boolean";
@@ -177,9 +177,9 @@ const std::vector<std::string_view> widening_types[] = {
 } // namespace
 
 // jsonb would reorder members and respell numbers, but json has no index.
-std::string type_for(const sql::data_type& described, bool is_in_key) {
+std::string type_for(const types::data_type& described, bool is_in_key) {
   if (auto scalar = scalar_type_for(described, is_in_key); !scalar.empty()) return scalar;
-  if (described.kind == sql::data_kind::list && !described.parts.empty())
+  if (described.kind == types::data_kind::list && !described.parts.empty())
     if (const auto element = scalar_type_for(described.parts.front().type, is_in_key);
         !element.empty() && !element.ends_with("[]"))
       return element + "[]";

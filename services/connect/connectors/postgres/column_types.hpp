@@ -3,7 +3,7 @@
 
 #include "services/connect/connectors/postgres/table_description.hpp"
 #include "services/connect/connectors/postgres/target_table.hpp"
-#include "services/sql/columns/description.hpp"
+#include "services/types/description.hpp"
 
 namespace pessoa::connect {
 
@@ -19,7 +19,7 @@ bool is_wide_enough(const target_table::column& target, const table_description:
 
 // A type from a closed list that holds each value of the described one; text for an enum. It has no length and no scale,
 // because the topic's older records may have had others.
-std::string type_for(const sql::data_type& described, bool is_in_key);
+std::string type_for(const types::data_type& described, bool is_in_key);
 
 // A type that holds the values of both. It is `present` if that is not on the closed list: then a person has chosen it.
 std::string common_type(const std::string& present, const std::string& wanted);

@@ -1,9 +1,9 @@
 #include "services/connect/connectors/postgres/described_plan.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/formats/json_members.hpp"
-#include "services/common/program/values.hpp"
 #include "services/connect/connectors/postgres/column_types.hpp"
+#include "services/formats/json_members.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
@@ -117,7 +117,7 @@ private:
   }
 
   [[nodiscard]] bool is_in_key(const std::string& column) const {
-    return layout_.key && std::ranges::count(*layout_.key, column, &sql::key_member::column) > 0;
+    return layout_.key && std::ranges::count(*layout_.key, column, &types::key_member::column) > 0;
   }
 
   void change_type(const target_table::column& found, const std::string& type) {
@@ -330,8 +330,9 @@ private:
       comments.push_back(mark_as_own(column.name));
     }
     if (layout_.key && !layout_.key->empty()) parts.push_back(key_constraint());
-    creation.push_back(
-        {joined("CREATE TABLE ", table_.name, " (", cli::join(parts, ", "), ')'), {}, std::move(comments)});
+    creation.push_back({joined("CREATE TABLE ", table_.name, " (", program::join(parts, ", "), ')'),
+                        {},
+                        std::move(comments)});
     if (layout_.key && layout_.key->empty()) creation.push_back({single_row_index()});
     plan_ = plan_new_table(table_, creation, rules_);
     if (layout_.key || !topic_.is_table) return;
@@ -369,11 +370,11 @@ private:
 } // namespace
 
 void stray_parts::add(std::string_view object, const row_layout& layout) {
-  for (const auto& member : cli::json_members(object)) {
+  for (const auto& member : formats::json_members(object)) {
     const auto* column = layout.find(member.name);
     if (column == nullptr && is_usable_column_name(member.name)) fields.insert(member.name);
     if (column == nullptr || column->labels.empty() || member.text == "null") continue;
-    if (auto label = cli::json_text(member.text);
+    if (auto label = formats::json_text(member.text);
         is_usable_name(label) && std::ranges::count(column->labels, label) == 0)
       labels[member.name].insert(std::move(label));
   }

@@ -4,7 +4,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/base/utf8.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 #include <fmt/format.h>
 
@@ -74,7 +74,7 @@ std::string plan_enum(const target_table& table, const row_layout::column& wante
     std::ranges::move(filter_labels(present->labels, labels, false), std::back_inserter(labels));
   }
   std::ranges::transform(labels, labels.begin(), quote_literal);
-  const auto list = cli::join(labels, ", "),
+  const auto list = program::join(labels, ", "),
              identity = joined(table.place.name, '\n', wanted.name, '\n', list);
   auto name = table.schema + '.'
               + quote_identifier(fmt::format("{}_enum_{:08x}", whole_characters(wanted.name, 48),

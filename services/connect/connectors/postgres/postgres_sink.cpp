@@ -4,8 +4,6 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/row_headers.hpp"
-#include "services/common/formats/json_members.hpp"
-#include "services/common/program/values.hpp"
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/input_descriptions.hpp"
 #include "services/connect/connectors/postgres/capture_rules.hpp"
@@ -20,6 +18,8 @@
 #include "services/connect/runtime/keyed_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 #include "services/connect/select/select_setting.hpp"
+#include "services/formats/json_members.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
@@ -55,7 +55,7 @@ stray_parts find_strays(const sink_batch& batch, const row_layout& layout) {
   for (const auto& record : batch.records)
     if (!record.value) {
       if (const auto key = layout.key_as_columns(record.key.value_or(""))) out.add(*key, layout);
-    } else if (const auto object = cli::validate_json_object(*record.value)) {
+    } else if (const auto object = formats::validate_json_object(*record.value)) {
       out.add(*object, layout);
     }
   return out;
@@ -470,7 +470,7 @@ private:
   void report_changes(const sink_partition& partition, const target& to,
                       const std::vector<std::string>& done) {
     events_.counts["table_changes"] += static_cast<int64_t>(done.size());
-    if (const auto statements = cli::join(done, "; "); to.table.exists())
+    if (const auto statements = program::join(done, "; "); to.table.exists())
       events_.warnings.push_back(joined("the columns of ", to.table.name, " differed from the ",
                                         to.source ? "source's" : "topic's",
                                         ", so the sink has run: ", statements, advice_after(statements)));

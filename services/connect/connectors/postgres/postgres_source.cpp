@@ -6,13 +6,13 @@
 #include "schema/base/units.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/values.hpp"
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/postgres/capture_inspection.hpp"
 #include "services/connect/connectors/postgres/change_stream.hpp"
 #include "services/connect/connectors/postgres/record_columns.hpp"
 #include "services/connect/connectors/postgres/table_snapshot.hpp"
 #include "services/connect/runtime/describing_source.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
@@ -77,8 +77,8 @@ public:
     for (const auto& name : tables)
       if (std::ranges::count(of_.scope.tables, name) == 0)
         return blocked("the connector has no table " + pessoa::quoted(name),
-                       "write it as in the setting tables: " + cli::join(of_.scope.tables, ", "));
-    return cli::join(tables, "\n");
+                       "write it as in the setting tables: " + program::join(of_.scope.tables, ", "));
+    return program::join(tables, "\n");
   }
 
   result<void> open(const source_task& /*task*/, const positions& committed) override {
@@ -126,7 +126,7 @@ public:
     for (auto& table : tables())
       if (is_capturing_ && std::exchange(table.is_undescribed, false))
         out[table.topic] = {
-            of_.keeps_values ? sql::encode_description(describe_records(table, of_.keeps_keys)) : "",
+            of_.keeps_values ? types::encode_description(describe_records(table, of_.keeps_keys)) : "",
             !of_.forms.values};
     return out;
   }
@@ -161,8 +161,8 @@ private:
     PESSOA_TRY(auto at, inspect_capture(of_, committed));
     if (!at.found.problems.empty() || at.found.own_statements.empty())
       return std::make_unique<capture_inspection>(std::move(at));
-    PESSOA_CHECK(
-        at.observer.query("SET LOCAL lock_timeout = '200ms'; " + cli::join(at.found.own_statements, "; ")));
+    PESSOA_CHECK(at.observer.query("SET LOCAL lock_timeout = '200ms'; "
+                                   + program::join(at.found.own_statements, "; ")));
     PESSOA_TRY(at, inspect_capture(of_, committed));
     return std::make_unique<capture_inspection>(std::move(at));
   }

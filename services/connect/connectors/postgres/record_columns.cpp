@@ -6,7 +6,7 @@ namespace pessoa::connect {
 
 namespace {
 
-using sql::data_kind;
+using types::data_kind;
 
 // The ids of built-in types are the same on every server.
 enum class type_id : uint32_t {
@@ -39,7 +39,7 @@ std::optional<int32_t> modifier_without_header(const column_facts& of) {
 }
 
 // The precision is in the upper half of the modifier, and the scale is a signed number in its lowest 11 bits.
-sql::data_type numeric_type_of(const column_facts& of) {
+types::data_type numeric_type_of(const column_facts& of) {
   const auto modifier = modifier_without_header(of);
   if (!modifier) return {data_kind::decimal};
   const auto packed = static_cast<uint32_t>(*modifier);
@@ -48,7 +48,7 @@ sql::data_type numeric_type_of(const column_facts& of) {
           .scale = static_cast<int32_t>((packed & 0x7ffU) ^ 0x400U) - 0x400};
 }
 
-sql::data_type record_type_of(const column_facts& of) {
+types::data_type record_type_of(const column_facts& of) {
   if (of.is_enum) return {.kind = data_kind::enumeration, .name = of.type_name, .labels = of.labels};
   const auto id = static_cast<type_id>(of.type);
   const auto fraction = of.modifier >= 0 ? std::optional{of.modifier} : std::nullopt;
@@ -95,8 +95,8 @@ sql::data_type record_type_of(const column_facts& of) {
 
 } // namespace
 
-sql::record_description describe_records(const captured_table& table, bool with_key) {
-  sql::record_description out;
+types::record_description describe_records(const captured_table& table, bool with_key) {
+  types::record_description out;
   for (const auto& column : table.columns) {
     auto type = record_type_of(column);
     type.is_hex = type.is_hex && !table.forms.values;

@@ -2,11 +2,11 @@
 #pragma once
 
 #include "services/connect/connectors/postgres/captured_tables.hpp"
-#include "services/sql/columns/description.hpp"
+#include "services/types/description.hpp"
 
 namespace pessoa::connect {
 
 // Without `with_key`, the records get other keys than row_encoder's.
-sql::record_description describe_records(const captured_table& table, bool with_key);
+types::record_description describe_records(const captured_table& table, bool with_key);
 
 } // namespace pessoa::connect

@@ -3,10 +3,10 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/json_string.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/formats/json_members.hpp"
-#include "services/common/formats/printable_text.hpp"
 #include "services/connect/connectors/postgres/column_types.hpp"
-#include "services/sql/text/time_text.hpp"
+#include "services/formats/json_members.hpp"
+#include "services/formats/printable_text.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 
@@ -26,9 +26,9 @@ void append_layout_member(std::string& object, std::string_view name, std::strin
 // None if the value is no time, or the result is beyond the year 9999.
 std::optional<std::string> later_time(std::string_view json, int64_t later_ms) {
   if (later_ms == 0 || json == "null") return std::string{json};
-  const auto time = sql::parse_calendar_time(cli::json_text(json));
-  if (!time || time->micros + later_ms * sql::micros_per_ms > sql::time_micros_max) return std::nullopt;
-  return '"' + sql::format_rfc3339(time->micros + later_ms * sql::micros_per_ms) + '"';
+  const auto time = types::parse_calendar_time(formats::json_text(json));
+  if (!time || time->micros + later_ms * types::micros_per_ms > types::time_micros_max) return std::nullopt;
+  return '"' + types::format_rfc3339(time->micros + later_ms * types::micros_per_ms) + '"';
 }
 
 } // namespace
@@ -41,7 +41,7 @@ std::string advise_new_topic(const std::string& topic) {
 
 bool is_usable_name(std::string_view name) {
   return !name.empty() && name.size() <= identifier_bytes_max && name.find_first_of("\t\n") == name.npos
-         && cli::printable_text(name) == name;
+         && formats::printable_text(name) == name;
 }
 
 bool is_usable_column_name(std::string_view name) {
@@ -49,15 +49,15 @@ bool is_usable_column_name(std::string_view name) {
   return is_usable_name(name) && std::ranges::count(system_columns, name) == 0;
 }
 
-result<row_layout> row_layout::make(const sql::record_description& described) {
+result<row_layout> row_layout::make(const types::record_description& described) {
   row_layout out{.key = described.key, .is_open = described.is_open};
   for (const auto& each : described.columns) {
-    const bool is_in_key = out.key && std::ranges::count(*out.key, each.name, &sql::key_member::column) > 0;
+    const bool is_in_key = out.key && std::ranges::count(*out.key, each.name, &types::key_member::column) > 0;
     auto& added = out.columns.emplace_back(column{each.name,
                                                   type_for(each.type, is_in_key),
                                                   {},
                                                   each.is_nullable,
-                                                  each.type.kind != sql::data_kind::json,
+                                                  each.type.kind != types::data_kind::json,
                                                   each.default_json});
     if (std::ranges::all_of(each.type.labels, is_usable_name)) added.labels = each.type.labels;
   }
@@ -72,7 +72,7 @@ result<row_layout> row_layout::make(const sql::record_description& described) {
   for (const auto& each : out.columns)
     if (!is_usable_column_name(each.name))
       return blocked("no column of PostgreSQL can have the name "
-                         + pessoa::quoted(cli::printable_text(each.name)),
+                         + pessoa::quoted(formats::printable_text(each.name)),
                      joined("rename it, as with AS in the query; a name has 1 to ", identifier_bytes_max,
                             " bytes, no control characters, and is not that of a system column"));
   return out;
@@ -98,13 +98,13 @@ bool row_layout::is_key_nullable() const {
 
 std::optional<std::string> row_layout::key_as_columns(std::string_view record_key) const {
   const auto object =
-      key && record_key.starts_with('{') ? cli::validate_json_object(record_key) : std::string_view{};
+      key && record_key.starts_with('{') ? formats::validate_json_object(record_key) : std::string_view{};
   if (!object || object->empty()) return std::nullopt;
-  const auto members = cli::json_members(*object);
+  const auto members = formats::json_members(*object);
   if (members.size() != key->size()) return std::nullopt;
   std::string out = "{";
   for (const auto& described : *key) {
-    const auto found = std::ranges::find(members, described.name, &cli::json_member::name);
+    const auto found = std::ranges::find(members, described.name, &formats::json_member::name);
     const auto value =
         found == members.end() ? std::nullopt : later_time(found->text, described.column_later_ms);
     if (!value) return std::nullopt;
@@ -117,12 +117,12 @@ std::string row_layout::complete(std::string_view object, const std::optional<st
                                  bool fills_defaults) const {
   std::set<std::string> names;
   std::string out = "{";
-  for (const auto& member : cli::json_members(object)) {
+  for (const auto& member : formats::json_members(object)) {
     names.insert(member.name);
     append_layout_member(out, member.name, member.text);
   }
   if (const auto from_key = record_key ? key_as_columns(*record_key) : std::nullopt)
-    for (const auto& member : cli::json_members(*from_key))
+    for (const auto& member : formats::json_members(*from_key))
       if (names.insert(member.name).second) append_layout_member(out, member.name, member.text);
   for (const auto& each : columns)
     if (fills_defaults && each.default_json && !names.contains(each.name))

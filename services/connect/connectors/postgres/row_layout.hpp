@@ -2,7 +2,7 @@
 #pragma once
 
 #include "pessoa/connect.hpp"
-#include "services/sql/columns/description.hpp"
+#include "services/types/description.hpp"
 
 namespace pessoa::connect {
 
@@ -21,7 +21,7 @@ struct row_layout {
   };
 
   // A member of the key that no column has gets a column of its own. Error: blocked, for a name that no column can have.
-  static result<row_layout> make(const sql::record_description& described);
+  static result<row_layout> make(const types::record_description& described);
 
   [[nodiscard]] const column* find(std::string_view name) const;
   // Without repeats. Requires: there is a key.
@@ -36,7 +36,7 @@ struct row_layout {
                                      bool fills_defaults) const;
 
   std::vector<column> columns;
-  std::optional<std::vector<sql::key_member>> key; // each member has a column
+  std::optional<std::vector<types::key_member>> key; // each member has a column
   bool is_open = false;
 };
 

@@ -6,11 +6,11 @@
 #include "schema/base/text.hpp"
 #include "schema/row_headers.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/formats/json_members.hpp"
-#include "services/common/formats/record_json.hpp"
-#include "services/common/program/values.hpp"
+#include "services/formats/json_members.hpp"
+#include "services/formats/record_json.hpp"
+#include "services/program/values.hpp"
 #include "services/registry/record_codec.hpp"
-#include "services/sql/text/number_text.hpp"
+#include "services/types/number_text.hpp"
 
 #include <fmt/format.h>
 
@@ -51,14 +51,14 @@ bool append_as_bytea(std::string& out, std::string_view value, int depth = 0) {
   constexpr int dimensions_max = 6;
   if (value.starts_with('[') && depth < dimensions_max) {
     out += '[';
-    for (const auto element : cli::json_elements(value)) {
+    for (const auto element : formats::json_elements(value)) {
       if (out.back() != '[') out += ',';
       if (!append_as_bytea(out, element, depth + 1)) return false;
     }
     out += ']';
     return true;
   }
-  const auto text = cli::json_text(value);
+  const auto text = formats::json_text(value);
   if (value == "null" || text.starts_with("\\x") || text.starts_with('{')) {
     out += value;
     return value == "null" || value.starts_with('"');
@@ -74,8 +74,8 @@ bool append_as_bytea(std::string& out, std::string_view value, int depth = 0) {
 
 // Equal for 1, "1.00" and 1.0. None for any other JSON than a plain number, with or without quotes.
 std::optional<std::string> number_without_scale(std::string_view json) {
-  auto text = json.starts_with('"') ? cli::json_text(json) : std::string{json};
-  if (const auto parts = sql::split_number(text); !parts || !parts->is_plain) return std::nullopt;
+  auto text = json.starts_with('"') ? formats::json_text(json) : std::string{json};
+  if (const auto parts = types::split_number(text); !parts || !parts->is_plain) return std::nullopt;
   if (text.find('.') != std::string::npos) text.erase(text.find_last_not_of('0') + 1);
   if (text.ends_with('.')) text.pop_back();
   return text;
@@ -83,7 +83,7 @@ std::optional<std::string> number_without_scale(std::string_view json) {
 
 // Of two JSON values, as a column would read them.
 bool is_same_value(std::string_view a, std::string_view b) {
-  if (a == b || cli::json_text(a) == cli::json_text(b)) return true;
+  if (a == b || formats::json_text(a) == formats::json_text(b)) return true;
   const auto number = number_without_scale(a);
   return number && number == number_without_scale(b);
 }
@@ -183,7 +183,7 @@ result<std::string> row_writer::key_object(const client::received& tombstone) co
   if (auto described = table_.follows_described_key ? layout_->key_as_columns(*tombstone.key) : std::nullopt)
     return std::move(*described);
   if (table_.key.empty()) return bad_row("its key is not {}, which is that of the topic's only row");
-  if (const auto object = cli::validate_json_object(*tombstone.key)) return std::string{*object};
+  if (const auto object = formats::validate_json_object(*tombstone.key)) return std::string{*object};
   if (table_.key.size() > 1 || !is_utf8(*tombstone.key))
     return bad_row("its key is no JSON object with the primary key's columns");
   std::string out = "{";
@@ -196,7 +196,7 @@ result<std::string> row_writer::key_object(const client::received& tombstone) co
 result<std::string> row_writer::with_hex_bytes(std::string object) const {
   if (std::ranges::none_of(table_.columns, holds_bytes)) return object;
   std::string out = "{";
-  for (const auto& member : cli::json_members(object)) {
+  for (const auto& member : formats::json_members(object)) {
     if (out.size() > 1) out += ',';
     append_json_string(out, member.name);
     out += ':';
@@ -215,15 +215,15 @@ std::string row_writer::with_spelling_of_key(std::string object, const client::r
   if (std::ranges::none_of(table_.key, [&](size_t field) { return minds_spelling(field); })) return object;
   const auto key = key_object(record);
   if (!key) return object;
-  const auto key_members = cli::json_members(*key);
+  const auto key_members = formats::json_members(*key);
   const auto is_described_key = [this](const std::string& name) {
-    return std::ranges::count(*layout_->key, name, &sql::key_member::column) > 0;
+    return std::ranges::count(*layout_->key, name, &types::key_member::column) > 0;
   };
   std::string out = "{";
-  for (const auto& member : cli::json_members(object)) {
+  for (const auto& member : formats::json_members(object)) {
     if (out.size() > 1) out += ',';
     append_json_string(out, member.name);
-    const auto in_key = std::ranges::find(key_members, member.name, &cli::json_member::name);
+    const auto in_key = std::ranges::find(key_members, member.name, &formats::json_member::name);
     const auto* column = table_.column_named(member.name);
     const auto number = in_key != key_members.end() && column != nullptr && column->base_type == "numeric"
                             ? number_without_scale(in_key->text)
@@ -246,7 +246,7 @@ std::vector<size_t> row_writer::inspect_key(const client::received& record,
   std::vector<size_t> further;
   std::set<size_t> of_primary_key;
   std::string reshaped;
-  for (const auto& member : cli::json_members(*key)) {
+  for (const auto& member : formats::json_members(*key)) {
     const auto found = table_.index_of.find(member.name);
     if (found == table_.index_of.end() || values[found->second].empty()) continue;
     const auto field = found->second;
@@ -289,7 +289,7 @@ result<std::string> row_writer::row_object(const client::received& record) const
     return decoded_.keys ? with_hex_bytes(std::move(key)) : key;
   }
   if (has_schema_id(record.value)) return bad_row("its value has a schema id; set decode = true");
-  PESSOA_TRY(const auto given, cli::validate_json_object(*record.value));
+  PESSOA_TRY(const auto given, formats::validate_json_object(*record.value));
   auto object =
       completes_rows_
           ? layout_->complete(given, table_.follows_described_key ? record.key : std::nullopt, is_strict_)
@@ -318,7 +318,7 @@ result<row_writer::parsed_row> row_writer::parse(const client::received& record)
   PESSOA_TRY(out.object, row_object(record));
   const auto& columns = table_.columns;
   std::vector<std::string_view> values(columns.size());
-  for (const auto& member : cli::json_members(out.object)) {
+  for (const auto& member : formats::json_members(out.object)) {
     if (const auto found = table_.index_of.find(member.name); found != table_.index_of.end())
       values[found->second] = member.text;
     else if (!source_ || !source_->former_columns.contains(member.name))
@@ -411,13 +411,13 @@ std::string row_writer::given_rows(const statement& of) const {
       text_aliases += joined('t', field, ", ");
     }
     if (has_nulls)
-      selected += joined("(CASE WHEN place = ANY ('{", cli::join(nulls->second, ","), "}') THEN 'null' ELSE ",
-                         alias, " END)::", column.type, " AS ");
+      selected += joined("(CASE WHEN place = ANY ('{", program::join(nulls->second, ","),
+                         "}') THEN 'null' ELSE ", alias, " END)::", column.type, " AS ");
     selected += alias + ", ";
   }
-  auto sets = joined("json_to_recordset($1) AS (", cli::join(definitions, ", "), ')');
+  auto sets = joined("json_to_recordset($1) AS (", program::join(definitions, ", "), ')');
   if (!text_definitions.empty())
-    sets += joined(", json_to_recordset($1) AS (", cli::join(text_definitions, ", "), ')');
+    sets += joined(", json_to_recordset($1) AS (", program::join(text_definitions, ", "), ')');
   const auto rows =
       joined("ROWS FROM (", sets, ") WITH ORDINALITY AS given(", aliases, text_aliases, "place)");
   return of.json_nulls.empty()
@@ -429,7 +429,7 @@ std::string row_writer::given_values(const statement& of) const {
   std::vector<std::string> values;
   for (const auto field : of.fields)
     values.push_back(given_value(field));
-  return cli::join(values, ", ");
+  return program::join(values, ", ");
 }
 
 std::string row_writer::is_exact(size_t field) const {
@@ -458,7 +458,7 @@ std::string row_writer::same_key(const statement& of) const {
     if (may_round(field) && checks_ == rounding_check::rows_and_deletions)
       conditions.push_back(is_exact(field));
   }
-  return cli::join(conditions, " AND ");
+  return program::join(conditions, " AND ");
 }
 
 // It passes over rows that would be rounded, and updates that would change an identity column; they are missing from its count.
@@ -474,15 +474,16 @@ std::string row_writer::upsert(const statement& of) const {
     else
       updates.push_back(name + " = excluded." + name);
   }
-  auto sql = joined("INSERT INTO ", table_.name, " AS target (", cli::join(names, ", "),
+  auto sql = joined("INSERT INTO ", table_.name, " AS target (", program::join(names, ", "),
                     ") OVERRIDING SYSTEM VALUE SELECT ", given_values(of), " FROM ", given_rows(of),
                     " WHERE ", exact);
   if (!table_.has_key()) return sql;
   for (const auto field : table_.key)
     key.push_back(quote_identifier(table_.columns[field].name));
-  return joined(sql, " ON CONFLICT (", key.empty() ? "(true)" : cli::join(key, ", "), ") DO ",
-                updates.empty() ? "NOTHING"
-                                : joined("UPDATE SET ", cli::join(updates, ", "), " WHERE ", same_identity));
+  return joined(sql, " ON CONFLICT (", key.empty() ? "(true)" : program::join(key, ", "), ") DO ",
+                updates.empty()
+                    ? "NOTHING"
+                    : joined("UPDATE SET ", program::join(updates, ", "), " WHERE ", same_identity));
 }
 
 std::string row_writer::deletion(const statement& of) const {
@@ -505,8 +506,8 @@ result<rejections> row_writer::find_other_key(const statement& next) {
       is_certain += joined(" OR (", stored.back(), "::text IS NOT NULL AND ", stored.back(),
                            R"(::text COLLATE "C" IS DISTINCT FROM )", given.back(), "::text)");
   }
-  const auto in_table = joined("ROW(", cli::join(stored, ", "), ")::text");
-  const auto in_record = joined("ROW(", cli::join(given, ", "), ")::text");
+  const auto in_table = joined("ROW(", program::join(stored, ", "), ")::text");
+  const auto in_record = joined("ROW(", program::join(given, ", "), ")::text");
   PESSOA_TRY(
       const auto found,
       server_.query(joined("SELECT place, ", in_record, ", ", in_table, ", ", is_certain, " FROM ",
@@ -515,11 +516,11 @@ result<rejections> row_writer::find_other_key(const statement& next) {
                     {next.rows}));
   if (found.size() == 0) return rejections{};
   if (!found.flag(0, 3)) {
-    findings_.further_key = cli::join(names, ", ");
+    findings_.further_key = program::join(names, ", ");
     return rejections{};
   }
   cause_ = refusal::cause::other_key;
-  cause_columns_ = cli::join(names, ", ");
+  cause_columns_ = program::join(names, ", ");
   return rejections{{next.records.at(static_cast<size_t>(found.number(0, 0) - 1)),
                      joined("two keys of the topic meet in one row: the record has ", cause_columns_, " = ",
                             pessoa::quoted(found.view(0, 1)), ", and the row with its primary key has ",
@@ -585,7 +586,7 @@ result<rejections> row_writer::find_unwritten(const statement& done) {
   PESSOA_TRY(
       const auto missing,
       server_.query(joined("SELECT FROM ", given_rows(done), " WHERE NOT EXISTS (SELECT FROM ", table_.name,
-                           " AS target WHERE ", same_key(done), " AND ROW(", cli::join(stored, ", "),
+                           " AS target WHERE ", same_key(done), " AND ROW(", program::join(stored, ", "),
                            ")::text = ROW(", given_values(done), ")::text) LIMIT 1"),
                     {done.rows}));
   return missing.size() == 0 ? rejections{} : rejections{{std::nullopt, reason}};

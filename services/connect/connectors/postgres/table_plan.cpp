@@ -3,8 +3,8 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/base/utf8.hpp"
-#include "services/common/program/values.hpp"
 #include "services/connect/connectors/postgres/column_types.hpp"
+#include "services/program/values.hpp"
 
 #include <algorithm>
 
@@ -17,7 +17,7 @@ std::string create_table(const target_table& table, const table_description& sou
   for (const auto& column : source.columns)
     parts.push_back(joined(quote_identifier(column.name), ' ', column.type));
   if (!source.key.empty()) parts.push_back("PRIMARY KEY " + column_list(source.key));
-  return joined("CREATE TABLE ", table.name, " (", cli::join(parts, ", "), ')');
+  return joined("CREATE TABLE ", table.name, " (", program::join(parts, ", "), ')');
 }
 
 // Leaves room for the suffix within the 63 bytes of a name.
@@ -139,7 +139,7 @@ result<void> apply_change(pg_connection& server, const table_change& change, std
   const auto outcome = server.query(change.statement);
   if (outcome) {
     done.push_back(change.statement);
-    if (!change.comments.empty()) PESSOA_CHECK(server.query(cli::join(change.comments, "; ")));
+    if (!change.comments.empty()) PESSOA_CHECK(server.query(program::join(change.comments, "; ")));
     return {};
   }
   const auto state = server.error_state();
@@ -162,7 +162,7 @@ result<void> apply_change(pg_connection& server, const table_change& change, std
 std::string column_list(std::vector<std::string> names) {
   for (auto& name : names)
     name = quote_identifier(name);
-  return '(' + cli::join(names, ", ") + ')';
+  return '(' + program::join(names, ", ") + ')';
 }
 
 std::string grant_changes(const target_table& table) {
@@ -182,8 +182,8 @@ error as_one_error(const check_report& report) {
     messages.push_back(problem.message);
     if (!problem.hint.empty()) remedies.push_back(problem.hint);
   }
-  if (!report.statements.empty()) remedies.push_back("run: " + cli::join(report.statements, "; "));
-  return blocked(cli::join(messages, "; "), cli::join(remedies, "; "));
+  if (!report.statements.empty()) remedies.push_back("run: " + program::join(report.statements, "; "));
+  return blocked(program::join(messages, "; "), program::join(remedies, "; "));
 }
 
 table_plan plan_new_table(const target_table& table, const std::vector<table_change>& creation,

@@ -1,7 +1,7 @@
 #include "services/connect/connectors/postgres/table_reader.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 namespace pessoa::connect {
 
@@ -29,7 +29,7 @@ result<bool> table_reader::lock(std::span<const captured_table> tables, const pg
   std::vector<std::string> names;
   for (const auto& table : tables)
     names.push_back(table.own_rows());
-  const auto locked = server_.query(joined(lock_timeout, "; LOCK TABLE ", cli::join(names, ", "),
+  const auto locked = server_.query(joined(lock_timeout, "; LOCK TABLE ", program::join(names, ", "),
                                            " IN ACCESS SHARE MODE; SELECT pg_backend_pid()"));
   const auto& state = server_.error_state();
   if (state == "55P03" || state == "40P01" || state == "42P01") return false;
@@ -43,7 +43,7 @@ result<std::string> table_reader::partition_condition(const std::set<uint32_t>& 
   for (const auto id : parts)
     if (table_->shape.find_part(id) != nullptr) ids.push_back(std::to_string(id));
   if (ids.empty()) return std::string{"false"};
-  PESSOA_TRY(const auto bounds, server_.query(bounds_query, {'{' + cli::join(ids, ",") + '}'}));
+  PESSOA_TRY(const auto bounds, server_.query(bounds_query, {'{' + program::join(ids, ",") + '}'}));
   return bounds.text(0, 0);
 }
 
@@ -58,7 +58,7 @@ result<void> table_reader::begin(const captured_table& table, pgoutput::lsn at,
   for (const auto& column : table.shape.stored_columns())
     names.push_back(quote_identifier(column.name));
   if (parts_) names.emplace_back("tableoid");
-  auto query = joined("SELECT ", cli::join(names, ", "), " FROM ", table.own_rows());
+  auto query = joined("SELECT ", program::join(names, ", "), " FROM ", table.own_rows());
   if (parts_ && !marks_others) {
     PESSOA_TRY(const auto condition, partition_condition(*parts_));
     query += " WHERE " + condition;

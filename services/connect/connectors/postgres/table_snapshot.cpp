@@ -1,7 +1,7 @@
 #include "services/connect/connectors/postgres/table_snapshot.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/common/program/values.hpp"
+#include "services/program/values.hpp"
 
 namespace pessoa::connect {
 
@@ -122,7 +122,7 @@ result<std::set<std::string>> table_snapshot::find_writers() {
   std::vector<std::string> ids;
   for (const auto& part : table_.shape.parts)
     ids.push_back(std::to_string(part.id));
-  PESSOA_TRY(const auto found, around_.observer.query(writers_query, {'{' + cli::join(ids, ",") + '}'}));
+  PESSOA_TRY(const auto found, around_.observer.query(writers_query, {'{' + program::join(ids, ",") + '}'}));
   std::set<std::string> out;
   for (int i = 0; i < found.size(); ++i)
     out.insert(found.text(i, 0));

@@ -3,10 +3,10 @@
 #include "schema/base/json_io.hpp"
 #include "schema/schema_guard.hpp"
 #include "schema/topic_config.hpp"
-#include "services/common/program/json.hpp"
 #include "services/connect/connectors/chain_sink.hpp"
 #include "services/connect/connectors/names.hpp"
 #include "services/connect/connectors/s3/reading_plan.hpp"
+#include "services/program/json.hpp"
 
 namespace pessoa::connect {
 
@@ -168,7 +168,7 @@ private:
     PESSOA_TRY(const auto reply, client_.send("GET", key));
     PESSOA_CHECK(outcome_of(reply));
     try {
-      const auto description = json_io::parse<cli::json>(reply.answer.body);
+      const auto description = json_io::parse<program::json>(reply.answer.body);
       if (description.at("version") != 1)
         return blocked(client_.name_of(key) + " was written by a newer release", "upgrade this program");
       if (description.at("format") != "json")
@@ -177,7 +177,7 @@ private:
           fill_name(topic_pattern_, {{"topic", description.at("topic").get<std::string>()}}),
           description.at("partitions").get<int32_t>(), std::nullopt,
           restorable(description.at("config").get<std::map<std::string, std::string>>())};
-    } catch (const cli::json::exception&) {
+    } catch (const program::json::exception&) {
       return blocked(client_.name_of(key) + " is damaged", "restart the sink, which writes it again");
     }
   }

@@ -1,0 +1,159 @@
+#include "services/formats/column_advice.hpp"
+
+#include "schema/base/shell_word.hpp"
+#include "services/program/values.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace pessoa::formats {
+
+namespace {
+
+using date_reading = types::local_form::date_reading;
+
+bool has_amounts(const surveyed_column& column) { return column.form.of == types::local_form::kind::amounts; }
+bool has_plain_numbers(const surveyed_column& column) {
+  return column.form.is == types::local_form::likelihood::possible;
+}
+
+std::string name_with_example(const surveyed_column& column) {
+  return fmt::format("{} ({})", quote_cell(column.name), quote_cell(column.form.example));
+}
+
+// The flags for one table.
+class flag_advice {
+public:
+  explicit flag_advice(const input_options& given)
+      : given_(given), null_text_(given.null_text),
+        marks_(given.style.decimal_mark ? std::string{*given.style.decimal_mark} : ".,") {}
+
+  // Returns why no flags convert the column beside the earlier ones; empty if they do.
+  std::string add(const surveyed_column& column) {
+    const auto& form = column.form;
+    if (form.date_readings.empty() && form.decimal_marks.empty())
+      return has_amounts(column) ? "they differ in their currency or decimal mark"
+                                 : "no one format fits them all";
+    if (form.has_other_words || form.placeholders.size() > 1
+        || (!form.placeholders.empty() && null_text_ && null_text_ != form.placeholders[0]))
+      return "it also has text such as " + quote_cell(form.placeholders.back());
+    auto marks = marks_;
+    if (has_amounts(column))
+      std::erase_if(marks, [&](char mark) { return form.decimal_marks.find(mark) == std::string::npos; });
+    if (marks.empty()) return "its decimal mark differs from that of the other columns";
+    marks_ = marks;
+    if (!form.placeholders.empty()) null_text_ = form.placeholders[0];
+    columns_.push_back(column);
+    return {};
+  }
+
+  [[nodiscard]] const std::string& marks() const { return marks_; }
+
+  [[nodiscard]] std::optional<std::string> warning(const columns_by_text& with_null_words) const {
+    if (columns_.empty()) return std::nullopt;
+    std::vector<std::string> names;
+    std::vector<std::string_view> orders;
+    for (const auto& column : columns_) {
+      names.push_back(name_with_example(column));
+      for (const auto& reading : column.form.date_readings)
+        if (column.form.date_readings.size() > 1 && std::ranges::count(orders, reading.first) == 0)
+          orders.push_back(reading.first);
+    }
+    if (orders.empty()) orders.emplace_back();
+    const bool depends_on_mark =
+        std::ranges::any_of(columns_, [](const surveyed_column& each) { return each.form.depends_on_mark; });
+    const auto marks = marks_.substr(0, depends_on_mark ? 2 : 1);
+    const auto amounts = static_cast<size_t>(std::ranges::count_if(columns_, has_amounts));
+    const bool is_one = names.size() == 1;
+    auto out =
+        fmt::format("{} {} {} to have {}, which are stored unconverted. To convert them, load the table "
+                    "into an empty topic, and add{}",
+                    is_one ? "column" : "columns", program::join(names, ", "), is_one ? "seems" : "seem",
+                    amounts == 0              ? "dates"
+                    : amounts == names.size() ? "amounts"
+                                              : "dates and amounts",
+                    given_.wording == remedy_wording::command ? "" : " to 'pessoa produce -f csv'");
+    for (const auto order : orders)
+      for (const char mark : marks) {
+        std::vector<std::string> conditions;
+        if (!order.empty()) conditions.push_back(fmt::format("the {} is first", order));
+        if (marks.size() > 1) conditions.push_back(fmt::format("the decimal mark is a {}", mark_name(mark)));
+        if (!conditions.empty()) out += "\n  if " + program::join(conditions, " and ") + ":";
+        out += "\n    " + flags_for(order, mark);
+      }
+    if (std::ranges::any_of(columns_,
+                            [](const surveyed_column& each) { return each.form.has_short_years(); }))
+      out += fmt::format("\n  {}; for other years, save the table with all four digits",
+                         types::short_years_note);
+    return out + describe_erased_text(with_null_words);
+  }
+
+private:
+  // -Z applies to all columns.
+  [[nodiscard]] std::string describe_erased_text(const columns_by_text& with_null_words) const {
+    const auto found =
+        null_text_ != given_.null_text ? with_null_words.find(*null_text_) : with_null_words.end();
+    if (found == with_null_words.end()) return {};
+    std::vector<std::string> others;
+    for (const auto& name : found->second)
+      if (std::ranges::count(columns_, name, &surveyed_column::name) == 0) others.push_back(quote_cell(name));
+    if (others.empty()) return {};
+    return fmt::format(
+        "\n  -Z also erases {} in {} {}; if it is a value there, leave out -Z, and empty the cells that "
+        "lack a date or an amount",
+        quote_cell(*null_text_), others.size() == 1 ? "column" : "columns", program::join(others, ", "));
+  }
+
+  static std::string_view mark_name(char mark) { return mark == '.' ? "point" : "comma"; }
+
+  [[nodiscard]] std::string flags_for(std::string_view order, char mark) const {
+    std::vector<std::string> flags;
+    for (const auto& [name, form] : columns_) {
+      const auto& readings = form.date_readings;
+      const auto found = std::ranges::find(readings, order, &date_reading::first);
+      flags.push_back(
+          readings.empty()
+              ? "--number-column " + shell_word(name)
+              : "--date-column "
+                    + shell_word(name + "=" + (found == readings.end() ? readings[0] : *found).format));
+    }
+    if (!given_.style.decimal_mark && std::ranges::any_of(columns_, has_amounts))
+      flags.push_back(fmt::format("--decimal-mark {}", mark_name(mark)));
+    auto currencies = given_.style.currencies;
+    for (const auto& [name, form] : columns_)
+      if (!form.currency.empty() && std::ranges::count(currencies, form.currency) == 0)
+        flags.push_back("--currency " + shell_word(currencies.emplace_back(form.currency)));
+    if (null_text_ != given_.null_text) flags.push_back("-Z " + shell_word(*null_text_));
+    return program::join(flags, " ");
+  }
+
+  const input_options& given_;
+  std::optional<std::string> null_text_;
+  std::string marks_; // that fit all amounts
+  std::vector<surveyed_column> columns_;
+};
+
+} // namespace
+
+std::vector<std::string> advise_on_columns(std::vector<surveyed_column> columns,
+                                           const columns_by_text& with_null_words, char delimiter,
+                                           const input_options& given) {
+  // The other columns tell whether the point of 1.234 may separate thousands.
+  std::ranges::stable_sort(columns, {}, has_plain_numbers);
+  flag_advice advice{given};
+  std::vector<std::string> out;
+  for (const auto& column : columns) {
+    const bool suggests_comma = advice.marks() == "," || (advice.marks() != "." && delimiter == ';');
+    if (has_plain_numbers(column) && !suggests_comma) continue;
+    if (const auto obstacle = advice.add(column); !obstacle.empty())
+      out.push_back(
+          fmt::format("column {} seems to have {}, which are stored unconverted. No flag can convert "
+                      "them, because {}; correct the table",
+                      name_with_example(column), has_amounts(column) ? "amounts" : "dates", obstacle));
+  }
+  if (auto warning = advice.warning(with_null_words)) out.push_back(std::move(*warning));
+  return out;
+}
+
+} // namespace pessoa::formats

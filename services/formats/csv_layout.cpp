@@ -1,0 +1,228 @@
+#include "services/formats/csv_layout.hpp"
+
+#include "schema/remedies.hpp"
+#include "schema/topic_config.hpp"
+#include "services/formats/record_format.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace pessoa::formats {
+
+namespace {
+
+constexpr std::string_view usual_delimiters = ",;\t|";
+constexpr size_t sampled_rows_max = 100;
+constexpr size_t title_rows_max = 10;
+
+struct sampled_row : csv_row {
+  bool after_empty_row = false;
+  size_t filled = 0; // cells that are not blank
+};
+
+// The sample, as one delimiter splits it.
+struct csv_reading {
+  char delimiter = ',';
+  std::vector<sampled_row> rows; // without the empty ones
+  size_t header = 0;             // index of rows
+  size_t matching = 0;           // rows below the header that have its number of cells
+  size_t ragged = 0;             // the others, and a row with broken quoting
+
+  [[nodiscard]] uint64_t header_line() const { return rows[header].line; }
+  [[nodiscard]] size_t columns() const { return rows.empty() ? 0 : rows[header].width(); }
+  [[nodiscard]] bool plausible() const { return matching > ragged || (header == 0 && ragged == 0); }
+};
+
+// A number, an amount, a date or a time: digits, and no letter or other script.
+bool is_numeric(const csv_cell& cell) {
+  auto has = [&](auto test) { return std::any_of(cell.text.begin(), cell.text.end(), test); };
+  return has([](unsigned char c) { return c >= '0' && c <= '9'; })
+         && !has([](unsigned char c) { return c >= 0x80 || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z'); });
+}
+
+bool is_year(const csv_cell& cell) {
+  auto text = trim_blanks(cell.text);
+  return text.size() == 4 && text.find_first_not_of("0123456789") == std::string_view::npos && text >= "1900"
+         && text <= "2100";
+}
+
+bool has_numbers(const csv_row& row) { return std::any_of(row.cells.begin(), row.cells.end(), is_numeric); }
+
+// Excel's first line "sep=;", which may be quoted or padded with delimiters.
+std::optional<char> declared_delimiter(std::string_view sample) {
+  auto line = sample.substr(0, sample.find_first_of("\r\n"));
+  if (line.starts_with('"')) line.remove_prefix(1);
+  if (line.size() < 5 || !(line.starts_with("sep=") || line.starts_with("SEP="))) return std::nullopt;
+  if (line.find_first_not_of(std::string{line[4], '"', ' '}, 5) != std::string_view::npos)
+    return std::nullopt;
+  return is_valid_delimiter(line[4]) ? std::optional{line[4]} : std::nullopt;
+}
+
+std::optional<char> delimiter_after_first_cell(std::string_view sample) {
+  sample.remove_prefix(std::min(sample.find_first_not_of("\r\n"), sample.size()));
+  if (sample.starts_with('"')) sample.remove_prefix(std::min(sample.find('"', 1), sample.size()));
+  return find_usual_delimiter(sample.substr(0, sample.find_first_of("\r\n")));
+}
+
+// The index of the first row that is no title.
+size_t find_header(const std::vector<sampled_row>& rows) {
+  size_t header = 0;
+  // A title is one cell. The header of a table whose first column has no name may be one too, but over the last column.
+  auto is_title = [&](size_t i) {
+    if (rows[i].filled != 1) return false;
+    return rows[i].width() != 2 || rows[i + 1].width() != 2 || rows[i + 1].after_empty_row;
+  };
+  while (header + 1 < rows.size() && header < title_rows_max && is_title(header))
+    ++header;
+  if (rows[header].width() < 2) return 0;
+  // One row of several cells ("Exported:,2026-12-25") is a title too, if an empty row and a wider table follow.
+  for (size_t i = header + 1; i + 1 < rows.size() && i <= title_rows_max; ++i) {
+    if (rows[i].filled == 1) continue;
+    bool begins_table = rows[i].after_empty_row && rows[i].width() > rows[header].width()
+                        && rows[i].width() <= rows[i + 1].cells.size() && !has_numbers(rows[i]);
+    return begins_table ? i : header;
+  }
+  return header;
+}
+
+csv_reading read_sample(std::string_view sample, bool complete, char delimiter, uint64_t first_line,
+                        bool skip_titles) {
+  csv_reading reading{delimiter};
+  csv_parser parser{delimiter, first_line};
+  for (bool after_empty_row = false; reading.rows.size() < sampled_rows_max;) {
+    auto parsed = parser.parse_row(sample, complete);
+    if (!parsed) ++reading.ragged;
+    if (!parsed || !*parsed) break;
+    auto& cells = parser.row().cells;
+    auto filled = std::count_if(cells.begin(), cells.end(), [](auto& cell) { return !cell.blank(); });
+    if (filled > 0) reading.rows.push_back({parser.row(), after_empty_row, static_cast<size_t>(filled)});
+    after_empty_row = filled == 0;
+  }
+  if (reading.rows.empty()) return reading;
+  if (skip_titles) reading.header = find_header(reading.rows);
+  auto& header = reading.rows[reading.header];
+  for (size_t i = reading.header + 1; i < reading.rows.size(); ++i) {
+    auto& row = reading.rows[i];
+    bool matches = row.cells.size() >= header.width() && row.width() <= header.cells.size();
+    ++(matches ? reading.matching : reading.ragged);
+  }
+  return reading;
+}
+
+// Requires: `readings` is not empty. An implausible reading is returned only so that its ragged row gets reported.
+result<csv_reading> choose_reading(std::vector<csv_reading> readings, remedy_wording wording) {
+  auto rank = [](const csv_reading& r) {
+    return std::tuple{!r.plausible(), r.header_line(), r.ragged, SIZE_MAX - r.columns()};
+  };
+  std::stable_sort(readings.begin(), readings.end(), [&](auto& a, auto& b) { return rank(a) < rank(b); });
+  auto& best = readings.front();
+  for (size_t i = 1; i < readings.size(); ++i) {
+    auto& other = readings[i];
+    if (!other.plausible() || other.header_line() != best.header_line()) break;
+    if (other.ragged > best.ragged && other.columns() <= best.columns()) continue;
+    return csv_error(best.header_line(),
+                     fmt::format("the delimiter may be '{0}' ({1} columns) or '{2}' ({3} columns); give "
+                                 "{4} '{0}' or {4} '{2}'",
+                                 show_literal({&best.delimiter, 1}), best.columns(),
+                                 show_literal({&other.delimiter, 1}), other.columns(),
+                                 remedy_text(remedy_code::delimiter, wording)));
+  }
+  return std::move(best);
+}
+
+// Rejects a detected header that may just as well be data or a title.
+result<void> check_header(const csv_reading& reading, bool complete, remedy_wording wording) {
+  const auto option = remedy_text(remedy_code::header_line, wording);
+  auto& rows = reading.rows;
+  auto at = reading.header;
+  auto line = reading.header_line();
+  auto& cells = rows[at].cells;
+  auto years = std::count_if(cells.begin(), cells.end(), is_year);
+  for (auto& cell : cells)
+    if (is_numeric(cell) && !(years >= 2 && is_year(cell)))
+      return csv_error(
+          line, fmt::format("{0} looks like data, not like a column name; {3}, or give the header's "
+                            "line with {2} ({2} {1} takes this one)",
+                            pessoa::quoted(cell.text), line, option,
+                            wording == remedy_wording::command ? "name the columns with --columns A,B,C"
+                                                               : "add a header row"));
+  if (complete && at > 0 && reading.matching + reading.ragged == 0)
+    return csv_error(line, "only this row has several cells; give the header's line with " + option
+                               + ", and quote cells that hold the delimiter");
+  bool second_header = at + 2 < rows.size() && rows[at + 1].after_empty_row && !rows[at + 2].after_empty_row
+                       && !has_numbers(rows[at + 1]) && has_numbers(rows[at + 2]);
+  if (second_header)
+    return csv_error(line,
+                     fmt::format("this may be the header, or a title above the header in line {1}; give "
+                                 "{2} {0} or {2} {1}",
+                                 line, rows[at + 1].line, option));
+  return {};
+}
+
+bool has_numbers_below_header(const csv_reading& reading) {
+  return std::any_of(reading.rows.begin() + static_cast<ptrdiff_t>(reading.header) + 1, reading.rows.end(),
+                     has_numbers);
+}
+
+// The delimiter is the one that gives the first row a cell for each name, and leaves the fewest ragged rows.
+result<csv_layout> fit_to_names(csv_layout layout, const std::vector<csv_reading>& readings, size_t names) {
+  const csv_reading* fitting = nullptr;
+  for (const auto& reading : readings) {
+    if (reading.rows[0].cells.size() < names || reading.columns() > names) continue;
+    if (fitting != nullptr && reading.ragged > fitting->ragged) continue;
+    if (fitting != nullptr && reading.ragged == fitting->ragged)
+      return csv_error(
+          reading.header_line(),
+          fmt::format("the delimiter may be '{0}' or '{1}'; give --delimiter '{0}' or --delimiter '{1}'",
+                      show_literal({&fitting->delimiter, 1}), show_literal({&reading.delimiter, 1})));
+    fitting = &reading;
+  }
+  if (fitting == nullptr && !readings.empty()) fitting = &readings.front(); // its first row gets reported
+  if (fitting == nullptr) return layout;
+  layout.delimiter = fitting->delimiter;
+  layout.is_first_row_in_doubt = !has_numbers(fitting->rows[0]) && fitting->rows.size() > 1
+                                 && std::all_of(fitting->rows.begin() + 1, fitting->rows.end(), has_numbers);
+  return layout;
+}
+
+} // namespace
+
+std::optional<char> find_usual_delimiter(std::string_view text) {
+  auto at = text.find_first_of(usual_delimiters);
+  return at == std::string_view::npos ? std::nullopt : std::optional{text[at]};
+}
+
+result<csv_layout> detect_csv_layout(std::string_view sample, bool complete, const input_options& options) {
+  auto declared = declared_delimiter(sample);
+  auto given = options.delimiter ? options.delimiter : declared;
+  csv_layout layout{given.value_or(','), options.header_line.value_or(declared ? 2 : 1)};
+  auto read_with = [&](char delimiter) {
+    return read_sample(sample, complete, delimiter, layout.header_line,
+                       !options.header_line && options.column_names.empty());
+  };
+  std::vector<csv_reading> readings;
+  for (char delimiter : given ? std::string_view{&*given, 1} : usual_delimiters)
+    if (auto reading = read_with(delimiter);
+        reading.columns() > 1
+        || (!options.column_names.empty() && !reading.rows.empty() && reading.rows[0].cells.size() > 1))
+      readings.push_back(std::move(reading));
+  if (!options.column_names.empty()) return fit_to_names(layout, readings, options.column_names.size());
+  if (readings.empty()) {
+    // One column, perhaps with empty ones behind it; or a header whose quoting the parser will report.
+    if (!given) layout.delimiter = delimiter_after_first_cell(sample).value_or(',');
+    layout.single_column = !given;
+    readings.push_back(read_with(layout.delimiter));
+    if (readings.front().rows.empty()) return layout;
+  }
+  PESSOA_TRY(auto reading, choose_reading(std::move(readings), options.wording));
+  layout.delimiter = reading.delimiter;
+  if (options.header_line) return layout;
+  PESSOA_CHECK(check_header(reading, complete, options.wording));
+  layout.header_line = reading.header_line();
+  layout.is_first_row_in_doubt = reading.matching > 0 && !has_numbers_below_header(reading);
+  if (reading.header > 0) layout.first_title = reading.rows.front();
+  return layout;
+}
+
+} // namespace pessoa::formats

@@ -1,0 +1,51 @@
+#include "services/formats/csv_output.hpp"
+
+#include "services/types/number_text.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace pessoa::formats {
+
+namespace {
+
+bool is_control_or_space(char c) { return static_cast<unsigned char>(c) <= ' '; }
+
+// Spreadsheets skip white space before a formula, and those of East Asia also take full-width signs.
+bool begins_with_sign(std::string_view text) {
+  while (!text.empty() && is_control_or_space(text.front()))
+    text.remove_prefix(1);
+  return std::ranges::any_of(std::array{"=", "+", "-", "@", "\uff1d", "\uff0b", "\uff0d", "\uff20"},
+                             [&](const char* sign) { return text.starts_with(sign); });
+}
+
+bool could_be_formula(std::string_view text) {
+  if (text.starts_with('\t') || text.starts_with('\r') || text.starts_with('\n')) return true;
+  return begins_with_sign(text) && !types::split_number(text);
+}
+
+// A spreadsheet that expects another delimiter ignores our quotes, and begins a cell or a row after this character.
+// That cell goes on into our next ones, so it is no number.
+bool could_begin_formula(std::string_view text, size_t index) {
+  if (std::string_view{";\t\r\n"}.find(text[index]) == std::string_view::npos) return false;
+  const auto rest = text.substr(std::min(text.find_first_not_of("\" ", index + 1), text.size()));
+  return !rest.empty() && !is_control_or_space(rest.front()) && begins_with_sign(rest);
+}
+
+} // namespace
+
+void append_csv_cell(std::string& out, std::string_view text, csv_cells style) {
+  const bool is_guarded = style == csv_cells::guarded;
+  // Semicolons and tabs separate cells in some locales.
+  const bool is_quoted = text.empty() || text.find_first_of(",;\t\"\r\n") != std::string_view::npos
+                         || text.front() == ' ' || text.back() == ' ';
+  if (is_quoted) out += '"';
+  if (is_guarded && could_be_formula(text)) out += '\'';
+  for (size_t i = 0; i < text.size(); ++i) {
+    out.append(text[i] == '"' ? 2 : 1, text[i]);
+    if (is_guarded && could_begin_formula(text, i)) out += '\'';
+  }
+  if (is_quoted) out += '"';
+}
+
+} // namespace pessoa::formats

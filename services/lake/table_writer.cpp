@@ -1,0 +1,312 @@
+#include "services/lake/table_writer.hpp"
+
+#include "schema/base/joined.hpp"
+#include "schema/base/result.hpp"
+#include "schema/topic_config.hpp"
+#include "services/formats/json_members.hpp"
+#include "services/lake/file_rewriter.hpp"
+#include "services/lake/topic_offsets.hpp"
+#include "services/program/values.hpp"
+#include "services/types/time_text.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace pessoa::lake {
+
+namespace {
+
+constexpr size_t flushed_files_max = 64, warned_members_max = 100;
+// A paused worker may have stored files after its successor had looked for leftovers.
+constexpr uint64_t commits_per_sweep = 60;
+constexpr int64_t files_per_upkeep_commit = 8;
+
+} // namespace
+
+table_writer::table_writer(std::unique_ptr<table> of, row_layout layout, table_options options,
+                           type_finder find_types, connect::sink_events& events)
+    : table_(std::move(of)), options_(std::move(options)), find_types_(std::move(find_types)),
+      events_(events), topic_(table_->metadata().property(topic_property)),
+      is_keyed_(table_->metadata().property(rows_property) == latest_rows), layout_(std::move(layout)),
+      last_column_id_(table_->metadata().document.at("last-column-id")), offsets_(table_->offsets()),
+      changes_(options_.memory_bytes / 4), content_(*table_) {}
+
+result<std::unique_ptr<table_writer>> table_writer::open(std::unique_ptr<table> of, table_options options,
+                                                         type_finder find_types,
+                                                         connect::sink_events& events) {
+  PESSOA_TRY(auto layout, row_layout::make(of->columns()));
+  std::unique_ptr<table_writer> out{
+      new table_writer{std::move(of), std::move(layout), std::move(options), std::move(find_types), events}};
+  PESSOA_CHECK(out->content_.follow_table());
+  return out;
+}
+
+result<void> table_writer::claim() {
+  if (table_->is_claimed()) return {};
+  PESSOA_CHECK(table_->refresh());
+  // First, because the store may be full.
+  if (options_.does_upkeep) PESSOA_CHECK(table_->expire(options_.keep_snapshots));
+  PESSOA_CHECK(table_->claim());
+  if (options_.does_upkeep) PESSOA_CHECK(table_->remove_leftovers());
+  return content_.follow_table();
+}
+
+result<void> table_writer::follow_table() {
+  PESSOA_CHECK(table_->refresh());
+  return content_.follow_table();
+}
+
+// -- columns ---
+
+result<void> table_writer::adapt_columns(std::span<const parsed_record> records) {
+  PESSOA_TRY(const auto types, find_types_());
+  schema_draft draft{layout_.columns()};
+  follow_description(draft, types);
+  const auto size = content_.bytes();
+  const bool may_rewrite = static_cast<size_t>(size) <= options_.rewrite_bytes_max;
+  const auto remedy = joined("to have the table rewritten, start the sink with rewrite_limit = \"",
+                             (size >> 30) + 1, "GiB\"");
+  const auto too_large = [&](const std::vector<std::string>& retyped) {
+    return joined("the table of topic ", topic_, " needs to change ", program::join(retyped, ", "),
+                  ", and is too large for rewrite_limit");
+  };
+  if (!draft.retyped.empty() && !may_rewrite) return connect::blocked(too_large(draft.retyped), remedy);
+  std::vector<const json_value*> objects;
+  for (const auto& each : records) {
+    add_needed_columns(each, draft.columns);
+    if (each.object) objects.push_back(&*each.object);
+  }
+  follow_values(draft, types, objects, may_rewrite);
+  if (!draft.retyped.empty() && !may_rewrite)
+    events_.warnings.push_back(too_large(std::exchange(draft.retyped, {}))
+                               + ", so such values go into _rest; " + remedy);
+  return draft.columns == layout_.columns() ? result<void>{} : set_columns(std::move(draft));
+}
+
+result<void> table_writer::set_columns(schema_draft draft) {
+  for (const auto& spec : table_->specs())
+    if (spec.by != partitioning::unit::none && !index_of(draft.columns, spec.source_id))
+      return connect::blocked(
+          joined("the table of topic ", topic_,
+                 " is partitioned by a column whose type changes: ", program::join(draft.retyped, ", ")),
+          "write to a new table");
+  PESSOA_CHECK(claim());
+  PESSOA_CHECK(seal());
+  assign_ids(draft.columns, last_column_id_);
+  PESSOA_TRY(auto layout, row_layout::make(std::move(draft.columns)));
+  if (!draft.retyped.empty() && has_rows()) {
+    std::map<partition_value, std::vector<std::string>> partitions;
+    for (const auto& [path, each] : content_.files())
+      partitions[each.file->partition].push_back(path);
+    for (const auto& [partition, paths] : partitions)
+      PESSOA_CHECK(rewrite_files(*table_, content_, paths, layout_, layout, options_));
+    events_.warnings.push_back(joined("the table of topic ", topic_, " is rewritten to change ",
+                                      program::join(draft.retyped, ", ")));
+  }
+  layout_ = std::move(layout);
+  events_.counts["table_changes"] += 1;
+  if (spec_ && partition_source_) partition_source_ = index_of(layout_.columns(), spec_->source_id);
+  if (spec_ && spec_->by != partitioning::unit::none && !partition_source_)
+    return connect::unavailable("the type of the column by which the table of topic " + topic_
+                                + " is partitioned has changed");
+  return {};
+}
+
+result<void> table_writer::choose_partitioning() {
+  using unit = partitioning::unit;
+  partitioning wanted{.by = options_.partition_unit};
+  if (wanted.by != unit::none) {
+    const auto& name = options_.partition_column;
+    partition_source_ = index_of(layout_.columns(), name);
+    const auto* source = partition_source_ ? &layout_.columns()[*partition_source_] : nullptr;
+    const auto kind = source != nullptr ? source->kind : type_kind::string;
+    if (kind != type_kind::instant && kind != type_kind::timestamp
+        && (kind != type_kind::date || wanted.by == unit::hour))
+      return connect::blocked(
+          joined("the table of topic ", topic_, " cannot be partitioned by ", name, ", which ",
+                 source == nullptr ? "is none of its columns" : "has the type " + type_name(*source)),
+          joined("name a column with timestamps in partition_by, such as _timestamp; or give it that type "
+                 "with: pessoa topic columns ",
+                 topic_, " --set FILE"));
+    wanted.source_id = source->id;
+    wanted.field_id = table_->metadata().document.at("last-partition-id").get<int32_t>() + 1;
+    wanted.name = joined(wanted.by == unit::day ? "_day_of_" : "_hour_of_", source->id);
+  }
+  for (const auto& each : table_->specs()) {
+    wanted.id = std::max(wanted.id, each.id + 1);
+    if (each.by == wanted.by && each.source_id == wanted.source_id) spec_ = each;
+  }
+  if (!spec_) spec_ = wanted;
+  return {};
+}
+
+// -- rows ---
+
+result<void> table_writer::stage(const connect::sink_batch& batch) {
+  PESSOA_CHECK(claim());
+  parsed_record parsed;
+  bool has_adapted = false;
+  for (size_t i = 0; i < batch.records.size(); ++i) {
+    const auto& record = batch.records[i];
+    if (!record.value) {
+      if (is_keyed_) changes_.note(record, key_changes::tombstone, 0);
+      if (!is_keyed_) events_.counts["records_filtered"] += 1;
+      continue;
+    }
+    parsed.assign(record);
+    auto outcome = layout_.fill(parsed, row_);
+    if ((outcome != row_layout::outcome::complete || !spec_) && !std::exchange(has_adapted, true)) {
+      const auto rest = std::span{batch.records}.subspan(i);
+      PESSOA_CHECK(adapt_columns(std::vector<parsed_record>(rest.begin(), rest.end())));
+      outcome = layout_.fill(parsed, row_);
+    }
+    if (outcome == row_layout::outcome::has_rest) note_rest();
+    if (!parsed.object && (!layout_.is_own(0) || record.value->starts_with('{'))
+        && members_in_rest_.insert(value_column).second)
+      events_.warnings.push_back(
+          "topic " + topic_ + " has values that are no JSON objects; their bytes go into the column _value");
+    PESSOA_CHECK(add_row(record));
+  }
+  advance_offset(offsets_, batch);
+  return changes_.bytes() >= options_.memory_bytes / 4 ? seal() : result<void>{};
+}
+
+void table_writer::note_rest() {
+  events_.counts["rows_with_rest"] += 1;
+  if (members_in_rest_.size() >= warned_members_max) return;
+  for (auto& member : formats::json_members(row_[layout_.rest_index()].text))
+    if (members_in_rest_.insert(member.name).second)
+      events_.warnings.push_back(
+          joined("a value of the field ", pessoa::quoted(member.name), " in topic ", topic_,
+                 " fits no column exactly; such values are kept as JSON in the column _rest"));
+}
+
+// Days and hours are those of UTC.
+result<void> table_writer::add_row(const client::received& record) {
+  if (!spec_) PESSOA_CHECK(choose_partitioning());
+  std::optional<int32_t> units;
+  if (partition_source_ && !row_[*partition_source_].is_null) {
+    const auto time = static_cast<int64_t>(row_[*partition_source_].integer);
+    const auto unit = spec_->by == partitioning::unit::day ? types::micros_per_day : types::micros_per_hour;
+    units = static_cast<int32_t>(
+        layout_.columns()[*partition_source_].kind == type_kind::date ? time : types::floor_div(time, unit));
+  }
+  auto file = open_.find(units);
+  if (file == open_.end()) {
+    auto writer = std::make_unique<data_writer>(layout_.columns(), table_->new_name("data/", ".parquet"),
+                                                partition_value{spec_->id, units});
+    const auto number = is_keyed_ ? changes_.add_file(table_->store().path_of(writer->name())) : 0;
+    file = open_.emplace(units, open_file{std::move(writer), number}).first;
+  }
+  auto& writer = *file->second.writer;
+  file->second.used_at = ++row_count_;
+  const auto position = writer.add(row_);
+  if (is_keyed_) changes_.note(record, file->second.number, position);
+  if (writer.buffered_bytes() < group_bytes_max(options_)) return {};
+  PESSOA_CHECK(flush(writer));
+  return is_full(writer, options_) ? close_file(file) : result<void>{};
+}
+
+// A flushed file holds a descriptor, so it may close another one.
+result<void> table_writer::flush(data_writer& writer) {
+  const auto has_flushed = [](const auto& entry) { return entry.second.writer->has_flushed(); };
+  if (!writer.has_flushed() && std::cmp_equal(std::ranges::count_if(open_, has_flushed), flushed_files_max))
+    PESSOA_CHECK(close_file(std::ranges::min_element(open_, {}, [&has_flushed](const auto& entry) {
+      return has_flushed(entry) ? entry.second.used_at : UINT64_MAX;
+    })));
+  return writer.flush();
+}
+
+result<void> table_writer::close_file(open_files::iterator file) {
+  PESSOA_TRY(const auto written, file->second.writer->finish(table_->store()));
+  content_.add(written);
+  open_.erase(file);
+  return {};
+}
+
+// Stores the open files, and finds the rows that theirs replace. Nothing is committed.
+result<void> table_writer::seal() {
+  while (!open_.empty())
+    PESSOA_CHECK(close_file(open_.begin()));
+  if (changes_.bytes() == 0) return {};
+  PESSOA_CHECK(follow_table());
+  PESSOA_CHECK(changes_.apply(*table_, layout_, content_));
+  if (changes_.take_split_key())
+    events_.warnings.push_back("topic " + topic_
+                               + " has a key in two partitions; the record with the later timestamp counts");
+  return {};
+}
+
+size_t table_writer::buffered_bytes() const {
+  auto sum = changes_.bytes();
+  for (const auto& [units, file] : open_)
+    sum += file.writer->buffered_bytes();
+  return sum;
+}
+
+result<void> table_writer::spill() {
+  const auto before = buffered_bytes();
+  if (changes_.bytes() > before / 2) return seal();
+  const auto mean = (before - changes_.bytes()) / open_.size();
+  for (auto& [units, file] : open_)
+    if (file.writer->buffered_bytes() >= mean) PESSOA_CHECK(flush(*file.writer));
+  return {};
+}
+
+// -- commits ---
+
+result<void> table_writer::commit() {
+  PESSOA_CHECK(follow_table());
+  PESSOA_CHECK(adapt_columns({}));
+  PESSOA_CHECK(seal());
+  table_change change{
+      .last_column_id = last_column_id_, .offsets = offsets_, .is_selected = options_.has_select};
+  if (layout_.columns() != table_->columns()) change.columns = layout_.columns();
+  if (spec_ && table_->metadata().document.at("default-spec-id") != spec_->id) change.spec = spec_;
+  if (change.columns || offsets_ != table_->offsets()) {
+    if (options_.rewrites_deletes) PESSOA_CHECK(rewrite_planned({0, false, false}, INT64_MAX));
+    std::vector<std::string> empty;
+    for (const auto& [path, each] : content_.files())
+      if (each.dead_count == each.file->rows) empty.push_back(path);
+    for (const auto& path : empty)
+      PESSOA_CHECK(content_.remove(path));
+    PESSOA_CHECK(content_.commit(std::move(change)));
+    events_.counts["commits"] += 1;
+  } else {
+    PESSOA_CHECK(table_->announce());
+  }
+  return options_.does_upkeep ? tidy() : result<void>{};
+}
+
+// False if there was nothing to rewrite. It stops after the group that reaches `bytes_max`.
+result<bool> table_writer::rewrite_planned(const merge_rules& rules, int64_t bytes_max) {
+  std::vector<merge_candidate> candidates;
+  for (const auto& [path, each] : content_.files())
+    candidates.push_back({each.file, each.dead_count});
+  const auto groups = plan_merges(candidates, rules);
+  for (auto group = groups.begin(); group != groups.end() && bytes_max > 0; ++group) {
+    for (const auto& path : *group)
+      bytes_max -= content_.files().at(path).file->bytes;
+    PESSOA_CHECK(rewrite_files(*table_, content_, *group, layout_, layout_, options_));
+    events_.counts["rewritten_files"] += std::ssize(*group);
+  }
+  return !groups.empty();
+}
+
+result<void> table_writer::tidy() {
+  const auto file_bytes = static_cast<int64_t>(options_.file_bytes_max);
+  const merge_rules rules{file_bytes, !options_.rewrites_deletes};
+  for (;;) {
+    // With no bytes allowed it only plans.
+    PESSOA_TRY(const bool has_work, rewrite_planned(rules, 0));
+    if (!has_work) break;
+    PESSOA_CHECK(claim());
+    PESSOA_CHECK(rewrite_planned(rules, files_per_upkeep_commit * file_bytes));
+    PESSOA_CHECK(content_.commit({.files = {.keeps_rows = true}}));
+  }
+  PESSOA_CHECK(table_->expire(options_.keep_snapshots));
+  return table_->is_claimed() && ++commit_count_ % commits_per_sweep == 0 ? table_->remove_leftovers()
+                                                                          : result<void>{};
+}
+
+} // namespace pessoa::lake

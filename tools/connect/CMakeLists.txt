@@ -1,0 +1,6 @@
+add_executable(pessoa-connect main.cpp)
+target_link_libraries(pessoa-connect PRIVATE -Wl,--as-needed pessoa_lake)
+if(TARGET pessoa_parquet)
+  add_dependencies(pessoa-connect pessoa_parquet)
+endif()
+set_target_properties(pessoa-connect PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
