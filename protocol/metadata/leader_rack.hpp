@@ -8,8 +8,8 @@
 
 namespace pessoa::protocol {
 
-// The rack that most nodes name, and of equals the first by name. Nodes that name none do not count, because an earlier release
-// drops the setting from the registrations that it handles. `nodes` are those of an image or of the routes.
+// The rack that most nodes name, and of equals the first by name. Nodes that name none do not count, so that it can be set on one
+// node after the other. `nodes` are those of an image or of the routes.
 template <class Nodes>
 [[nodiscard]] std::string default_leader_rack(const Nodes& nodes) {
   std::map<std::string_view, size_t> named;

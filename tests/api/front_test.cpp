@@ -1,5 +1,7 @@
 // The rules that every protocol gets from the front.
 #include "api/groups.hpp"
+#include "api/operator_requests.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "tests/api/api_fixture.hpp"
 #include "tests/schema/batch_tools.hpp"
@@ -102,4 +104,16 @@ TEST_CASE_METHOD(front_fixture, "front: only Kafka's clients may store a setting
   CHECK(get(node.create_topic(request)).ok());
   node.identify(api::client_protocol::rpc, "");
   CHECK(get(node.create_topic(request)).error().code == ec::invalid_config);
+}
+
+TEST_CASE("front: what needs the next feature level names the nodes to upgrade", "[api]") {
+  const auto next = oldest_feature_level + 1;
+  actors::routing_snapshot routes;
+  routes.feature_level = routes.nodes[node_id{2}].registration.feature_level = oldest_feature_level;
+  routes.nodes[node_id{1}].registration.feature_level = next;
+  CHECK_THAT(api::check_upgraded(routes, next).error().message, Catch::Contains("upgrade node 2 first"));
+  routes.nodes[node_id{2}].registration.feature_level = next;
+  CHECK(api::check_upgraded(routes, next).error().retriable());
+  routes.feature_level = next;
+  CHECK(api::check_upgraded(routes, next).ok());
 }

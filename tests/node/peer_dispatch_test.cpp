@@ -3,6 +3,7 @@
 #include "actors/routing.hpp"
 #include "actors/type_ids.hpp"
 #include "node/peer/dispatch.hpp"
+#include "schema/feature_level.hpp"
 #include "tests/support/deterministic_system.hpp"
 
 #include <caf/actor_cast.hpp>
@@ -130,4 +131,34 @@ TEST_CASE("peer dispatch: the directory of a node is the one that it registered 
   l.publish(false, false);
   CHECK(l.hooks.directory_of(node_id{2}) == directory_id{{2}});
   CHECK_FALSE(l.hooks.directory_of(node_id{3}));
+}
+
+TEST_CASE("peer dispatch: an older node is judged by the stored log, until the routes have reached its end",
+          "[peer]") {
+  metadata_log stored;
+  stored.records = {cluster_created{cluster_id{{1}}, ""}};
+  for (const uint8_t id : {1, 2, 3}) {
+    node_registered member;
+    member.node = node_id{id};
+    member.directory = directory_id{{id}};
+    member.feature_level = id == 2 ? 4 : oldest_feature_level;
+    stored.records.emplace_back(member);
+  }
+  stored.records.emplace_back(feature_level_raised{oldest_feature_level});
+  node_marks marks;
+  marks.lost = GENERATE(true, false);
+  stored.records.emplace_back(node_marked{node_id{2}, marks});
+  routing_table routes;
+  environment env;
+  env.self = node_id{1};
+  env.routes = &routes;
+  const auto refusal = node::older_peer_judge(stored, env).value();
+  CHECK_THAT(refusal(node_id{2}).message, Catch::StartsWith("node 2 runs a release before 0.6"));
+  CHECK((refusal(node_id{3}).code == ec::none) == marks.lost);
+
+  auto later = std::make_shared<routing_snapshot>();
+  later->index = metadata_index{std::ssize(stored.records)};
+  later->feature_level = later->nodes[node_id{2}].registration.feature_level = oldest_feature_level;
+  routes.publish(later);
+  CHECK((refusal(node_id{2}).code == ec::none) == marks.lost);
 }

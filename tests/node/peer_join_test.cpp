@@ -105,3 +105,13 @@ TEST_CASE("peer join: an answer for a caller that has gone is dropped", "[peer]"
   REQUIRE(w.outcome);
   CHECK((*w.outcome)->node == node_id{3});
 }
+
+TEST_CASE("peer join: a node before release 0.4 is named, with the remedy", "[peer]") {
+  joiner w;
+  auto& older = w.add({node_id{1}, {}, {}, 0, {}, {}, "127.0.0.1", 3});
+  w.ask({older.self.address});
+  REQUIRE(w.outcome);
+  REQUIRE_FALSE(w.outcome->ok());
+  CHECK_THAT(w.outcome->error().message, Catch::Contains(older.self.address + " runs a release before 0.6")
+                                             && Catch::Contains("stop all older nodes"));
+}

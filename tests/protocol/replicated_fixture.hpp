@@ -45,7 +45,7 @@ struct replicated_fixture : partition_fixture {
     progress.log_start = offset{log_start};
     progress.epoch = leader_epoch{3};
     progress.life = incarnation{life != 0 ? life : 10 + node};
-    progress.durable_end = offset{durable_end};
+    progress.durable_end = progress.compacted_end = offset{durable_end};
     note(leader->follower_reports(node_id{node}, progress, now));
   }
   void confirm(int node, int64_t round) {

@@ -623,7 +623,7 @@ private:
     answer.life = e.fetch.life;
     answer.from = e.fetch.from;
     answer.batches = bytes::take(std::move(data));
-    answer.high_watermark = e.high_watermark;
+    answer.high_watermark = answer.last_stable = e.high_watermark;
     answer.log_start = e.log_start;
     answer.local_start = e.local_start;
     answer.cleaned_by_all = e.cleaned_by_all;
