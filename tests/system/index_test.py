@@ -56,6 +56,12 @@ class Keys(CommandWorld):
         self.put("ana", b"closed\n", "--if-offset", str(first))
         self.assertEqual(self.ok("get", "accounts", "ana", "--all", "-f", "%v,").out, b"opened,paid,closed,")
 
+    def test_a_conditional_write_stops_reading_when_its_batch_is_full(self):
+        write = "produce", "accounts", "-k", "ana", "--if-absent", "--create"
+        self.fails(1, "line 1048577: .*one batch", *write, stdin=b"x\n" * 1_100_000)
+        self.fails(1, r"line 6\d\d: .*one batch", *write, "-H", "h=" + "x" * 100_000, stdin=b"x\n" * 1000)
+        self.assertEqual(self.ok("consume", "accounts", "-e").out, b"")
+
     def test_mistakes_get_a_remedy(self):
         self.ok("topic", "create", "plain")
         self.fails(2, "topic alter plain -c index.keys=true", "get", "plain", "ana")

@@ -1,5 +1,6 @@
 #include "tools/cli/records/conditional_write.hpp"
 
+#include "schema/batch/record_batch.hpp"
 #include "schema/limits.hpp"
 #include "services/program/values.hpp"
 
@@ -21,8 +22,11 @@ client::result<void> conditional_write::add(const client::record_ref& record,
     why.hint = "a conditional write is for one key: name it with -k";
     return why;
   }
-  bytes_ += record.key->size() + record.value.value_or("").size() + 1;
-  if (bytes_ > message_bytes_max)
+  constexpr size_t framing_bytes = 32; // as keyed_topic counts them
+  bytes_ += framing_bytes + record.key->size() + record.value.value_or("").size();
+  for (const auto& header : record.headers)
+    bytes_ += framing_bytes + header.key.size() + header.value.value_or("").size();
+  if (bytes_ > message_bytes_max || std::ssize(records_) == batch_builder::records_max)
     return {ec::message_too_large, "the records of a conditional write must fit into one batch"};
   records_.emplace_back(client::to_record(record)).partition.reset();
   callbacks_.push_back(std::move(done));
