@@ -28,6 +28,7 @@ pessoa_library(pessoa_client PLANTED
     core/work_plan.cpp
     error.cpp
     hand_out.cpp
+    settings_file.cpp
     keyed_topic.cpp
     mirror_access.cpp
     producer.cpp

@@ -6,7 +6,8 @@ pessoa_library(pessoa_node_settings
     settings/settings.cpp
     settings/settings_file.cpp
     settings/settings_values.cpp
-  LINK pessoa_schema pessoa_kafka_codec)
+  LINK pessoa_schema pessoa_kafka_codec
+  PRIVATE_LINK pessoa_toml)
 
 # Requests out of their messages.
 pessoa_library(pessoa_node_requests

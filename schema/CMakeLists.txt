@@ -67,6 +67,7 @@ if(PROJECT_IS_TOP_LEVEL) # the client alone needs none of these
   target_include_directories(pessoa_http SYSTEM PRIVATE ${libcurl_INCLUDE_DIRS})
   find_package(nlohmann_json REQUIRED)
   pessoa_library(pessoa_json SOURCES base/json_io.cpp LINK nlohmann_json::nlohmann_json)
+  pessoa_library(pessoa_toml SOURCES files/toml_file.cpp LINK pessoa_wire)
   pessoa_library(pessoa_s3
     SOURCES
       http/aws_login.cpp
@@ -79,7 +80,7 @@ if(PROJECT_IS_TOP_LEVEL) # the client alone needs none of these
       http/s3_messages.cpp
       http/s3_signature.cpp
     LINK pessoa_http
-    PRIVATE_LINK PkgConfig::pugixml pessoa_json)
+    PRIVATE_LINK PkgConfig::pugixml pessoa_json pessoa_wire)
 endif()
 
 set(CAPNPC_IMPORT_DIRS ${PROJECT_SOURCE_DIR})
@@ -90,6 +91,8 @@ capnp_generate_cpp(wire_sources wire_headers wire/client.capnp wire/metadata.cap
 pessoa_library(pessoa_wire
   SOURCES
     ${wire_sources}
+    files/small_file_posix.cpp
+    files/text_decoding.cpp
     seams/io_loop_posix.cpp
     seams/io_loop_socket_posix.cpp
     seams/tcp_stream_posix.cpp

@@ -189,7 +189,7 @@ pessoa_library(pessoa_sim_command
     command/story_page.cpp
     command/story_text.cpp
     run/scenario.cpp
-  LINK pessoa_sim_world pessoa_sim_page_files pessoa_json fmt::fmt)
+  LINK pessoa_sim_world pessoa_sim_page_files pessoa_json pessoa_toml fmt::fmt)
 # tests/simulations links it too, with the product's own objects.
 add_library(pessoa_sim_main OBJECT command/main.cpp command/memory.cpp)
 target_link_libraries(pessoa_sim_main PUBLIC pessoa_sim_command PRIVATE CLI11::CLI11)

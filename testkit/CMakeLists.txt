@@ -12,5 +12,5 @@ pessoa_library(pessoa_testkit PRECOMPILED pessoa_actor_headers
     timeline_file.cpp
     turn_thread.cpp
     world.cpp
-  LINK pessoa_sim_core pessoa_client fmt::fmt)
+  LINK pessoa_sim_core pessoa_client pessoa_toml fmt::fmt)
 target_include_directories(pessoa_testkit PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

@@ -28,9 +28,9 @@ std::vector<timed_fault> read_timeline_file(const std::string& path) {
     return failure{
         joined("scenario ", path, at.begin.line > 0 ? joined(", line ", at.begin.line) : "", ": ", why)};
   };
-  const auto file = toml::parse_file(path);
-  if (!file) throw wrong(file.error().source(), file.error().description());
-  const auto* entries = file.table()["timeline"].as_array();
+  const auto file = read_toml_file(path);
+  if (!file) throw failure{"scenario: " + file.error().message};
+  const auto* entries = (*file)["timeline"].as_array();
   if (entries == nullptr) throw wrong({}, "it needs a timeline, a list of tables { at, do, who, for }");
   std::vector<timed_fault> steps;
   for (const auto& entry : *entries) {

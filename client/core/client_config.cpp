@@ -1,6 +1,7 @@
 #include "client/core/client_config.hpp"
 
 #include "client/core/default_port.hpp"
+#include "schema/base/text.hpp"
 #include "schema/base/units.hpp"
 #include "schema/batch/compression.hpp"
 #include "schema/limits.hpp"
@@ -358,7 +359,7 @@ result<std::string> check(const row& r, std::string_view value) {
       return bad_value(r, value, "at most 249 bytes long");
     return std::string{value};
   case kind::boolean:
-    if (value == "true" || value == "false") return std::string{value};
+    if (auto word = lower_case(value); word == "true" || word == "false") return word;
     return bad_value(r, value, "true or false");
   case kind::choice:
     for (auto choice : r.choices) {

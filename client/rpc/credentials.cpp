@@ -25,10 +25,9 @@ void restore_line_breaks(std::string& pem) {
 } // namespace
 
 result<std::string> credentials::read_token() const {
-  constexpr std::string_view mark = "\xef\xbb\xbf", blanks = " \t\r\n";
+  constexpr std::string_view blanks = " \t\r\n";
   PESSOA_TRY(auto file, tls::read_pem_file(token_file));
   auto& text = file.text;
-  if (text.starts_with(mark)) text.erase(0, mark.size());
   text.erase(text.find_last_not_of(blanks) + 1).erase(0, text.find_first_not_of(blanks));
   if (text.empty()) return error{ec::invalid_config, token_file + " has no token"};
   return std::move(text);

@@ -7,10 +7,10 @@
 #include "schema/base/text.hpp"
 #include "schema/base/units.hpp"
 #include "schema/bucket_address.hpp"
+#include "schema/files/small_file.hpp"
 #include "schema/topic_config.hpp"
 
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 
 namespace pessoa::node {
@@ -517,15 +517,9 @@ result<void> apply_environment(loaded_settings& loaded,
 }
 
 result<void> apply_file(loaded_settings& loaded, const std::string& path) {
-  if (std::error_code unknown; std::filesystem::is_directory(path, unknown))
-    return error{ec::invalid_argument, "the configuration file " + pessoa::quoted(path, 300)
-                                           + " is a directory: name a file. A container's mount of a missing "
-                                             "file makes such a directory"};
-  std::ifstream in{path, std::ios::binary};
-  if (!in)
-    return error{ec::invalid_argument, "cannot read the configuration file " + pessoa::quoted(path, 300)};
-  std::string text{std::istreambuf_iterator<char>{in}, {}};
-  PESSOA_TRY(auto entries, parse_settings_file(text, path));
+  const auto text = read_text_file(path);
+  if (!text) return error{ec::invalid_argument, "the configuration file: " + text.error().message};
+  PESSOA_TRY(auto entries, parse_settings_file(*text, path));
   for (auto& entry : entries) {
     auto* r = find(entry.first);
     if (r == nullptr) return unknown_key(path, entry.first);

@@ -1,13 +1,8 @@
 // The TOML file of a node's settings: flat, the keys of the table. Read, and written with every setting explained.
-#define TOML_EXCEPTIONS 0
-#define TOML_ENABLE_FORMATTERS 0
 #include "node/settings/settings.hpp"
 #include "node/settings/settings_values.hpp"
+#include "schema/files/toml_file.hpp"
 #include "schema/topic_config.hpp"
-
-#include <toml++/toml.h>
-
-#include <sstream>
 
 namespace pessoa::node {
 
@@ -58,14 +53,9 @@ std::string as_toml(const setting_info& info, std::string_view text) {
 } // namespace
 
 result<std::map<std::string, std::string>> parse_settings_file(std::string_view text, std::string_view name) {
-  auto parsed = toml::parse(text);
-  if (!parsed) {
-    std::ostringstream why;
-    why << parsed.error().description();
-    return error{ec::invalid_argument, place(name, parsed.error().source()) + ": not TOML: " + why.str()};
-  }
+  PESSOA_TRY(const auto table, parse_toml(text, std::string{name}));
   std::map<std::string, std::string> out;
-  for (auto&& [key, value] : parsed.table()) {
+  for (auto&& [key, value] : table) {
     std::string joined;
     if (auto* list = value.as_array()) {
       for (auto& element : *list) {

@@ -1,8 +1,20 @@
+#include "client/settings_file.hpp"
 #include "python/native/bindings.hpp"
 
 namespace pessoa::python {
 
 namespace {
+
+setting_map read_settings(const std::string& path) {
+  const auto read = [&] {
+    const nb::gil_scoped_release others_run; // a pipe may wait for one of them
+    return client::read_settings_file(path);
+  }();
+  if (read) return *read;
+  client::error why{client::ec::invalid_config, read.error().message};
+  why.hint = "'pessoa user create' prints such a file";
+  raise_error(why);
+}
 
 future start_connecting(const setting_map& settings) {
   return worker{}.submit([settings = to_settings(settings)]() -> client::result<connection> {
@@ -37,5 +49,6 @@ NB_MODULE(_native, module) {
   bind_consumer(module);
   bind_producer(module);
   bind_queue_worker(module);
+  module.def("read_settings", &read_settings);
   module.def("connect", &start_connecting);
 }

@@ -2,11 +2,10 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Iterable, Sequence
-from pathlib import Path
 
-from .types import Error, Settings
+from . import _native
+from .types import Settings
 
 FilePath = str | os.PathLike[str]
 
@@ -32,29 +31,6 @@ def as_topics(topics: str | Iterable[str]) -> list[str]:
     return names
 
 
-def read_file(path: FilePath) -> dict[str, str]:
-    """The KEY=VALUE lines that `pessoa user create` prints."""
-    hint = "'pessoa user create' prints such a file"
-    try:
-        text = Path(path).read_text(encoding="utf-8-sig")
-    except OSError as error:
-        raise Error("invalid_config", f"cannot read the settings in {path}: {error.strerror}", hint) from None
-    except UnicodeError:
-        raise Error("invalid_config", f"{path} is not UTF-8 text", "save it as UTF-8") from None
-    out = {}
-    for number, line in enumerate(text.split("\n"), 1):
-        key, equals, value = (part.strip(" \t") for part in line.partition("="))
-        if key.startswith("#") or not (key or equals):
-            continue
-        # The message leaves out the line, which may be a password.
-        if not equals or not re.fullmatch(r"[a-z._]+", key):
-            raise Error("invalid_config", f"{path}, line {number} is not KEY=VALUE", hint)
-        out["sasl.mechanism" if key == "sasl.mechanisms" else key] = value
-    if not out:
-        raise Error("invalid_config", f"{path} has no settings", hint)
-    return out
-
-
 def _from_environment(names: dict[str, str]) -> dict[str, str]:
     return {key: os.environ[name] for key, name in names.items() if os.environ.get(name)}
 
@@ -68,4 +44,4 @@ def for_connection(bootstrap: str | Sequence[str] | None, settings: Settings | N
     if settings_file is None and not any(key.startswith(_LOGIN_PREFIXES) for key in given):
         environment |= _from_environment({"cluster.secret.file": "PESSOA_SECRET_FILE", "cluster.secret": "PESSOA_SECRET"})
         settings_file = os.environ.get("PESSOA_CLIENT_SETTINGS") or None
-    return _DEFAULTS | ({} if settings_file is None else read_file(settings_file)) | environment | given
+    return _DEFAULTS | ({} if settings_file is None else _native.read_settings(os.fspath(settings_file))) | environment | given

@@ -1,11 +1,15 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/files/small_file.hpp"
+#include "schema/files/text_decoding.hpp"
 #include "schema/http/aws_profiles.hpp"
+
+#include <kj/io.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstdlib>
+#include <fcntl.h>
 #include <system_error>
 #include <tuple>
 
@@ -76,19 +80,12 @@ std::string aws_variable(const char* name) {
 }
 
 result<std::string> read_aws_file(const std::string& path) {
-  constexpr size_t bytes_max = 1 << 20;
-  const auto failure = [](int number) {
-    return error{number == ENOENT ? ec::not_found : ec::invalid_argument,
-                 std::generic_category().message(number)};
-  };
-  const auto close = [](FILE* opened) { (void)std::fclose(opened); };
-  const std::unique_ptr<FILE, decltype(close)> file{std::fopen(path.c_str(), "rbe"), close};
-  if (!file) return failure(errno);
-  std::string text;
-  char piece[4096];
-  while (const auto size = std::fread(piece, 1, sizeof piece, file.get()))
-    if (text.append(piece, size).size() > bytes_max) return bad_credentials("it is larger than 1 MiB");
-  if (std::ferror(file.get()) != 0) return failure(errno);
+  // No error shows the path: it may be a key that was given in its place.
+  const kj::AutoCloseFd file{::open(path.c_str(), O_RDONLY | O_NOCTTY | O_CLOEXEC)};
+  if (file.get() < 0)
+    return {errno == ENOENT ? ec::not_found : ec::invalid_argument, std::generic_category().message(errno)};
+  PESSOA_TRY(auto raw, read_descriptor(file.get(), "it", settings_bytes_max));
+  PESSOA_TRY(auto text, decode_text(std::move(raw), "it"));
   text.erase(text.find_last_not_of(" \t\r\n") + 1);
   return text;
 }
@@ -122,7 +119,6 @@ result<aws_profiles> parse_aws_profiles(std::string_view text) {
   std::string profile = "default";
   size_t number = 0, last_indent = 0;
   std::string* last_value = nullptr;
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   for (const auto& raw : split_at(text, '\n')) {
     ++number;
     const auto line = without_blanks(raw);

@@ -2,11 +2,10 @@
 
 #include "schema/base/bytes.hpp"
 #include "schema/error_reasons.hpp"
+#include "schema/files/small_file.hpp"
 #include "schema/seams/transport_failure.hpp"
 #include "schema/tls/certificates.hpp"
 #include "schema/tls/tls_stream.hpp"
-
-#include <fstream>
 
 namespace pessoa::tls {
 
@@ -22,7 +21,6 @@ namespace {
 
 constexpr kj::byte handshake_record = 0x16;
 constexpr std::chrono::hours renewal_interval{24};
-constexpr size_t pem_bytes_max = 4 << 20;
 
 result<context_ptr> make_context(const credential* own, const std::vector<certificate_ptr>& trusted,
                                  int verification) {
@@ -119,16 +117,9 @@ kj::Promise<acceptor::connection> shake_hands(acceptor::connection accepted,
 } // namespace
 
 result<pem_text> read_pem_file(const std::string& path) {
-  std::ifstream in{path, std::ios::binary};
-  pem_text out{path, {}};
-  for (std::array<char, 4096> piece{};
-       out.text.size() <= pem_bytes_max && (in.read(piece.data(), piece.size()) || in.gcount() > 0);)
-    out.text.append(piece.data(), static_cast<size_t>(in.gcount()));
-  if (out.text.size() > pem_bytes_max)
-    return error{ec::invalid_config, path + " is too large for a key or a certificate"};
-  if (!in.eof())
-    return error{ec::invalid_config, "cannot read " + path + ": " + std::generic_category().message(errno)};
-  return out;
+  auto text = read_text_file(path);
+  if (!text) return error{ec::invalid_config, text.error().message};
+  return pem_text{path, std::move(*text)};
 }
 
 result<std::shared_ptr<endpoint>> endpoint::make(endpoint_settings settings) {

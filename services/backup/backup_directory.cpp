@@ -65,7 +65,7 @@ client::result<backup_directory> backup_directory::open(const std::string& path,
   if (how == access::write)
     if (auto made = program::make_directories(path); !made) return with_hint(made.error(), hint);
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (descriptor < 0) return with_hint(program::file_error("cannot open the directory", path, errno), hint);
+  if (descriptor < 0) return with_hint(file_error("cannot open the directory", path, errno), hint);
   backup_directory out{path, descriptor};
   // Some network file systems have no locks; that is no reason to refuse a backup.
   if (::flock(descriptor, (how == access::write ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0 && errno == EWOULDBLOCK)
@@ -96,7 +96,7 @@ client::result<void> backup_directory::read_manifest(access how) {
 }
 
 result<void> backup_directory::commit(const manifest& backup) const {
-  if (::fsync(*descriptor_) != 0 && errno != EINVAL) return program::file_error("cannot sync", path_, errno);
+  if (::fsync(*descriptor_) != 0 && errno != EINVAL) return file_error("cannot sync", path_, errno);
   PESSOA_CHECK(program::write_file(path_of(manifest_name), encode_manifest(backup)));
   std::set<std::string> named;
   for (const auto& [name, topic] : backup.topics)

@@ -21,11 +21,11 @@ void file_extent::add(const stored_batch& batch) {
 result<batch_file> batch_file::open(const std::string& path, mode how) {
   const int flags = how == mode::read ? O_RDONLY : O_RDWR | O_CREAT | O_NOFOLLOW;
   const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC, 0600);
-  if (descriptor < 0) return program::file_error("cannot open", path, errno);
+  if (descriptor < 0) return file_error("cannot open", path, errno);
   if (auto* file = ::fdopen(descriptor, how == mode::read ? "r" : "r+")) return batch_file{path, file};
   const int number = errno;
   ::close(descriptor);
-  return program::file_error("cannot open", path, number);
+  return file_error("cannot open", path, number);
 }
 
 error batch_file::damaged(const std::string& why) const {
@@ -36,7 +36,7 @@ result<std::optional<stored_batch>> batch_file::next() {
   auto read_up_to = [this](size_t from, size_t size) -> result<size_t> {
     buffer_.resize(size);
     const auto got = std::fread(buffer_.data() + from, 1, size - from, file_.get());
-    if (std::ferror(file_.get()) != 0) return program::file_error("cannot read", path_, errno);
+    if (std::ferror(file_.get()) != 0) return file_error("cannot read", path_, errno);
     buffer_.resize(from + got);
     return got;
   };
@@ -56,21 +56,21 @@ result<std::optional<stored_batch>> batch_file::next() {
 result<void> batch_file::truncate(const file_extent& kept) {
   const auto size = static_cast<off_t>(kept.bytes);
   if (::fseeko(file_.get(), size, SEEK_SET) != 0 || ::ftruncate(::fileno(file_.get()), size) != 0)
-    return program::file_error("cannot truncate", path_, errno);
+    return file_error("cannot truncate", path_, errno);
   extent_ = kept;
   return {};
 }
 
 result<void> batch_file::append(const stored_batch& batch) {
   if (std::fwrite(batch.data.data(), 1, batch.data.size(), file_.get()) != batch.data.size())
-    return program::file_error("cannot write", path_, errno);
+    return file_error("cannot write", path_, errno);
   extent_.add(batch);
   return {};
 }
 
 result<void> batch_file::sync() {
   if (std::fflush(file_.get()) != 0 || ::fsync(::fileno(file_.get())) != 0)
-    return program::file_error("cannot write", path_, errno);
+    return file_error("cannot write", path_, errno);
   return {};
 }
 

@@ -51,8 +51,8 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/settings.cpp
     command/snapshot.cpp
     command/acknowledge.cpp
-    command/syntax_advice.cpp
-  LINK pessoa_connect_runtime pessoa_connect_status pessoa_expressions pessoa_program_metrics)
+  LINK pessoa_connect_runtime pessoa_connect_status pessoa_expressions pessoa_program_metrics
+  PRIVATE_LINK pessoa_toml)
 
 # The setting `select`. Only the program links it, so that pessoa::connect needs no SQL parser.
 pessoa_library(pessoa_connect_select

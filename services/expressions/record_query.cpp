@@ -2,12 +2,12 @@
 
 #include "schema/base/json_io.hpp"
 #include "schema/base/result.hpp"
+#include "schema/base/special_spaces.hpp"
 #include "schema/base/text.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
 #include "services/expressions/operand_text.hpp"
 #include "services/formats/json_members.hpp"
-#include "services/formats/special_spaces.hpp"
 #include "services/program/json.hpp"
 
 #include <sqlite3.h>
@@ -301,7 +301,7 @@ client::result<rewritten_expression> record_query::add_checks(const expression& 
                               + (alone ? "it is more than one expression" : alone.error().message)};
     refusal.hint = "write one SQLite expression over key, value, timestamp and topic, such as "
                    "value->>'shop' = 'Porto'";
-    if (const auto space = formats::name_special_space(given.text))
+    if (const auto space = name_special_space(given.text))
       refusal.hint = "it has " + *space + "; outside a string, replace that with an ordinary space";
     return refusal;
   }

@@ -14,7 +14,6 @@ pessoa_precompiled(pessoa_cli_headers PRIVATE_LINK pessoa_json fmt::fmt
 # The console, the options and the connection: what every program of ours has.
 pessoa_library(pessoa_program PRECOMPILED pessoa_cli_headers
   SOURCES
-    client_settings_file.cpp
     connection.cpp
     console.cpp
     files.cpp

@@ -1,10 +1,10 @@
 #include "services/program/connection.hpp"
 
 #include "client/core/default_port.hpp"
+#include "client/settings_file.hpp"
 #include "schema/base/text.hpp"
 #include "schema/host_port.hpp"
 #include "schema/topic_config.hpp"
-#include "services/program/client_settings_file.hpp"
 #include "services/program/profile.hpp"
 #include "services/program/values.hpp"
 
@@ -28,7 +28,7 @@ using setting_map = std::map<std::string, std::string>;
 
 result<setting_map> settings_of_files(const std::string& secret_file, const std::string& settings_file) {
   PESSOA_TRY(auto out, settings_file.empty() ? result<setting_map>{setting_map{}}
-                                             : read_client_settings(settings_file));
+                                             : client::read_settings_file(settings_file));
   if (!secret_file.empty()) out["cluster.secret.file"] = secret_file;
   return out;
 }
@@ -86,7 +86,7 @@ result<target> resolve(const connection_options& options, console& term) {
   for (const auto& [key, value] : login)
     if (const auto valid = client::settings{}.set(key, value); !valid)
       return error{ec::invalid_config, valid.error().message};
-  for (const auto& warning : doubtful_credentials(login))
+  for (const auto& warning : client::doubtful_credentials(login))
     term.warn(warning);
   if (!login.empty()) out.settings = std::move(login);
   out.settings.erase("bootstrap.servers");

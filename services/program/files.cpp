@@ -1,7 +1,8 @@
 #include "services/program/files.hpp"
 
+#include <kj/io.h>
+
 #include <cerrno>
-#include <cstring>
 #include <fcntl.h>
 #include <filesystem>
 #include <sys/stat.h>
@@ -9,37 +10,12 @@
 
 namespace pessoa::program {
 
-error file_error(const std::string& what, const std::string& path, int number) {
-  auto code = ec::storage_failed;
-  if (number == ENOENT) code = ec::not_found;
-  if (number == EACCES || number == EPERM || number == EROFS) code = ec::denied;
-  if (number == ENOSPC || number == EDQUOT) code = ec::disk_full;
-  return {code, what + " " + path + ": " + std::strerror(number)};
-}
-
 result<std::string> read_file(const std::string& path, size_t offset) {
-  int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (descriptor < 0) return file_error("cannot open", path, errno);
-  if (offset > 0 && ::lseek(descriptor, static_cast<off_t>(offset), SEEK_SET) < 0) {
-    int number = errno;
-    ::close(descriptor);
-    return file_error("cannot read", path, number);
-  }
-  std::string out;
-  char piece[16384];
-  while (true) {
-    auto n = ::read(descriptor, piece, sizeof piece);
-    if (n > 0) {
-      out.append(piece, static_cast<size_t>(n));
-    } else if (n == 0) {
-      ::close(descriptor);
-      return out;
-    } else if (errno != EINTR) {
-      int number = errno;
-      ::close(descriptor);
-      return file_error("cannot read", path, number);
-    }
-  }
+  const kj::AutoCloseFd file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  if (file.get() < 0) return file_error("cannot open", path, errno);
+  if (offset > 0 && ::lseek(file.get(), static_cast<off_t>(offset), SEEK_SET) < 0)
+    return file_error("cannot read", path, errno);
+  return read_descriptor(file.get(), path, SIZE_MAX);
 }
 
 result<void> make_directories(const std::string& path) {

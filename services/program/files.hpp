@@ -1,17 +1,15 @@
 // Small files of the command line: profiles. Whole at a time; a write is seen whole or not at all.
 #pragma once
 
+#include "schema/files/small_file.hpp"
 #include "services/program/console.hpp"
 
 #include <string>
 
 namespace pessoa::program {
 
-// "WHAT PATH: REASON", with the code that fits the errno.
-error file_error(const std::string& what, const std::string& path, int number);
-
-// Errors of both, with the reason: not_found, denied, disk_full, storage_failed.
-result<std::string> read_file(const std::string& path, size_t offset = 0); // from `offset` on
+// From `offset` on, and without a limit: for data, and not for settings. Errors of all three: those of file_error().
+result<std::string> read_file(const std::string& path, size_t offset = 0);
 // Makes the directories that are missing, for their owner only: other users must not read them.
 result<void> make_directories(const std::string& path);
 // Makes the directories that are missing, writes a neighbour, syncs and renames it. Only the owner may read it.

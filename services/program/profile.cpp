@@ -12,6 +12,10 @@ namespace pessoa::program {
 
 namespace {
 
+// JSON values are copied and printed by recursion, and their objects are lists.
+constexpr size_t profile_bytes_max = 64U << 10U;
+constexpr int profile_depth_max = 32;
+
 std::string config_root(const environment& env) {
   return base_directory(env, "XDG_CONFIG_HOME", ".config") + "/pessoa";
 }
@@ -43,7 +47,7 @@ result<profile> profile_store::load(const std::string& name) const {
     (void)checked;
     return {};
   }());
-  auto text = read_file(path(name));
+  auto text = read_text_file(path(name), profile_bytes_max);
   if (!text && text.error().code == ec::not_found) {
     auto known = names();
     auto guess = nearest(name, {known.begin(), known.end()});
@@ -52,10 +56,15 @@ result<profile> profile_store::load(const std::string& name) const {
                                                      : "; did you mean " + guess + "?")};
   }
   if (!text) return text.error();
-  auto parsed = json_io::try_parse<json>(*text);
+  bool is_too_deep = false;
+  auto parsed = json_io::try_parse<json>(*text, [&](int depth, json::parse_event_t, json&) {
+    is_too_deep = is_too_deep || depth > profile_depth_max;
+    return !is_too_deep;
+  });
   auto damaged = error{ec::invalid_argument,
                        "the profile " + path(name) + " is damaged: repair the file, or move it away"};
-  if (!parsed.is_object() || !parsed.contains("bootstrap") || !parsed["bootstrap"].is_array()) return damaged;
+  if (is_too_deep || !parsed.is_object() || !parsed.contains("bootstrap") || !parsed["bootstrap"].is_array())
+    return damaged;
   profile out;
   out.name = name;
   for (auto& address : parsed["bootstrap"]) {
@@ -96,7 +105,7 @@ std::vector<std::string> profile_store::names() const {
 }
 
 std::string profile_store::selected() const {
-  auto text = read_file(root_ + "/selected");
+  auto text = read_text_file(root_ + "/selected");
   if (!text) return {};
   auto name = text->substr(0, text->find('\n'));
   return name;

@@ -2,6 +2,7 @@
 
 #include "client/core/client_config.hpp"
 #include "node/settings/settings.hpp"
+#include "schema/files/small_file.hpp"
 #include "schema/topic_config.hpp"
 #include "simulations/run/built_in_scenarios.hpp"
 #include "simulations/run/fault_kinds.hpp"
@@ -11,9 +12,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
-#include <sstream>
 
 namespace pessoa::sim {
 
@@ -315,19 +313,14 @@ const std::vector<client_count>& client_counts() {
 }
 
 result<scenario> parse_scenario(std::string_view name, std::string_view text) {
-  auto parsed = toml::parse(text);
-  if (!parsed) {
-    std::ostringstream why;
-    why << parsed.error().description();
-    return wrong(name, parsed.error().source(), "not TOML: " + why.str());
-  }
+  PESSOA_TRY(const auto table, parse_toml(text, "scenario " + std::string{name}));
   scenario out;
   out.name = name;
-  set_defaults(parsed.table(), out);
+  set_defaults(table, out);
   auto into = [](auto& field) {
     return [&field](int64_t x) { field = static_cast<std::decay_t<decltype(field)>>(x); };
   };
-  for (auto&& [key, value] : parsed.table()) {
+  for (auto&& [key, value] : table) {
     if (key == "title") {
       out.title = value.value_or(std::string{});
     } else if (key == "cluster") {
@@ -385,28 +378,26 @@ result<scenario> parse_scenario(std::string_view name, std::string_view text) {
                                  "node", "topic", "client", "final_crash", "mixed", "bucket", "loss"}));
     }
   }
-  if (parsed.table().contains("timeline")) PESSOA_CHECK(read_timeline(name, parsed.table(), out));
-  if (parsed.table().contains("loss")) PESSOA_CHECK(read_loss(name, parsed.table(), out));
-  if (out.mixed && parsed.table().size() > (parsed.table().contains("title") ? 2u : 1u))
-    return wrong(name, parsed.table().source(),
+  if (table.contains("timeline")) PESSOA_CHECK(read_timeline(name, table, out));
+  if (table.contains("loss")) PESSOA_CHECK(read_loss(name, table, out));
+  if (out.mixed && table.size() > (table.contains("title") ? 2u : 1u))
+    return wrong(name, table.source(),
                  "a mixed scenario draws everything: beside mixed there may be a title only");
   if (!out.sites.racks.empty() && out.node.contains("rack"))
-    return wrong(name, parsed.table().source(),
-                 "the sites of 'cluster' set each node's rack: remove it from 'node'");
+    return wrong(name, table.source(), "the sites of 'cluster' set each node's rack: remove it from 'node'");
   if (out.joining >= out.nodes)
-    return wrong(name, parsed.table().source(),
+    return wrong(name, table.source(),
                  "the first node of a cluster joins nobody: joining is less than nodes");
   if (out.leaving >= out.nodes)
-    return wrong(name, parsed.table().source(), "one node has to stay: leaving is less than nodes");
+    return wrong(name, table.source(), "one node has to stay: leaving is less than nodes");
   if (out.founders > 0 && (out.nodes < std::max(out.founders, 3) || out.founders == 2))
-    return wrong(name, parsed.table().source(),
-                 "founders is 1, or from 3 to nodes, and needs at least 3 nodes");
-  if (out.founders > 0 && parsed.table().size() > (parsed.table().contains("title") ? 2u : 1u))
-    return wrong(name, parsed.table().source(),
+    return wrong(name, table.source(), "founders is 1, or from 3 to nodes, and needs at least 3 nodes");
+  if (out.founders > 0 && table.size() > (table.contains("title") ? 2u : 1u))
+    return wrong(name, table.source(),
                  "a scenario with founders has no clients and draws its own faults: beside cluster there may "
                  "be a title only");
-  if (out.directories > 0 && parsed.table().size() > (parsed.table().contains("title") ? 2u : 1u))
-    return wrong(name, parsed.table().source(),
+  if (out.directories > 0 && table.size() > (table.contains("title") ? 2u : 1u))
+    return wrong(name, table.source(),
                  "directories draw their own sizes and faults: beside workload there may be a title only");
   return out;
 }
@@ -430,12 +421,12 @@ result<scenario> find_scenario(const std::string& name_or_file) {
     if (known.name == name_or_file) return known;
     names += (names.empty() ? "" : ", ") + known.name;
   }
-  std::ifstream in{name_or_file, std::ios::binary};
-  if (std::error_code unknown; !in || std::filesystem::is_directory(name_or_file, unknown))
+  const auto text = read_text_file(name_or_file);
+  if (!text && text.error().code == ec::not_found)
     return error{ec::not_found, "there is no scenario " + pessoa::quoted(name_or_file)
                                     + " and no such file; built in are " + names};
-  std::string text{std::istreambuf_iterator<char>{in}, {}};
-  return parse_scenario(std::filesystem::path{name_or_file}.stem().string(), text);
+  PESSOA_CHECK(text);
+  return parse_scenario(std::filesystem::path{name_or_file}.stem().string(), *text);
 }
 
 } // namespace pessoa::sim

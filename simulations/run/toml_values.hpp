@@ -1,13 +1,11 @@
 // The values of scenario files as texts, for the simulator and the test kit.
 #pragma once
 
-#define TOML_EXCEPTIONS 0
-#define TOML_ENABLE_FORMATTERS 0
 #include "schema/base/result.hpp"
+#include "schema/files/toml_file.hpp"
 #include "schema/topic_config.hpp"
 
 #include <fmt/format.h>
-#include <toml++/toml.h>
 
 #include <map>
 #include <optional>

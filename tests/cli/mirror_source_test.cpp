@@ -49,10 +49,7 @@ TEST_CASE("mirror source: properties are read as Java reads them", "[cli][mirror
         == java_properties{{"a", "1#2\\"}, {"b", "3"}, {"c", "4"}});
   CHECK(parsed_properties(R"(a=\t\n\q\u00e9\u20AC\ud83d\ude00)").at("a") == "\t\nqé€😀");
   CHECK(parsed_properties("a=\xe9").at("a") == "é");
-  CHECK(parsed_properties("\xef\xbb\xbf"
-                          "a=é")
-            .at("a")
-        == "é");
+  CHECK(parsed_properties("a=é").at("a") == "é");
   for (const std::string escape : {"\\u12", "\\u12xy", "\\ud83d", "\\ude00\\ude00"})
     CHECK_THAT(refusal_of_properties("a=\\\nb\nc=" + escape), Contains("line 3"));
 }

@@ -259,7 +259,8 @@ class Files(ConnectWorld):
         text = "# café\n" + toml_text(self.source())
         path = Path(self.path("saved.toml"))
         expected = self.ok("connect", "check", self.config(self.source())).out
-        for content in (text.replace("\n", "\r\n").encode(), text.encode("utf-8-sig"), text.strip().encode(), text.encode("utf-16")):
+        for content in (text.replace("\n", "\r\n").encode(), text.encode("utf-8-sig"), text.strip().encode(), text.encode("utf-16"),
+                        text.replace("\n", "\r").encode()):
             path.write_bytes(content)
             self.assertEqual(self.ok("connect", "check", path).out, expected)
         for content, cause in ((text.encode("cp1252"), "is not UTF-8"), (text.replace('"', "“").encode(), "line 4: not TOML"),

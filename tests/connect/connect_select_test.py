@@ -116,7 +116,7 @@ class Select(CaptureWorld):
 
     def test_mistakes_of_copied_text_are_named(self):
         text = Path(self.config(self.sink(where="value IS NULL"))).read_text()
-        for broken, pattern in ((text.replace("\n", "\r"), "CR alone"), (f"```toml\n{text}```\n", "code fence"),
+        for broken, pattern in ((f"```toml\n{text}```\n", "code fence"),
                                 (text.replace("type = ", "type\u00a0= "), "no-break space"),
                                 (text.replace("type = ", "type =\u00a0"), "no-break space"),
                                 (text.replace("value IS", "value\u00a0IS"), "no-break space"),

@@ -108,7 +108,7 @@ class Run(unittest.TestCase):
                               (step('at = "1s", do = "power", who = "all"'), "only in the simulator"),
                               (step('at = "1s", do = "cut_off", who = "all", for = "1s"'), "needs other nodes")]:
             ended = self.user.run("pessoa", "dev", "run", "--scenario", self.user.write("a.toml", text), "--", "true", status=2)
-            self.assertRegex(ended.stderr, "scenario a.toml: .*" + message)
+            self.assertRegex(ended.stderr, "a.toml.*" + message)
         self.user.run("pessoa", "dev", "run", "--scenario", "missing.toml", "--", "true", status=4)
         self.user.run("pessoa", "dev", "run", "--seed", "1", "--", "true", status=2)
         self.user.run("pessoa", "dev", "run", "--chaos", "--scenario", "a.toml", "--", "true", status=2)

@@ -73,7 +73,8 @@ def test_a_failed_handshake_has_its_reason(world):
 
 
 @pytest.mark.parametrize("content, complaint", [
-    (None, "cannot read the settings"), (b"# nothing\n", "has no settings"), ("a=b".encode("utf-16"), "not UTF-8"),
+    (None, "cannot open"), (b"# nothing\n", "has no settings"), ("client.id=café".encode("cp1252"), "line 1 is not UTF-8"),
+    ("CLIENT.ID=a\r\nacks=some".encode("utf-16"), "line 2: .*acks"), pytest.param(bytes(17 << 20), "more than 16 ?MiB", id="large"),
     (b"client.id=a\r\nHunter2\r\n", "line 2 is not KEY=VALUE"), (b"sasl.usernam=a\n", "sasl.username")])
 def test_a_bad_settings_file_is_explained(tmp_path, content, complaint):
     if content is not None:

@@ -79,7 +79,7 @@ class SchemaCommand(RegistryWorld):
             json.dump(ORDER, file)
         for verb in "add", "check":
             self.fails(1, "Avro needs --type avro", "schema", verb, "s", self.path("order.json"))
-        self.fails(1, "more than 1048576 bytes", *add, stdin=b" " * (1 << 20) + b"{}")
+        self.fails(2, "more than 1MiB", *add, stdin=b" " * (1 << 20) + b"{}")
         self.fails(1, "UTF-8", *add, stdin=b'{"title":"\xff"}')
         self.fails(2, "NAME=SUBJECT", *add, "--reference", "a")
         self.fails(2, "version", *add, "--reference", "a=b:0")

@@ -76,7 +76,7 @@ class BadInput(Stores):
                 ([address], {**login, "AWS_SESSION_TOKEN": f"{TOKEN}\nX: y"}, "control character"),
                 ([address], {**login, "AWS_REGION": "eu west"}, "AWS_REGION must"),
                 ([address, "--bucket-credentials", SECRET], login, "bucket-credentials: No such file"),
-                ([address, "--bucket-credentials", self.root], login, "bucket-credentials: Is a directory"),
+                ([address, "--bucket-credentials", self.root], login, "bucket-credentials: it is a directory"),
                 ([address, "--bucket-credentials", self.path("wrong")], login, "line 1 must be like"),
                 ([address, "--bucket-credentials", self.path("pair")], login, "lacks a line aws_access_key_id"),
                 ([f"s3://{ID}:{SECRET}@bucket?endpoint=http://{place}"], login, "--bucket: the address has a login"),

@@ -118,7 +118,9 @@ TEST_CASE("testkit: a timeline file strikes nodes and programs") {
   SECTION("invalid") {
     const scenario_file file{"timeline = [\n{ at = '1s', do = 'kil', who = 'all' }]"};
     CHECK_THROWS_WITH(w.play(file.path), Contains("line 2: unknown fault") && Contains("did you mean kill?"));
-    CHECK_THROWS_WITH(w.play(file.path + ".missing"), Contains(".missing: File could not be opened"));
+    CHECK_THROWS_WITH(w.play(file.path + ".missing"), Contains(".missing: No such file"));
+    const scenario_file broken{"\n[.timeline]"};
+    CHECK_THROWS_WITH(w.play(broken.path), Contains("line 2: not TOML"));
   }
 }
 

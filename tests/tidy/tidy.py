@@ -36,6 +36,7 @@ RULES: dict[str, Rule] = {
     "caf-all": words.caf_all,
     "quoted": words.quoted,
     "json-io": words.json_io,
+    "toml-parser": words.toml_parser,
     "unordered": words.unordered,
     "error-texts": errors.error_texts,
     "lost-reasons": errors.lost_reasons,

@@ -153,6 +153,10 @@ PLANTS = {
     "quoted": [("schema/b.cpp", "auto s = pessoa::quoted(name);\nauto t = quoted(name);", "schema/b.cpp:2")],
     "json-io": [("node/b.cpp", "auto a = json_io::parse<json>(text);\nauto b = nlohmann::json::parse(text);", "node/b.cpp:2"),
                 ("node/b.cpp", "auto text = value.dump(2);", "node/b.cpp:1")],
+    "toml-parser": [("node/b.cpp", "auto a = parse_toml(text, name);\nauto b = toml::parse(text);", "node/b.cpp:2"),
+                    ("node/b.cpp", "auto b = toml::parse_file(path);", "node/b.cpp:1"),
+                    ("node/b.cpp", "#define TOML_ENABLE_PARSER 1", "node/b.cpp:1"),
+                    ("node/b.cpp", "#include <toml++/toml.h>", "node/b.cpp:1")],
     "caf-all": [("node/b.cpp", '#include <caf/all.hpp>\n', "node/b.cpp:1"),
                 ("tests/b.cpp", '#include "caf/all.hpp"\n', "tests/b.cpp:1")],
     "unordered": [

@@ -12,6 +12,7 @@ from tree import PUBLIC_INCLUDES, Report, Tree, line_of
 _SNAPSHOT = re.compile(r"\bGetSnapshot\s*\(")
 _UNQUALIFIED_QUOTED = re.compile(r"(?<![\w:.])(?<!string )quoted\(")
 _JSON_TEMPLATE = re.compile(r"json::(?:parse|accept)\(|(?:\.|->)dump\(")
+_TOML_PARSER = re.compile(r"\btoml::parse(?:_file)?\b|\bTOML_ENABLE_PARSER\b|#\s*include\s*<toml\+\+/")
 _TEST_NAME = re.compile(r'\b(?:TEST_CASE|TEST_CASE_METHOD|TEMPLATE_TEST_CASE|TEMPLATE_LIST_TEST_CASE|SCENARIO)\s*\('
                         r'(?:\s*[\w:<>]+\s*,)?\s*((?:"(?:\\.|[^"\\\n])*"\s*)+)')
 _UNORDERED = re.compile(r"\bunordered_(?:map|set|multimap|multiset)\s*<")
@@ -50,6 +51,14 @@ def json_io(tree: Tree, report: Report) -> None:
             for match in _JSON_TEMPLATE.finditer(file.bare):
                 report(file.path, line_of(file.bare, match.start()),
                        "this compiles JSON's parser or printer once more: use schema/base/json_io.hpp")
+
+
+def toml_parser(tree: Tree, report: Report) -> None:
+    for file in tree.code:
+        if file.path not in ("schema/files/toml_file.cpp", "schema/files/toml_library.hpp"):
+            for match in _TOML_PARSER.finditer(file.without_comments):
+                report(file.path, line_of(file.without_comments, match.start()),
+                       "toml++ alone aborts on some input: use schema/files/toml_file.hpp")
 
 
 def test_names(tree: Tree, report: Report) -> None:

@@ -1,6 +1,6 @@
 # The `pessoa` command: everything that can be tested in libraries, and main(). The binary is build/PRESET/pessoa.
 pessoa_library(pessoa_cli_values PRECOMPILED pessoa_cli_headers
-  SOURCES access/access_values.cpp schema/schema_file.cpp
+  SOURCES access/access_values.cpp command/input_file.cpp schema/schema_file.cpp
   LINK pessoa_schemas)
 pessoa_library(pessoa_cli_apply PRECOMPILED pessoa_cli_headers
   SOURCES
@@ -16,7 +16,7 @@ pessoa_library(pessoa_cli_apply PRECOMPILED pessoa_cli_headers
     apply/plan_topics.cpp
     apply/table_reader.cpp
     apply/wanted_file.cpp
-  LINK pessoa_cli_values pessoa_node)
+  LINK pessoa_cli_values pessoa_node pessoa_toml)
 pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
   SOURCES
     access/acl.cpp
@@ -44,7 +44,6 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     operations.cpp
     command/command.cpp
     command/completion.cpp
-    command/input_file.cpp
     command/sibling.cpp
     group/group.cpp
     group/group_describe.cpp

@@ -33,4 +33,4 @@ pessoa_library(pessoa_dev PRECOMPILED pessoa_cli_headers
     processes.cpp
     temporary_cluster.cpp
   LINK pessoa_program
-  PRIVATE_LINK pessoa_kafka_codec pessoa_node_settings pessoa_wire)
+  PRIVATE_LINK pessoa_kafka_codec pessoa_node_settings pessoa_toml pessoa_wire)

@@ -1,7 +1,7 @@
 #include "tools/kubernetes/api_server.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/program/files.hpp"
+#include "schema/files/small_file.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -15,7 +15,7 @@ constexpr long http_not_found = 404, http_conflict = 409, http_too_many_requests
 constexpr int attempts_max = 15;
 
 result<std::string> read_account_file(std::string_view name) {
-  PESSOA_TRY(auto text, program::read_file(joined(account_folder, name)));
+  PESSOA_TRY(auto text, read_text_file(joined(account_folder, name)));
   text.erase(text.find_last_not_of(" \r\n") + 1);
   return text;
 }

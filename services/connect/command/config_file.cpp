@@ -1,76 +1,34 @@
-#define TOML_EXCEPTIONS 0
-#define TOML_ENABLE_FORMATTERS 0
 #include "services/connect/command/config_file.hpp"
 
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/base/text.hpp"
+#include "schema/files/toml_file.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/expressions.hpp"
 #include "services/connect/command/repeat_setting.hpp"
-#include "services/connect/command/syntax_advice.hpp"
 #include "services/connect/runtime/describable_sink.hpp"
 #include "services/connect/runtime/staged_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 #include "services/expressions/expression_tokens.hpp"
-#include "services/formats/text_encoding.hpp"
-#include "services/program/files.hpp"
 #include "services/program/values.hpp"
 
 #include <algorithm>
 #include <filesystem>
-#include <toml++/toml.h>
 
 namespace pessoa::connect {
 
 namespace {
 
-constexpr size_t memory_bytes_min = 1 << 20, file_bytes_max = 4 << 20;
+constexpr size_t memory_bytes_min = 1 << 20;
 
 using entries = std::map<std::string, settings::entry>;
 
 error mistake_at(const std::string& path, const toml::source_region& at, const std::string& what,
                  std::string remedy) {
   return blocked(joined(path, " line ", at.begin.line, ": ", what), std::move(remedy));
-}
-
-class text_source final : public formats::byte_source {
-public:
-  explicit text_source(std::string_view text) : rest_(text) {}
-  pessoa::result<size_t> read(char* into, size_t size) override {
-    const auto count = rest_.copy(into, size);
-    rest_.remove_prefix(count);
-    return count;
-  }
-
-private:
-  std::string_view rest_;
-};
-
-// From UTF-8 or UTF-16, with or without a byte-order mark.
-result<std::string> read_text(const std::string& path) {
-  std::error_code unknown;
-  if (const auto size = std::filesystem::file_size(path, unknown); !unknown && size > file_bytes_max)
-    return blocked(path + " is too large to be a file of connectors",
-                   "give the TOML file; examples/connect has some");
-  const auto raw = program::read_file(path);
-  if (!raw) return blocked(raw.error().message, "give a TOML file that this user can read");
-  text_source bytes{*raw};
-  formats::utf8_source decoded{bytes};
-  std::string text(2 * raw->size() + 1, '\0');
-  for (size_t size = 0;;) {
-    const auto count = decoded.read(text.data() + size, text.size() - size);
-    if (!count) return blocked(path + ": " + count.error().message, "save it as UTF-8");
-    size += *count;
-    if (*count > 0) continue;
-    text.resize(size);
-    break;
-  }
-  if (!is_utf8(text))
-    return blocked(path + " is not UTF-8: " + formats::name_encoding(text), "save it as UTF-8");
-  return text;
 }
 
 std::optional<secret> secret_in(const toml::table& table, const std::string& path) {
@@ -333,21 +291,21 @@ error config_file::with_path(error why) const {
 
 result<config_file> load_config(const std::string& path, const registry& types,
                                 const extension_reader& read_extensions) {
-  PESSOA_TRY(const auto text, read_text(path));
-  const auto parsed = toml::parse(text);
-  if (!parsed)
-    return mistake_at(
-        path, parsed.error().source(), "not TOML: " + std::string{parsed.error().description()},
-        advise_on_toml(text, parsed.error().source().begin.line, parsed.error().source().begin.column));
+  const auto table = read_toml_file(path);
+  if (!table)
+    return blocked(table.error().message,
+                   table.error().code == ec::invalid_argument
+                       ? "docs/reference/settings.md has the rules for files of settings"
+                       : "give a TOML file that this user can read");
   config_file out;
   std::error_code failure;
   if (!path.starts_with("/dev/") && std::filesystem::is_regular_file(path, failure))
     out.path = std::filesystem::absolute(path, failure).string();
-  for (const auto& [key, node] : parsed.table())
+  for (const auto& [key, node] : *table)
     if (key != "source" && key != "sink")
       PESSOA_CHECK(add_worker_setting(path, std::string{key.str()}, node, out));
   for (const auto* section : {"source", "sink"})
-    if (const auto* node = parsed.table().get(section))
+    if (const auto* node = table->get(section))
       PESSOA_CHECK(add_connectors(path, section, *node, types, read_extensions, out));
   if (out.connectors.empty())
     return blocked(path + " has no connector",

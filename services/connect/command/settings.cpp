@@ -3,8 +3,8 @@
 #include "pessoa/connect/connector.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/local_path.hpp"
+#include "schema/files/small_file.hpp"
 #include "schema/topic_config.hpp"
-#include "services/program/files.hpp"
 #include "services/program/values.hpp"
 
 #include <algorithm>
@@ -23,12 +23,11 @@ result<std::string> secret::reveal() const {
                      "set it, or name a file: { file = \"PATH\" }");
     text = value;
   } else {
-    auto content = program::read_file(name_);
-    if (!content) return blocked(content.error().message, "make the secret's file readable for this user");
+    auto content = read_text_file(name_);
+    if (!content)
+      return blocked(content.error().message, "name a file with the secret that this user can read");
     text = std::move(*content);
-    if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
-    for (const char line_end : {'\n', '\r'})
-      if (text.ends_with(line_end)) text.pop_back();
+    if (text.ends_with('\n')) text.pop_back();
   }
   if (text.empty() || text.find_first_of(std::string_view{"\0\r\n", 3}) != text.npos)
     return blocked("the secret in " + pessoa::quoted(name_, 200)

@@ -118,7 +118,6 @@ result<java_properties> parse_java_properties(std::string_view text,
                                               bool (*is_literal)(std::string_view name)) {
   if (text.find('\0') != text.npos)
     return error{ec::invalid_config, "it is not a text in UTF-8 or ISO 8859-1"};
-  take_prefix(text, "\xef\xbb\xbf");
   std::string converted;
   if (!is_utf8(text)) {
     for (const char c : text)
@@ -136,9 +135,10 @@ result<java_properties> parse_java_properties(std::string_view text,
       continue;
     }
     const auto first_number = number;
-    for (; has_further_line(line); ++number) {
+    for (std::string_view last = line; has_further_line(last); ++number) {
       line.pop_back();
-      line += take_property_line(text);
+      last = take_property_line(text);
+      line += last;
     }
     rest = line;
     const auto name = take_unescaped(rest, "=: \t\f");

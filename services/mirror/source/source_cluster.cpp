@@ -6,10 +6,10 @@
 #include "kafka/messages/metadata.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/files/small_file.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "services/mirror/source/source_requests.hpp"
 #include "services/mirror/source/source_tls.hpp"
-#include "services/program/files.hpp"
 
 #include <algorithm>
 
@@ -79,7 +79,7 @@ client::result<std::unique_ptr<source_cluster>> source_cluster::open(const std::
                           "name Kafka listeners, as in old-1:9092,old-2:9092");
     if (std::ranges::count(bootstrap, *address) == 0) bootstrap.push_back(std::move(*address));
   }
-  const auto text = properties_file.empty() ? result<std::string>{""} : program::read_file(properties_file);
+  const auto text = properties_file.empty() ? result<std::string>{""} : read_text_file(properties_file);
   if (!text) return source_error(ec::invalid_config, "--from-config: " + text.error().message);
   auto settings = parse_source_settings(*text);
   const auto context = !settings       ? settings.error()

@@ -3,8 +3,8 @@
 #include "schema/access/scram.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/files/small_file.hpp"
 #include "schema/kafka_topic_config.hpp"
-#include "schema/tls/tls_endpoint.hpp"
 #include "services/mirror/source/java_properties.hpp"
 
 #include <algorithm>
@@ -91,9 +91,9 @@ public:
   [[nodiscard]] result<key_material> material(std::initializer_list<std::string_view> names) const {
     PESSOA_TRY(const auto name, given_one(names));
     if (!name.ends_with(".location")) return key_material{name, text(name)};
-    auto file = tls::read_pem_file(text(name));
+    auto file = read_small_file(text(name)); // PKCS12 is no text
     if (!file) return bad_property(joined(name, ": ", file.error().message));
-    return key_material{joined(name, " (", text(name), ")"), std::move(file->text)};
+    return key_material{joined(name, " (", text(name), ")"), std::move(*file)};
   }
 
   [[nodiscard]] result<void> check_none_about(std::string_view subject, std::string_view remedy) const {

@@ -13,7 +13,8 @@ namespace pessoa::cli {
 result<std::string> parse_password(std::string text, const std::string& origin) {
   if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
   text.resize(std::min(text.find_first_of("\r\n"), text.size()));
-  if (text.empty() || text.find('\0') != std::string::npos || text.front() == ' ' || text.back() == ' ')
+  if (text.empty() || !is_utf8(text) || text.find('\0') != std::string::npos || text.front() == ' '
+      || text.back() == ' ')
     return error{ec::invalid_argument, "the first line of " + origin
                                            + " must be the password, in UTF-8 and without blanks around it"};
   return text;

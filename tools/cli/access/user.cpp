@@ -2,8 +2,8 @@
 #include "client/access_control.hpp"
 #include "client/rule_text.hpp"
 #include "schema/access/scram.hpp"
+#include "schema/files/small_file.hpp"
 #include "services/program/connection.hpp"
-#include "services/program/files.hpp"
 #include "services/program/json.hpp"
 #include "services/program/table.hpp"
 #include "services/program/values.hpp"
@@ -29,7 +29,7 @@ struct user_options : user_grants {
 // The file's first line, or a random one.
 result<std::string> choose_password(const user_options& o) {
   if (!o.password_file) return to_hex(secure_random(16));
-  PESSOA_TRY(auto text, program::read_file(*o.password_file));
+  PESSOA_TRY(auto text, read_text_file(*o.password_file));
   return parse_password(std::move(text), *o.password_file);
 }
 

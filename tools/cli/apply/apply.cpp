@@ -38,7 +38,9 @@ public:
     auto file = read_wanted_file(o_.file, term_);
     if (!file)
       return term_.refuse(program::status_of(file.error().code), file.error().message,
-                          "give a TOML file that this user can read");
+                          file.error().code == ec::invalid_argument
+                              ? "docs/reference/settings.md has the rules for files of settings"
+                              : "give a TOML file that this user can read");
     if (o_.prune && file->mistakes.empty() && !file->wanted.is_identified)
       file->mistakes.push_back(
           {0, R"(--prune must tell this file from others: begin it with name = "NAME")"});

@@ -2,13 +2,11 @@
 // and then counts as missing, so that one run reports all mistakes. No mistake quotes the value of an unknown key.
 #pragma once
 
-#define TOML_EXCEPTIONS 0
-#define TOML_ENABLE_FORMATTERS 0
 #include "schema/base/result.hpp"
+#include "schema/files/toml_file.hpp"
 #include "tools/cli/apply/wanted_state.hpp"
 
 #include <functional>
-#include <toml++/toml.h>
 
 namespace pessoa::cli::apply {
 

@@ -4,17 +4,18 @@
 #include "node/entry_checks.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/files/small_file.hpp"
+#include "schema/files/text_decoding.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
 #include "schema/setting_units.hpp"
-#include "services/formats/input_source.hpp"
-#include "services/formats/text_encoding.hpp"
 #include "services/program/values.hpp"
 #include "services/registry/store/rules.hpp"
 #include "services/registry/store/topic_guards.hpp"
 #include "tools/cli/access/access_values.hpp"
 #include "tools/cli/apply/table_reader.hpp"
+#include "tools/cli/command/input_file.hpp"
 #include "tools/cli/queue/queue_settings.hpp"
 #include "tools/cli/schema/schema_file.hpp"
 
@@ -25,25 +26,12 @@ namespace pessoa::cli::apply {
 
 namespace {
 
-constexpr size_t text_bytes_max = 16U << 20U, name_bytes_max = 255;
+constexpr size_t name_bytes_max = 255;
 
-// From UTF-8 or UTF-16, with or without a byte-order mark.
-result<std::string> read_decoded(int descriptor, const std::string& name) {
-  const auto raw = formats::make_source(descriptor, name, {});
-  formats::utf8_source decoded{*raw};
-  std::string text, part(64U << 10U, '\0');
-  while (text.size() <= text_bytes_max) {
-    const auto count = decoded.read(part.data(), part.size());
-    if (!count) return {count.error().code, name + ": " + count.error().message, count.error().reason};
-    if (*count == 0) return text;
-    text.append(part, 0, *count);
-  }
-  return {ec::invalid_argument, joined(name, " has more than ", format_size(text_bytes_max), ": split it")};
-}
-
-result<std::string> read_decoded(const std::string& path) {
-  PESSOA_TRY(const auto file, formats::open_file::open(path));
-  return read_decoded(file.descriptor(), path);
+// Its line ends are part of the stored schema.
+result<std::string> read_schema_file(const std::string& path) {
+  PESSOA_TRY(auto raw, read_small_file(path));
+  return decode_text(std::move(raw), path);
 }
 
 result<void> check_user_topic(const std::string& name) {
@@ -134,7 +122,7 @@ public:
 
 private:
   [[nodiscard]] result<std::string> password_of_file(const std::string& file) const {
-    PESSOA_TRY(auto text, read_decoded(folder_ / file));
+    PESSOA_TRY(auto text, read_text_file(folder_ / file));
     return parse_password(std::move(text), folder_ / file);
   }
 
@@ -215,7 +203,7 @@ private:
     schema.text = in.text("text").value_or("");
     if (in.has("file") == in.has("text")) return in.refuse("", "give either file or text");
     if (file)
-      if (const auto text = read_decoded(folder_ / *file); in.accept("file", text)) schema.text = *text;
+      if (const auto text = read_schema_file(folder_ / *file); in.accept("file", text)) schema.text = *text;
     const auto format =
         in.has("type") ? in.parsed("type", parse_schema_type) : format_of_extension(file.value_or(""));
     if (!format && !in.has("type")) in.refuse("", R"(give its type: "avro", "protobuf" or "json")");
@@ -245,23 +233,6 @@ private:
   wanted_state& out_;
 };
 
-mistake syntax_mistake(const toml::parse_error& why, const std::string& text) {
-  const auto number = why.source().begin.line;
-  const auto lines = split_at(text, '\n');
-  const auto line = number > 0 && number <= lines.size() ? lower_case(lines[number - 1]) : "";
-  const auto has = [&line](std::string_view part) { return line.find(part) != std::string::npos; };
-  std::string reason{why.description()};
-  if (line.starts_with("```"))
-    reason = "remove the code fence of Markdown";
-  else if (has("\u00a0"))
-    reason = "the line has a no-break space: type a plain one";
-  else if (has("\u201c") || has("\u201d") || has("\u2018") || has("\u2019"))
-    reason = "strings need straight quotes";
-  else if (has("password")) // the parser's description may quote a part of the line
-    reason = R"(write password_file = "FILE" or password_env = "VARIABLE", once)";
-  return {number, "this is not TOML: " + reason};
-}
-
 bool is_own_path(const std::string& path) {
   std::error_code unknown;
   return path != "/dev/stdin" && !path.starts_with("/dev/fd/") && !path.starts_with("/proc/")
@@ -271,13 +242,10 @@ bool is_own_path(const std::string& path) {
 } // namespace
 
 result<wanted_file> read_wanted_file(const std::string& path, const program::console& term) {
-  PESSOA_TRY(auto text, path == "-" ? read_decoded(term.input(), "stdin") : read_decoded(path));
-  if (!is_utf8(text)) return {ec::invalid_argument, path + " is not UTF-8: " + formats::name_encoding(text)};
-  if (text.find('\n') == std::string::npos) std::ranges::replace(text, '\r', '\n');
+  PESSOA_TRY(const auto text, read_file_or_input(term, path, settings_bytes_max));
+  PESSOA_TRY(const auto table, parse_toml(with_line_feeds(text), path == "-" ? "stdin" : path));
   wanted_file out;
-  const auto parsed = toml::parse(text);
-  if (!parsed) return wanted_file{{}, {syntax_mistake(parsed.error(), text)}};
-  out.is_empty = parsed.table().empty();
+  out.is_empty = table.empty();
   // Links are not followed: those in a mounted ConfigMap lead elsewhere after each update.
   std::error_code unknown;
   auto& wanted = out.wanted;
@@ -285,10 +253,8 @@ result<wanted_file> read_wanted_file(const std::string& path, const program::con
   wanted.owner = wanted.path;
   wanted.is_identified = is_own_path(wanted.path);
   auto folder = wanted.is_identified ? std::filesystem::path{path}.parent_path() : std::filesystem::path{};
-  table_reader top{parsed.table(),
-                   "the file",
-                   {"name", "topics", "queues", "users", "acls", "quotas", "schemas"},
-                   out.mistakes};
+  table_reader top{
+      table, "the file", {"name", "topics", "queues", "users", "acls", "quotas", "schemas"}, out.mistakes};
   file_reader{std::move(folder), term, wanted}.read(top);
   return out;
 }

@@ -12,7 +12,7 @@ struct wanted_file {
   bool is_empty = false; // it has no key at all
 };
 
-// "-" is stdin. Errors: not_found (it cannot be read), invalid_argument (it is too large, or no text).
+// "-" is stdin. Errors: those of read_toml_file().
 result<wanted_file> read_wanted_file(const std::string& path, const program::console& term);
 
 } // namespace pessoa::cli::apply

@@ -5,8 +5,8 @@
 
 namespace pessoa::cli {
 
-// "-" is stdin. Errors: message_too_large ("the limit of WHAT"), and those of read_file().
-result<std::string> read_file_or_input(program::console& term, const std::string& file, size_t bytes_max,
-                                       std::string_view what);
+// "-" is stdin. Line ends stay as they are. Errors: those of read_small_file() and decode_text().
+result<std::string> read_file_or_input(const program::console& term, const std::string& file,
+                                       size_t bytes_max);
 
 } // namespace pessoa::cli

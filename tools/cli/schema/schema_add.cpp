@@ -32,7 +32,7 @@ result<schema_format> format_of_file(const std::string& file) {
 
 result<registry::schema_text> read_schema(program::console& term, const registration_options& o) {
   PESSOA_TRY(const auto format, o.format ? result<schema_format>{*o.format} : format_of_file(o.file));
-  PESSOA_TRY(auto text, read_file_or_input(term, o.file, registry::schema_bytes_max, "a schema"));
+  PESSOA_TRY(auto text, read_file_or_input(term, o.file, registry::schema_bytes_max));
   return registry::schema_text{format, normalize_schema_text(format, std::move(text)), o.references};
 }
 

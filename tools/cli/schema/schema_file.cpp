@@ -45,8 +45,6 @@ result<registry::reference> parse_reference(const std::string& text) {
 }
 
 std::string normalize_schema_text(schema_format format, std::string text) {
-  constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
-  if (text.starts_with(byte_order_mark)) text.erase(0, byte_order_mark.size());
   // Protobuf ends a comment only at a line feed.
   for (size_t at = 0; format == schema_format::protobuf && at < text.size(); ++at)
     if (text[at] == '\r' && text[at + 1] != '\n') text[at] = '\n';

@@ -16,7 +16,7 @@ std::optional<registry::schema_format> format_of_extension(const std::string& fi
 result<int32_t> parse_schema_version(std::string_view text);
 // NAME=SUBJECT[:VERSION]
 result<registry::reference> parse_reference(const std::string& text);
-// Without a byte-order mark, and with line ends that the format's parser knows.
+// With line ends that the format's parser knows.
 std::string normalize_schema_text(registry::schema_format format, std::string text);
 
 } // namespace pessoa::cli

@@ -48,7 +48,7 @@ int show_columns(program::console& term, const columns_options& o, const client:
 
 result<client::published_columns> read_wanted_columns(program::console& term, const columns_options& o) {
   if (o.removes) return client::published_columns{};
-  PESSOA_TRY(const auto text, read_file_or_input(term, *o.file, description_file_bytes_max, "a description"));
+  PESSOA_TRY(const auto text, read_file_or_input(term, *o.file, description_file_bytes_max));
   PESSOA_TRY(auto json, parse_description_file(text));
   // No principal has this name, so a writer cannot replace the description by calling itself "command".
   const stored_columns wanted{o.publisher.value_or("command"), o.publisher ? "" : "an operator",

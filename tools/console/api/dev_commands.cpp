@@ -45,7 +45,7 @@ result<int> run_child(std::vector<std::string> arguments, const memory_file& out
   pid_t child = 0;
   const int failure = ::posix_spawn(&child, pointers.front(), &files, nullptr, pointers.data(), environ);
   ::posix_spawn_file_actions_destroy(&files);
-  if (failure != 0) return program::file_error("cannot run", arguments.front(), failure);
+  if (failure != 0) return file_error("cannot run", arguments.front(), failure);
   const auto deadline = std::chrono::steady_clock::now() + dev_command_timeout;
   int status = 0;
   while (::waitpid(child, &status, WNOHANG) == 0) {

@@ -1,15 +1,12 @@
-#define TOML_EXCEPTIONS 0
-#define TOML_ENABLE_FORMATTERS 0
 #include "tools/dev/faults/scenario.hpp"
 
 #include "node/settings/settings.hpp"
+#include "schema/files/toml_file.hpp"
 #include "schema/topic_config.hpp"
-#include "services/program/files.hpp"
 #include "services/program/values.hpp"
 #include "tools/dev/dev_sites.hpp"
 
 #include <fmt/format.h>
-#include <toml++/toml.h>
 
 #include <algorithm>
 
@@ -156,19 +153,15 @@ bool names_default_topic(const fault_step& step) {
          || (step.what.to.names_partition() && is_default(step.what.to.name));
 }
 
-result<dev_scenario> parse_dev_scenario(std::string_view text) {
-  auto parsed = toml::parse(text);
-  if (!parsed)
-    return at_line(parsed.error().source(),
-                   bad_scenario("not TOML: " + std::string{parsed.error().description()}));
+result<dev_scenario> parse_dev_scenario(const toml::table& table) {
   dev_scenario out;
-  for (auto&& [key, value] : parsed.table()) {
+  for (auto&& [key, value] : table) {
     if (key.str() == "timeline" && value.is_array())
       PESSOA_CHECK(read_timeline_steps(*value.as_array(), out));
     else if (auto read = read_scenario_key(key.str(), value, out); !read)
       return at_line(value.source(), read.error());
   }
-  if (!parsed.table().contains("timeline"))
+  if (!table.contains("timeline"))
     return bad_scenario("it has no timeline; 'pessoa simulate --example' prints one");
   std::ranges::stable_sort(out.steps, {}, &fault_step::at);
   if (out.topics == 0 && std::ranges::any_of(out.steps, names_default_topic)) out.topics = 2;
@@ -186,8 +179,8 @@ std::string inline_table(const program::json& keys) {
 } // namespace
 
 result<dev_scenario> read_scenario(const std::string& path) {
-  PESSOA_TRY(auto text, program::read_file(path));
-  auto parsed = parse_dev_scenario(text);
+  PESSOA_TRY(const auto table, read_toml_file(path));
+  auto parsed = parse_dev_scenario(table);
   if (!parsed) return bad_scenario("scenario " + path + ": " + parsed.error().message);
   return parsed;
 }

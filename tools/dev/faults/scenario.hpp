@@ -22,7 +22,7 @@ struct dev_scenario {
   std::vector<std::string> ignored; // keys that only the simulator can follow
 };
 
-// Errors: those of read_file(); invalid_argument, with the file and the line.
+// Errors: those of read_toml_file(); invalid_argument, with the file and the line.
 result<dev_scenario> read_scenario(const std::string& path);
 // A file that read_scenario() reads back, without the topics.
 std::string scenario_text(const dev_scenario& scenario);

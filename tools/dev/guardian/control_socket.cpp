@@ -82,7 +82,7 @@ result<program::owned_descriptor> listen_for_control(const std::string& path) {
   int number = call_with_address(::bind, listener.get(), path);
   if (number == 0 && (::chmod(path.c_str(), 0600) != 0 || ::listen(listener.get(), SOMAXCONN) != 0))
     number = errno;
-  if (number != 0) return program::file_error("cannot listen at", path, number);
+  if (number != 0) return file_error("cannot listen at", path, number);
   return listener;
 }
 

@@ -19,12 +19,12 @@ result<std::shared_ptr<node_controls>> create_controls(const std::string& path) 
   PESSOA_CHECK(program::make_directories(std::filesystem::path{path}.parent_path().string()));
   ::unlink(path.c_str()); // an earlier guardian's, with its faults
   const program::owned_descriptor file{::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
-  if (!file) return program::file_error("cannot create", path, errno);
+  if (!file) return file_error("cannot create", path, errno);
   if (const int number = program::write_all(file.get(), std::string(sizeof(node_controls), '\0'));
       number != 0)
-    return program::file_error("cannot write", path, number);
+    return file_error("cannot write", path, number);
   void* mapped = ::mmap(nullptr, sizeof(node_controls), PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
-  if (mapped == MAP_FAILED) return program::file_error("cannot map", path, errno);
+  if (mapped == MAP_FAILED) return file_error("cannot map", path, errno);
   return std::shared_ptr<node_controls>{static_cast<node_controls*>(mapped),
                                         [](node_controls* at) { ::munmap(at, sizeof *at); }};
 }
@@ -48,7 +48,7 @@ result<std::string> node_launcher::preload_path() {
   PESSOA_TRY(auto path, find_faults_library());
   if (path.find_first_of(" :$") == std::string::npos) return path;
   if (!library_) library_ = program::owned_descriptor{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-  if (!library_) return program::file_error("cannot open", path, errno);
+  if (!library_) return file_error("cannot open", path, errno);
   return joined("/proc/", ::getpid(), "/fd/", library_.get());
 }
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-namespace pessoa::formats {
+namespace pessoa {
 
 // One that the text has, as in "a no-break space (U+00A0)".
 inline std::optional<std::string> name_special_space(std::string_view text) {
@@ -22,4 +22,4 @@ inline std::optional<std::string> name_special_space(std::string_view text) {
   return std::nullopt;
 }
 
-} // namespace pessoa::formats
+} // namespace pessoa
