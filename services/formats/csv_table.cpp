@@ -31,7 +31,7 @@ result<void> check_encoding(const csv_row& row) {
       return csv_error(row.line,
                        "a cell holds a NUL byte, so this is not text; save the table as CSV in UTF-8");
     if (!is_utf8(cell.text))
-      return csv_error(row.line, pessoa::quoted(cell.text) + " is not UTF-8; " + name_encoding(cell.text));
+      return csv_error(row.line, pessoa::quoted(cell.text) + " is not UTF-8; " + iconv_remedy);
   }
   return {};
 }

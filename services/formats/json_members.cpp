@@ -37,7 +37,7 @@ std::string_view take_json_value(std::string_view& rest) {
 
 std::string describe_json_error(std::string_view text) {
   if (!is_utf8(text))
-    return "not UTF-8; " + name_encoding(text) + "; binary data is written as {\"base64\":\"...\"}";
+    return std::string{"not UTF-8; "} + iconv_remedy + "; binary data is written as {\"base64\":\"...\"}";
   try {
     [[maybe_unused]] auto parsed = json_io::parse<nlohmann::json>(text);
   } catch (const nlohmann::json::parse_error& e) {

@@ -27,23 +27,6 @@ std::string_view marked_encoding(std::string_view front) {
   return {};
 }
 
-std::string name_encoding(std::string_view text) {
-  // Western text has its accents one by one, rarely two, between ASCII letters. Other scripts have rows, and East Asian ones pairs.
-  size_t row = 0, longest = 0, single = 0;
-  for (size_t i = 0; i <= text.size(); ++i) {
-    if (i < text.size() && static_cast<unsigned char>(text[i]) >= 0x80) {
-      longest = std::max(longest, ++row);
-    } else {
-      single += row == 1 ? 1 : 0;
-      row = 0;
-    }
-  }
-  if (longest <= 2 && single > 0)
-    return "it looks like windows-1252: 'iconv -f WINDOWS-1252 -t UTF-8' converts it";
-  return "it may be in an encoding of its language, such as windows-1251, Shift-JIS or GB18030: 'iconv -f "
-         "ENCODING -t UTF-8' converts it";
-}
-
 std::string describe_binary_file(std::string_view front, remedy_wording wording) {
   const auto save = "save the sheet as CSV in UTF-8 for " + remedy_text(remedy_code::format_csv, wording);
   if (front.starts_with("PK\x03\x04"))

@@ -13,8 +13,9 @@ namespace pessoa::formats {
 // Of a byte-order mark at the front: "UTF-8", "UTF-16", "UTF-32"; empty: there is none. Four bytes decide.
 std::string_view marked_encoding(std::string_view front);
 
-// For a text that is not UTF-8: the likely encoding, and how to convert it.
-std::string name_encoding(std::string_view text);
+// For a text that is not UTF-8.
+inline constexpr const char* iconv_remedy =
+    "if it is windows-1252, 'iconv -f WINDOWS-1252 -t UTF-8' converts it ('iconv -l' lists other encodings)";
 
 // For a workbook or an archive, which begins with `front`: its kind and a remedy. Empty for anything else.
 std::string describe_binary_file(std::string_view front, remedy_wording wording);

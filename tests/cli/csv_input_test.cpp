@@ -123,6 +123,7 @@ TEST_CASE("csv: an ambiguous or broken table gives its line and cause, and no re
       {"\"id\";\"name\n1;ana\n", "line 1:", "no closing quote"},
       {"id,name\n1,\"a \\\"b\\\"\"\n", "line 2:", "follows the closing quote"},
       {"id,name\n1,ana\n2,caf\xe9\n", "line 3:", "iconv -f WINDOWS-1252"},
+      {"id,name\n1,\xcc\xe8\xf0\n", "line 2:", "iconv -l"},
       {"id,name\n1,a\0b\n"s, "line 2:", "NUL"},
       {"\xff\xfe"
        "a\0\n\0b\0\n\0\0\xdc"s,
