@@ -23,4 +23,5 @@ pessoa_library(pessoa_formats
     text_encoding.cpp
     printable_text.cpp
     value_output.cpp
-  LINK pessoa_program_words)
+  LINK pessoa_program_words
+  PRIVATE_LINK CapnProto::kj)

@@ -1,11 +1,15 @@
 #include "services/formats/text_encoding.hpp"
 
-#include "schema/base/utf8.hpp"
+#include "schema/base/bytes.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/remedies.hpp"
+
+#include <kj/encoding.h>
 
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <utility>
 
 namespace pessoa::formats {
 
@@ -94,31 +98,17 @@ result<void> utf8_source::find_out() {
 
 // As many characters as are whole.
 void utf8_source::convert() {
-  size_t low = encoding_ == encoding::utf16_little ? 0 : 1;
-  auto unit = [&](size_t i) {
-    return static_cast<uint32_t>(static_cast<unsigned char>(raw_[i + 1 - low]) << 8
-                                 | static_cast<unsigned char>(raw_[i + low]));
-  };
-  size_t i = 0;
-  for (; i + 2 <= raw_.size(); i += 2) {
-    auto c = unit(i);
-    if (c >= 0xdc00 && c < 0xe000) {
-      damage_ = damaged("a low surrogate has no high surrogate before it");
-      break;
-    }
-    if (c >= 0xd800 && c < 0xdc00) {
-      if (i + 4 > raw_.size()) break;
-      auto second = unit(i + 2);
-      if (second < 0xdc00 || second >= 0xe000) {
-        damage_ = damaged("a high surrogate has no low surrogate after it");
-        break;
-      }
-      c = 0x10000 + ((c - 0xd800) << 10) + (second - 0xdc00);
-      i += 2;
-    }
-    append_utf8(ready_, c);
-  }
-  raw_.erase(0, i);
+  const auto load = encoding_ == encoding::utf16_little ? load_le<uint16_t> : load_be<uint16_t>;
+  std::u16string units(raw_.size() / 2, u'\0');
+  for (size_t i = 0; i < units.size(); ++i)
+    units[i] = load(as_bytes(raw_).data() + 2 * i);
+  if (!units.empty() && (units.back() & 0xfc00) == 0xd800) units.pop_back(); // its pair is still to come
+  raw_.erase(0, 2 * units.size());
+  const auto text = kj::decodeUtf16(kj::arrayPtr(std::as_const(units).data(), units.size()));
+  if (text.hadErrors) damage_ = damaged("a surrogate is not part of a pair");
+  // KJ writes such a surrogate as if it were a character.
+  const auto is_surrogate = [](uint8_t first, uint8_t second) { return first == 0xed && second >= 0xa0; };
+  ready_.append(text.begin(), std::adjacent_find(text.begin(), text.end(), is_surrogate));
 }
 
 } // namespace pessoa::formats

@@ -153,6 +153,11 @@ TEST_CASE("input: JSON comes in UTF-8 and UTF-16, with a mark and without", "[cl
   CHECK(read_all("json", "\xef\xbb\xbf{\"value\":\"b\"}", piece) == std::vector{value("b")});
   CHECK_THAT(*read_all("json", wide(u"\ufeff{\"value\":\"\xd83d\"}", false), piece).back().value,
              Contains("UTF-16"));
+  const auto before_damage =
+      read_all("json", wide(u"{\"value\":\"\ud7ff\"}\n\xdc00{\"value\":\"c\"}\n", true), piece);
+  REQUIRE(before_damage.size() == 2);
+  CHECK(before_damage[0] == value("\xed\x9f\xbf"));
+  CHECK_THAT(*before_damage[1].value, Contains("UTF-16 and damaged"));
   CHECK_THAT(*read_all("json", wide(u"\ufeff{}", false) + "x", piece).back().value,
              Contains("within a character") || Contains("no \"value\""));
   CHECK_THAT(*read_all("json", std::string{"\xff\xfe\0\0{\0\0\0", 8}, piece).back().value,
