@@ -2,6 +2,7 @@
 
 #include "schema/base/crypto.hpp"
 #include "schema/base/json_string.hpp"
+#include "schema/ids.hpp"
 #include "services/registry/formats/json_text.hpp"
 #include "services/types/number_text.hpp"
 #include "services/types/time_text.hpp"
@@ -112,25 +113,11 @@ std::optional<double> real_in(const json_value& value) {
   return std::nullopt;
 }
 
-std::optional<std::string> from_hex(std::string_view digits) {
-  if (digits.size() % 2 != 0) return std::nullopt;
-  std::string bytes(digits.size() / 2, '\0');
-  for (size_t i = 0; i < bytes.size(); ++i) {
-    const auto* end = digits.data() + 2 * i + 2;
-    uint8_t byte = 0;
-    if (std::from_chars(end - 2, end, byte, 16).ptr != end) return std::nullopt;
-    bytes[i] = static_cast<char>(byte);
-  }
-  return bytes;
-}
-
 constexpr std::array<size_t, 4> uuid_dashes{8, 13, 18, 23};
 
-std::optional<std::string> uuid_in(std::string text) {
-  if (text.size() != 36 || !std::ranges::all_of(uuid_dashes, [&text](size_t at) { return text[at] == '-'; }))
-    return std::nullopt;
-  std::erase(text, '-');
-  return text.size() == 32 ? from_hex(text) : std::nullopt;
+std::optional<std::string> uuid_in(std::string_view text) {
+  const auto raw = text.size() == 36 ? parse_uuid(text) : std::nullopt;
+  return raw ? std::optional{std::string(raw->begin(), raw->end())} : std::nullopt;
 }
 
 fit read_time(const field& of, const std::string& text, cell& into) {
@@ -213,7 +200,7 @@ fit read_scalar(const field& of, const json_value& value, cell& into) {
     return take(uuid_in(value.text));
   case type_kind::binary:
     if (value.is != json_kind::string) return fit::none;
-    return take(value.text.starts_with("\\x") ? from_hex(std::string_view{value.text}.substr(2))
+    return take(value.text.starts_with("\\x") ? parse_hex(std::string_view{value.text}.substr(2))
                                               : parse_base64(value.text));
   default:
     return read_time(of, value.text, into);
