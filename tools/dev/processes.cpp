@@ -1,7 +1,6 @@
 #include "tools/dev/processes.hpp"
 
 #include "node/supervision.hpp"
-#include "schema/base/assert.hpp"
 #include "services/program/files.hpp"
 
 #include <algorithm>
@@ -10,6 +9,7 @@
 #include <csignal>
 #include <cstring>
 #include <fcntl.h>
+#include <filesystem>
 #include <optional>
 #include <poll.h>
 #include <sys/inotify.h>
@@ -242,14 +242,11 @@ result<std::string> await_line(const process& p, const std::string& log, size_t 
 }
 
 std::string own_path() {
-  char path[4096];
-  auto n = ::readlink("/proc/self/exe", path, sizeof path - 1);
-  PESSOA_ASSERT(n > 0, errno);
-  std::string_view found{path, static_cast<size_t>(n)};
+  auto found = std::filesystem::read_symlink("/proc/self/exe").string();
   // A guardian outlives an upgrade, and then starts the new program.
   if (constexpr std::string_view replaced = " (deleted)"; found.ends_with(replaced))
-    found.remove_suffix(replaced.size());
-  return std::string{found};
+    found.resize(found.size() - replaced.size());
+  return found;
 }
 
 } // namespace pessoa::dev
