@@ -84,14 +84,6 @@ bool looks_like_units(const csv_row& row) {
          });
 }
 
-// Scripts that use only the flags of earlier releases keep such a row, with a warning.
-bool refuses_totals(const input_options& options) {
-  if (options.totals) return options.totals == totals_policy::refuse;
-  return options.style.decimal_mark || !options.style.currencies.empty() || !options.column_names.empty()
-         || std::ranges::any_of(options.declared,
-                                [](auto& each) { return each.type != column_type::number; });
-}
-
 std::string list_columns(const std::vector<std::string>& names) {
   constexpr size_t listed_max = 8;
   std::vector<std::string> listed;
@@ -242,12 +234,13 @@ result<bool> csv_table::skips_totals(const csv_row& row) {
   is_in_totals_ = looks_like_totals(row)
                   && (has_empty_cells(row, names_.size()) || !has_words_after_label(row, names_.size()));
   if (!is_in_totals_) return false;
-  // A full row may be data, as that of a firm named Total is, so only the flag refuses it.
-  if (refuses_totals(options_) && (options_.totals || has_empty_cells(row, names_.size())))
-    return csv_error(
-        row.line,
-        "this looks like a row of totals; give --totals skip to leave such rows out, or --totals keep");
-  if (options_.totals != totals_policy::skip) return false;
+  // In a single column, the label has no number beside it that could double a sum.
+  const auto policy =
+      options_.totals.value_or(names_.size() > 1 ? totals_policy::refuse : totals_policy::keep);
+  if (policy == totals_policy::refuse)
+    return csv_error(row.line, "this looks like a row of totals; "
+                                   + remedy_text(remedy_code::choose_totals, options_.wording));
+  if (policy == totals_policy::keep) return false;
   if (!std::exchange(warned_of_totals_, true))
     warnings_.push_back(fmt::format("line {} looks like a row of totals; such rows are skipped", row.line));
   return true;
@@ -265,8 +258,6 @@ void csv_table::warn_unless_data(const csv_row& row) {
     warn("header", fmt::format("; --header-line {} skips it", row.line));
   else if (!has_records_ && !names_[0].empty() && looks_like_units(row))
     warn("row of units", "");
-  else if (!options_.totals && is_in_totals_ && !std::exchange(warned_of_totals_, true))
-    warn("row of totals", "; --totals skip leaves it out");
 }
 
 void csv_table::warn_of_columns() {

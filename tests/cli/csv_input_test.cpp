@@ -100,11 +100,12 @@ TEST_CASE("csv: one column, an index column and a repeated header are read with 
   CHECK_THAT(joined.warnings, Contains("line 3 repeats the header"));
 }
 
-TEST_CASE("csv: rows of units and of totals become records, with a warning", "[cli][csv]") {
-  auto outcome = read_csv("item,note,mass\n,,kg\ntotal,a brand,2\nTotal:,,2\n");
-  CHECK(outcome.values.size() == 3);
-  CHECK_THAT(outcome.warnings, Contains("line 2 looks like a row of units") && !Contains("line 3")
-                                   && Contains("line 4 looks like a row of totals"));
+TEST_CASE("csv: a row of units becomes a record with a warning, and a label without numbers is data",
+          "[cli][csv]") {
+  auto outcome = read_csv("item,note,mass\n,,kg\ntotal,a brand,2\n");
+  CHECK(outcome.values.size() == 2);
+  CHECK_THAT(outcome.warnings, Contains("line 2 looks like a row of units") && !Contains("line 3"));
+  CHECK(csv_values("word\nsum\ntotal\n").size() == 2);
 }
 
 TEST_CASE("csv: an ambiguous or broken table gives its line and cause, and no record", "[cli][csv]") {
@@ -124,6 +125,7 @@ TEST_CASE("csv: an ambiguous or broken table gives its line and cause, and no re
       {"id,name\n1,\"a \\\"b\\\"\"\n", "line 2:", "follows the closing quote"},
       {"id,name\n1,ana\n2,caf\xe9\n", "line 3:", "iconv -f WINDOWS-1252"},
       {"id,name\n1,\xcc\xe8\xf0\n", "line 2:", "iconv -l"},
+      {"item,note,mass\ntea,green,2\nTotal:,,2\n", "line 3:", "--totals keep"},
       {"id,name\n1,a\0b\n"s, "line 2:", "NUL"},
       {"\xff\xfe"
        "a\0\n\0b\0\n\0\0\xdc"s,
@@ -156,7 +158,7 @@ TEST_CASE("csv: rows after the sample are streamed, and an error there names its
   std::string text = "id,name\r\n";
   for (int i = 0; i < 100'000; ++i)
     text += std::to_string(i) + ",\"a\r\nb\"\r\n";
-  text_source source{text + "total\r\n", 4099};
+  text_source source{text + "short\r\n", 4099};
   auto outcome = read_input("csv", source);
   REQUIRE(outcome.values.size() == 100'000);
   CHECK(outcome.values.back() == R"({"id":"99999","name":"a\r\nb"})");

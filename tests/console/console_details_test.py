@@ -88,8 +88,13 @@ class Details(ConsoleWorld):
         self.assertEqual([(each["key"], each["value"]) for each in self.api.get("topics/orders/records")["records"]],
                          [("7", '{"id":7,"shop":"a"}'), ("8", '{"id":8,"amount":1.50}'), ("9", '{"id":9,"amount":2}')])
         for query, body in (("format=csv", b"a,b\n1\n2,3\n"), ("format=csv", b'{"a":1}\n'), ("format=csv&keyField=c", b"a,b\n1,2\n"),
-                            ("delimiter=,", b"{}"), ("numbers=true", b"{}"), ("format=json", b"a,b\n1,2\n")):
+                            ("delimiter=,", b"{}"), ("numbers=true", b"{}"), ("format=json", b"a,b\n1,2\n"),
+                            ("totals=keep", b"{}"), ("format=csv", b"a,b\nx,2\nTotal,2\n")):
             self.refused(self.api.request("POST", "topics/orders/records?" + query, body), 400, "^(?!.*( -f |--[a-z]))")
+        for choice in "skip", "keep":
+            self.api.request("POST", "topics/orders/records?format=csv&totals=" + choice, b"a,b\nx,2\nTotal,2\n")
+        self.assertEqual([each["value"] for each in self.api.get("topics/orders/records")["records"][3:]],
+                         ['{"a":"x","b":"2"}', '{"a":"x","b":"2"}', '{"a":"Total","b":"2"}'])
 
     @long_test
     def test_a_time_is_read_as_the_page_shows_it(self):

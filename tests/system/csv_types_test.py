@@ -196,20 +196,16 @@ class Headers(Loads):
         self.assertIn(b"line 1 looks like a header", self.load(table, "--columns", "id,x")[0].err)
         self.assertEqual(self.cells(table, "--columns", "id,x", "--header-line", "1"), ["5"])
 
-    def test_a_row_of_totals_stops_a_load_with_newer_flags_until_the_user_chooses(self):
+    def test_a_row_of_totals_stops_a_load_until_the_user_chooses(self):
         table, mark = b"shop;note;x\nFaro;a;2,5\nTotal;;2,5\n", ("--number-column", "x", "--decimal-mark", ",")
-        ended, rows = self.load(table)
-        self.assertEqual((len(rows), b"--totals skip" in ended.err), (2, True))
-        self.refuses("line 3: .*--totals skip.*--totals keep", table, *mark)
-        self.refuses("row of totals", table, "--totals", "refuse")
+        self.refuses("line 3: .*--totals skip.*--totals keep", table)
         self.assertEqual([len(self.cells(table, *mark, "--totals", choice)) for choice in ("skip", "keep")], [1, 2])
 
-    def test_a_row_of_totals_without_an_empty_cell_is_skipped_or_pointed_out(self):
+    def test_a_row_of_totals_needs_no_empty_cell(self):
         table = b'shop,n,x\nA,1,"$1,234.00"\nB,2,$5.00\nTotal,3,"$1,239.00"\n'
         flags = ("--number-column", "x", "--decimal-mark", "point", "--currency", "$")
         self.assertEqual(self.cells(table, *flags, "--totals", "skip"), [("1234.00",), ("5.00",)])
-        ended, rows = self.load(table, *flags)
-        self.assertEqual((len(rows), b"line 4 looks like a row of totals" in ended.err), (3, True))
+        self.refuses("line 4: .*row of totals", table, *flags)
 
     def test_flags_find_a_column_in_another_case_unless_two_fit(self):
         ended = self.ok("produce", "t", "-f", "csv", "--report", "%k %v", "--key-field", "id", "--number-column", "größe",

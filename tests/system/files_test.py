@@ -82,7 +82,7 @@ class Files(World):
         saved = {
             "line 2: .*windows-1252.*iconv": table().encode("cp1252"),
             "line 1: columns 2 and 4 are both named 'customer'": table([HEADER[:3] + ["customer"], *ROWS]),
-            "line 6: the row has 2 cells": table([HEADER, *ROWS, ["Total", "3"]]),
+            "line 6: the row has 2 cells": table([HEADER, *ROWS, ["Rest", "3"]]),
             "line 6: .*no closing quote": table() + '4,cy,1,"cut',
             "line 1: '007' looks like data.*--header-line": table(ROWS),
             "line 1: .*--delimiter ';'": "name;price, net\nx;1,5\n",

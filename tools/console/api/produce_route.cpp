@@ -20,7 +20,7 @@ namespace {
 
 // Bounds the answer, which has an entry for each.
 constexpr uint64_t posted_records_max = 100'000;
-constexpr std::array format_parameters{"format", "keyField", "delimiter", "headerLine", "numbers"};
+constexpr std::array format_parameters{"format", "keyField", "delimiter", "headerLine", "numbers", "totals"};
 
 class body_source final : public formats::byte_source {
 public:
@@ -53,6 +53,10 @@ std::optional<std::string> subject_parameter(const request& from, const std::str
   return text == "false" ? std::nullopt : std::optional{text == "true" ? "" : text};
 }
 
+std::string format_name(const request& from) {
+  return text_parameter(from, "format").value_or(from.media_type() == "text/csv" ? "csv" : "json");
+}
+
 result<formats::input_options> parse_input_options(const request& from) {
   formats::input_options options{.key_field = text_parameter(from, "keyField"),
                                  .wording = remedy_wording::console};
@@ -61,12 +65,13 @@ result<formats::input_options> parse_input_options(const request& from) {
   }
   PESSOA_TRY(options.header_line, integer_parameter(from, "headerLine", 1, INT32_MAX));
   PESSOA_TRY(options.numbers, flag_parameter(from, "numbers"));
+  if (const auto text = text_parameter(from, "totals")) {
+    PESSOA_TRY(options.totals, formats::parse_totals_policy(*text));
+  }
+  if (options.totals && format_name(from) != "csv")
+    return error{ec::invalid_argument, "totals needs the format csv"};
   options.is_typed_later = subject_parameter(from, "encode").has_value();
   return options;
-}
-
-std::string format_name(const request& from) {
-  return text_parameter(from, "format").value_or(from.media_type() == "text/csv" ? "csv" : "json");
 }
 
 result<warning_list> for_each_parsed_record(const request& from, const record_sink& take) {

@@ -76,7 +76,8 @@ export function importRecords(topic, done) {
   const format = select('format', FORMATS);
   const csvFields = h('fieldset.stack', {hidden: true, disabled: true},
     h('div.row', field('Delimiter', input('delimiter', {placeholder: 'detected'})),
-      field('Header line', input('headerLine', {type: 'number', min: 1, placeholder: 'detected'}))),
+      field('Header line', input('headerLine', {type: 'number', min: 1, placeholder: 'detected'})),
+      field('Totals', select('totals', [['', 'refuse such rows'], ['skip', 'skip such rows'], ['keep', 'keep such rows']]))),
     checkbox('numbers', 'Store numbers as numbers', {value: 'true'}));
   format.oninput = () => {
     csvFields.hidden = csvFields.disabled = format.value !== 'csv';
@@ -90,9 +91,9 @@ export function importRecords(topic, done) {
     title: 'Import records', action: 'Import',
     fields: [field('File', input('file', {type: 'file', required: true, oninput: guessFormat}), 'Up to 16 MiB'),
       h('div.row', field('Format', format), field('Key field', input('keyField', {placeholder: 'none'}))), csvFields, encodingFields(topic)],
-    command: ({file, format, keyField, delimiter, headerLine, numbers, ...encoding}) => pessoa('produce', topic, '-f', format,
+    command: ({file, format, keyField, delimiter, headerLine, totals, numbers, ...encoding}) => pessoa('produce', topic, '-f', format,
       keyField && ['--key-field', keyField], encodingFlags(encoding), delimiter && ['--delimiter', delimiter],
-      headerLine && ['--header-line', headerLine], numbers && '--numbers', file?.name || 'FILE'),
+      headerLine && ['--header-line', headerLine], totals && ['--totals', totals], numbers && '--numbers', file?.name || 'FILE'),
     async submit({file, subject, ...values}) {
       const options = {...values, ...encodingOf({...values, subject})};
       if (file.size > IMPORT_BYTES_MAX) throw new ApiError(413, {message: 'The file exceeds 16 MiB', hint: 'use the command above'});
