@@ -86,6 +86,7 @@ TEST_CASE("json schema: a known keyword with a wrong value is refused with its p
 
 TEST_CASE("json schema: references resolve by pointer, anchor, id and name") {
   for (const auto* text : {"{'$ref':'#/$defs/a~1b%20c','$defs':{'a/b c':{'type':'null'}}}",
+                           "{'$ref':'a b%','$defs':{'a':{'$id':'./a b%','type':'null'}}}",
                            "{'$ref':'#/components/0','components':[{'type':'null'}]}",
                            "{'$ref':'#n','$defs':{'a':{'$anchor':'n','type':'null'}}}",
                            "{'$schema':'http://json-schema.org/draft-04/"
