@@ -31,9 +31,8 @@ std::vector<epoch_start> epochs_in(byte_view batches) {
 } // namespace
 
 void consumer_engine::send_fetches(const std::shared_ptr<link>& at, std::span<const call_ptr> calls) {
-  const size_t count_max = at->takes_many_partitions() ? rpc_requests_per_call_max : 1;
   while (!calls.empty()) {
-    const auto count = std::min(count_max, calls.size());
+    const auto count = std::min<size_t>(rpc_requests_per_call_max, calls.size());
     if (count == 1)
       fetch_one(calls.front());
     else
@@ -79,8 +78,7 @@ result<fetched> consumer_engine::read_fetched(fetch_call& call, wire::Fetched::R
   out.epochs = epochs_in(out.batches); // the position passes aborted batches too
   out.batches = without_aborted(std::move(out.batches), in);
   out.high_watermark = in.getHighWatermark();
-  out.readable_end =
-      in.getLastStable() >= 0 && config_.read_committed ? in.getLastStable() : out.high_watermark;
+  out.readable_end = config_.read_committed ? in.getLastStable() : out.high_watermark;
   out.log_start = in.getLogStart();
   out.next_offset = in.getNextOffset();
   if (in.getReadReplica() >= 0) out.read_replica = in.getReadReplica();

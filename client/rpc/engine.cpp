@@ -71,10 +71,7 @@ void engine::stop() {
   stopped_ = true;
   error why{ec::shutting_down, "the cluster's connection was closed"};
   why.category = error_category::fatal;
-  auto parts = std::move(parts_);
-  parts_.clear();
-  for (auto& part : parts)
-    part->end(why);
+  end_parts(why);
   tell_control_waiters(why);
   if (control_) control_->kill(why);
   control_ = nullptr;
@@ -89,6 +86,11 @@ void engine::stop() {
   calls_alarm_.stop();
   refresh_alarm_.stop();
   redial_alarm_.stop();
+}
+
+void engine::end_parts(const error& why) {
+  for (const auto& part : std::exchange(parts_, {}))
+    part->end(why);
 }
 
 void engine::add(std::shared_ptr<engine_part> part) { parts_.push_back(std::move(part)); }
@@ -143,7 +145,7 @@ kj::Promise<void> engine::change_or_pause(uint32_t failures) {
 std::shared_ptr<link> engine::control() const { return control_ && control_->ready() ? control_ : nullptr; }
 
 link_settings engine::settings_for_link() const {
-  return {config_.client_id, cluster_, config_.connect_timeout, env_.login};
+  return {config_.client_id, cluster_, config_.connect_timeout, env_.login, last_good_.empty()};
 }
 
 // First where it worked last, then what the user named, then what the cluster told; at last the one that has just failed.
@@ -391,6 +393,7 @@ result<std::shared_ptr<link>> engine::leader(link_role role, const known_topic& 
   };
   if (place.current && place.current->state() == link::phase::dialling) return waiting();
   if (now() < place.not_before && place.address == address) {
+    if (place.last_failure && place.last_failure->code == ec::unsupported_version) return *place.last_failure;
     redial_alarm_.set(place.not_before);
     return waiting();
   }
@@ -415,6 +418,7 @@ result<std::shared_ptr<link>> engine::leader(link_role role, const known_topic& 
       here.current = nullptr;
       here.not_before = now() + backoff_.pause(++here.failures, random());
       leader_moved(); // the leader may be somewhere else by now
+      if (changed->failure()->code == ec::unsupported_version) end_parts(*changed->failure());
     }
     tell_parts();
   });

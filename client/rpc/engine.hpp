@@ -185,6 +185,7 @@ private:
     bool is_slow_ = false;
   };
   void check_calls();
+  void end_parts(const error& why);
   kj::Promise<void> after(duration time) { return loop().timer().afterDelay(time.count() * kj::NANOSECONDS); }
 
   template <class T>

@@ -14,6 +14,8 @@ namespace {
 
 constexpr uint16_t protocol_version = 1;
 constexpr auto software = "pessoa-cpp " PESSOA_VERSION;
+constexpr std::string_view version_before_0_6 = "0.1.0"; // of all those releases
+constexpr int32_t feature_level_of_0_6 = 5;
 
 capnp::ReaderOptions reader_options() {
   capnp::ReaderOptions options;
@@ -26,6 +28,14 @@ capnp::ReaderOptions reader_options() {
 // An error that a promise chain carries in `refused_` meanwhile.
 kj::Exception stopped() {
   return {kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::heapString("refused")};
+}
+
+// Their answers lack fields, such as the marks of missed deletions, and a client would take that for good news.
+error release_too_old(const std::vector<node_id>& nodes) {
+  error why{ec::unsupported_version, "a release before 0.6 runs on " + node_names(nodes)};
+  why.hint =
+      "upgrade all nodes as CHANGELOG.md says; until then, use the programs and libraries of release 0.6";
+  return why;
 }
 
 } // namespace
@@ -146,7 +156,7 @@ kj::Promise<void> link::greeted(Answer answer) {
   node_ = welcome.getNodeId();
   version_ = text(welcome.getVersion());
   index_ = metadata_index{welcome.getMetadataIndex()};
-  many_partitions_ = welcome.getManyPartitions();
+  if (version_ == version_before_0_6) return refuse(release_too_old({node_id{node_}}));
   if (welcome.getProtocol() > protocol_version || welcome.getProtocol() == 0) {
     refused_ = error{ec::unsupported_version,
                      address_text_ + " answers in protocol " + std::to_string(welcome.getProtocol())
@@ -159,7 +169,24 @@ kj::Promise<void> link::greeted(Answer answer) {
     return stopped();
   }
   rpc_->session = answer.getSession();
-  return take_capability();
+  auto taken = take_capability();
+  if (!settings_.is_first || !version_.starts_with("0.6.")) return taken;
+  return check_other_nodes().then([taken = kj::mv(taken)]() mutable { return kj::mv(taken); });
+}
+
+// Unlike later ones, a node of 0.6 serves beside older nodes, and passes their answers on. None of them can join a cluster that
+// has the level of 0.6.
+kj::Promise<void> link::check_other_nodes() {
+  return session().metadataRequest().send().then(
+      [this](capnp::Response<wire::Session::MetadataResults>&& answer) -> kj::Promise<void> {
+        if (answer.hasError()) return refuse(error_of(answer.getError()));
+        if (answer.getMetadata().getFeatureLevel() >= feature_level_of_0_6) return kj::READY_NOW;
+        std::vector<node_id> older;
+        for (const auto node : answer.getMetadata().getNodes())
+          if (node.getFeatureLevel() < feature_level_of_0_6) older.emplace_back(node.getId());
+        if (older.empty()) return kj::READY_NOW;
+        return refuse(release_too_old(older));
+      });
 }
 
 kj::Promise<void> link::take_capability() {

@@ -1,5 +1,5 @@
 // One connection to one node, from dialling to its end: TCP, Cap'n Proto, login, and the one capability it is
-// for.
+// for. It ends with unsupported_version if the node, or another one of its cluster, runs a release before 0.6.
 //
 // Lives on its loop. A call under way holds the link (shared_ptr), so that capabilities outlive their calls.
 // A link that has ended stays ended; the pool dials anew. kill() ends it at once: calls under way are
@@ -36,6 +36,7 @@ struct link_settings {
   cluster_id cluster;         // refuse any other; nil: take what comes
   duration connect_timeout{}; // for dialling, login and the capability together
   credentials login = {};
+  bool is_first = false; // no node of the cluster has been accepted yet
 };
 
 class link : public std::enable_shared_from_this<link> {
@@ -60,7 +61,6 @@ public:
   [[nodiscard]] int32_t node() const { return node_; }
   [[nodiscard]] const std::string& version() const { return version_; }
   [[nodiscard]] metadata_index index() const { return index_; }
-  [[nodiscard]] bool takes_many_partitions() const { return many_partitions_; }
   [[nodiscard]] wire::Session::Client& session();
   [[nodiscard]] wire::Admin::Client& admin();
   [[nodiscard]] wire::Producer::Client& producer();
@@ -95,6 +95,7 @@ private:
   kj::Promise<void> refuse(error why);
   template <class Answer>
   kj::Promise<void> greeted(Answer answer);
+  kj::Promise<void> check_other_nodes();
   kj::Promise<void> take_capability();
   void become(phase next);
   [[nodiscard]] error explain_end(const kj::Exception& e) const;
@@ -113,7 +114,6 @@ private:
   int32_t node_ = -1;
   std::string version_;
   metadata_index index_{-1};
-  bool many_partitions_ = false;
   std::vector<std::function<void()>> listeners_;
   std::vector<std::shared_ptr<const void>> kept_; // outlives the connection
   std::unique_ptr<connection> rpc_;

@@ -66,10 +66,9 @@ void producer_engine::send_to(const std::shared_ptr<link>& at, std::span<const o
         take_outcome(at, batch,
                      error{ec::leader_not_available, "the connection to " + at->address() + " has ended"});
     });
-  const size_t count_max = at->takes_many_partitions() ? rpc_requests_per_call_max : 1;
   while (!batches.empty()) {
     size_t count = 0, bytes = 0, referenced = 0;
-    for (; count < std::min(count_max, batches.size()); ++count) {
+    for (; count < std::min<size_t>(rpc_requests_per_call_max, batches.size()); ++count) {
       const auto size = batches[count].what.size;
       bytes += size;
       referenced += size >= referenced_bytes_min ? 1 : 0;

@@ -19,7 +19,6 @@ pessoa_test(client
     deletion_watch_test.cpp
     overloads_test.cpp
     guarded_stream_test.cpp
-    feature_probe_test.cpp
   LINK pessoa_fake_node)
 pessoa_compile_alone(leader_test.cpp)
 pessoa_compile_alone(overloads_test.cpp)

@@ -67,7 +67,66 @@ struct stranger {
   kj::Maybe<kj::Promise<void>> serving;
 };
 
+void check_is_refused_as_old(const error& why, const std::string& address, int32_t node) {
+  CHECK(why.code == ec::unsupported_version);
+  CHECK_THAT(why.message,
+             Catch::Contains(address + ": a release before 0.6 runs on node " + std::to_string(node)));
+  CHECK_THAT(why.hint, Catch::Contains("upgrade all nodes"));
+}
+
 } // namespace
+
+TEST_CASE("connect: a node before 0.6 is refused by name, at the first attempt", "[client][rpc]") {
+  fake_cluster fake;
+  fake.on_loop([](fake_world& w) { w.versions[1] = "0.1.0"; });
+  auto patient = for_address(fake.bootstrap());
+  patient.set("bootstrap.wait.ms", "5000").value();
+  const auto got = cluster::connect(patient);
+  REQUIRE_FALSE(got.ok());
+  check_is_refused_as_old(got.error(), fake.address(1), 1);
+  CHECK(fake.ask<int>([](fake_world& w) { return w.logins; }) == 1);
+}
+
+TEST_CASE("connect: a node of 0.6 is refused only while an older one holds its cluster back",
+          "[client][rpc]") {
+  const auto [level, has_older] =
+      GENERATE(table<int32_t, bool>({{5, false}, {5, true}, {0, false}, {4, true}}));
+  fake_cluster fake{2};
+  fake.on_loop([level = level, has_older = has_older](fake_world& w) {
+    w.versions[1] = "0.6.0";
+    w.feature_level = level;
+    if (has_older) w.registered_before_0_6 = {2};
+  });
+  const auto got = cluster::connect(for_address(fake.address(1)));
+  REQUIRE(got.ok() == (level == 5 || !has_older));
+  if (!got) check_is_refused_as_old(got.error(), fake.address(1), 2);
+}
+
+TEST_CASE("connect: a leader before 0.6 ends writing and reading with the refusal", "[client][rpc]") {
+  fake_cluster fake{2};
+  fake.add_topic("t", 1);
+  fake.lead("t", 0, 2);
+  fake.on_loop([](fake_world& w) { w.versions[2] = "0.1.0"; });
+  const auto on = cluster::connect(for_address(fake.address(1))).value();
+  SECTION("a producer") {
+    auto writer = producer::create(on).value();
+    const auto stored = writer.send("t", record{}).get();
+    REQUIRE_FALSE(stored.ok());
+    check_is_refused_as_old(stored.error(), fake.address(2), 2);
+  }
+  SECTION("a consumer") {
+    auto reader = consumer::create(on).value();
+    reader.assign("t").value();
+    const auto read = reader.poll(10s);
+    REQUIRE_FALSE(read.ok());
+    check_is_refused_as_old(read.error(), fake.address(2), 2);
+  }
+  SECTION("a question") {
+    const auto range = consumer::create(on).value().offsets({"t", 0});
+    REQUIRE_FALSE(range.ok());
+    check_is_refused_as_old(range.error(), fake.address(2), 2);
+  }
+}
 
 TEST_CASE("connect: a port that speaks another protocol is named", "[client][rpc]") {
   SECTION("HTTP") {

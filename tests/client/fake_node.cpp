@@ -57,6 +57,62 @@ result<place> find(fake_world& world, int32_t node, wire::Uuid::Reader id, int32
   return {ec::unknown_topic_id, "no such topic id"};
 }
 
+// Serves a call with many requests by one call for each, and tells their outcomes as they come.
+template <class Outcomes, class Results>
+class outcome_server final : public Outcomes::Rest::Server {
+  struct calls {
+    std::vector<kj::Promise<void>> running;
+    std::vector<std::pair<uint32_t, capnp::Response<Results>>> answered;
+    size_t told = 0;
+    kj::Own<kj::PromiseFulfiller<void>> waiter;
+  };
+
+public:
+  explicit outcome_server(std::shared_ptr<calls> all) : all_(std::move(all)) {}
+
+  template <class Context, class NewCall>
+  static kj::Promise<void> begin(Context context, const NewCall& new_call) {
+    auto all = std::make_shared<calls>();
+    for (const auto request : context.getParams().getRequests()) {
+      auto call = new_call();
+      call.setRequest(request);
+      auto note = [&to = *all,
+                   index = static_cast<uint32_t>(all->running.size())](capnp::Response<Results>&& answer) {
+        to.answered.emplace_back(index, kj::mv(answer));
+        if (to.waiter.get() != nullptr) to.waiter->fulfill();
+      };
+      all->running.push_back(call.send().then(kj::mv(note)).eagerlyEvaluate(nullptr));
+    }
+    return tell(all, context);
+  }
+
+  kj::Promise<void> next(typename Outcomes::Rest::Server::NextContext context) override {
+    return tell(all_, context);
+  }
+
+private:
+  template <class Context>
+  static kj::Promise<void> tell(const std::shared_ptr<calls>& all, Context context) {
+    auto arrival = kj::newPromiseAndFulfiller<void>();
+    all->waiter = kj::mv(arrival.fulfiller);
+    if (!all->answered.empty()) all->waiter->fulfill();
+    return arrival.promise.then([all, context]() mutable {
+      const auto answered = std::exchange(all->answered, {});
+      auto outcomes = context.getResults().initOutcomes(static_cast<unsigned>(answered.size()));
+      for (unsigned i = 0; i < outcomes.size(); ++i) {
+        const auto& [index, answer] = answered[i];
+        outcomes[i].setIndex(index);
+        if (answer.hasResult()) outcomes[i].setResult(answer.getResult());
+        if (answer.hasError()) outcomes[i].setError(answer.getError());
+      }
+      all->told += answered.size();
+      if (all->told < all->running.size()) context.getResults().setRest(kj::heap<outcome_server>(all));
+    });
+  }
+
+  std::shared_ptr<calls> all_;
+};
+
 class producer_server final : public wire::Producer::Server {
 public:
   producer_server(fake_world& world, int32_t node) : world_(world), node_(node) {}
@@ -88,7 +144,10 @@ public:
   }
 
   kj::Promise<void> produceMany(ProduceManyContext context) override {
-    const auto indexes = std::exchange(world_.wrong_outcomes, std::nullopt).value_or(std::vector<uint32_t>{});
+    if (!world_.wrong_outcomes)
+      return outcome_server<wire::ProduceOutcomes, wire::Producer::ProduceResults>::begin(
+          context, [this] { return thisCap().produceRequest(); });
+    const auto indexes = *std::exchange(world_.wrong_outcomes, std::nullopt);
     auto outcomes = context.getResults().initOutcomes(static_cast<unsigned>(indexes.size()));
     for (unsigned i = 0; i < outcomes.size(); ++i) {
       outcomes[i].setIndex(indexes[i]);
@@ -141,11 +200,10 @@ class consumer_server final : public cancellable_server<wire::Consumer> {
 public:
   consumer_server(fake_world& world, int32_t node) : world_(world), node_(node) {}
 
-  kj::Promise<void> retrySelectedLetters(RetrySelectedLettersContext context) override {
-    ++world_.level_probes;
-    if (!world_.level_probe_refusal) return wire::Consumer::Server::retrySelectedLetters(context);
-    wire::write_error({*world_.level_probe_refusal, "refused"}, context.getResults().initError());
-    return kj::READY_NOW;
+  kj::Promise<void> fetchMany(FetchManyContext context) override {
+    allow_cancellation(context);
+    return outcome_server<wire::FetchOutcomes, wire::Consumer::FetchResults>::begin(
+        context, [this] { return thisCap().fetchRequest(); });
   }
 
   kj::Promise<void> fetch(FetchContext context) override {
@@ -225,6 +283,8 @@ private:
     auto out = context.getResults().initResult();
     out.setBatches({bytes.data(), bytes.size()});
     out.setHighWatermark(p.end);
+    out.setLastStable(p.end);
+    out.setTombstonesEnd(0);
     out.setLogStart(p.start);
     out.setNextOffset(next);
   }
@@ -306,8 +366,6 @@ public:
     capnp::uint i = 0;
     for (auto& entry : world_.addresses) {
       nodes[i].setId(entry.first);
-      if (world_.node_feature_levels.contains(entry.first))
-        nodes[i].setFeatureLevel(world_.node_feature_levels[entry.first]);
       nodes[i].setState("up");
       nodes[i++].setRpc(entry.second.c_str());
     }
@@ -406,8 +464,7 @@ private:
     capnp::uint i = 0;
     for (auto& entry : world_.addresses) {
       nodes[i].setId(entry.first);
-      if (world_.node_feature_levels.contains(entry.first))
-        nodes[i].setFeatureLevel(world_.node_feature_levels[entry.first]);
+      nodes[i].setFeatureLevel(world_.registered_before_0_6.contains(entry.first) ? 4 : 5);
       nodes[i].setState(world_.fenced.count(entry.first) != 0 ? "fenced" : "up");
       nodes[i++].setRpc(entry.second.c_str());
     }
@@ -461,8 +518,7 @@ public:
     welcome.setProtocol(1);
     wire::write_uuid(world_.cluster_id, welcome.initClusterId());
     welcome.setNodeId(node_);
-    welcome.setVersion("fake");
-    welcome.setManyPartitions(world_.wrong_outcomes.has_value());
+    welcome.setVersion(world_.versions.contains(node_) ? world_.versions[node_].c_str() : "fake");
     welcome.setMetadataIndex(world_.index);
     return kj::READY_NOW;
   }

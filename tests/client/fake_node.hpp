@@ -58,16 +58,15 @@ struct fake_world {
   size_t topics_per_part = 100;       // of an answer about all topics, to a client that takes parts
   std::set<int32_t> silent;           // nodes that answer nothing, and keep their connections
   std::set<int32_t> fenced;           // nodes that the cluster counts on no more
-  // The node offers produceMany until the first call, which stores nothing and names outcomes with these indexes.
+  // The next produceMany stores nothing and names outcomes with these indexes.
   std::optional<std::vector<uint32_t>> wrong_outcomes;
   bool deny_admin = false;
   bool discard = false; // forget what was written, for benchmarks
-  // -- feature levels; -1 and missing entries are not sent ---
-  int32_t feature_level = -1;
-  std::map<int32_t, int32_t> node_feature_levels;
-  std::optional<ec> level_probe_refusal; // the answer to retrySelectedLetters; none: the method is unknown
+  // -- releases ---
+  std::map<int32_t, std::string> versions; // by node; a missing one is later than 0.6
+  int32_t feature_level = 5;
+  std::set<int32_t> registered_before_0_6;
   // -- what happened ---
-  int level_probes = 0;
   int logins = 0;
   int produces = 0;
   int fetches = 0;

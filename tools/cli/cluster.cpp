@@ -76,7 +76,8 @@ public:
     settings_.set("socket.connection.setup.timeout.ms", ms).value();
   }
 
-  client::cluster_health ask() {
+  // Error: unsupported_version, which no waiting mends.
+  client::result<client::cluster_health> ask() {
     if (!cluster_) {
       auto made = client::cluster::connect(settings_);
       if (!made) return unreachable(made.error());
@@ -89,7 +90,8 @@ public:
   }
 
 private:
-  static client::cluster_health unreachable(const client::error& e) {
+  static client::result<client::cluster_health> unreachable(const client::error& e) {
+    if (e.code == ec::unsupported_version) return e;
     client::cluster_health out;
     out.reasons.push_back("the cluster cannot be queried: " + e.message);
     for (auto& cause : e.last_causes)
@@ -114,7 +116,9 @@ int health(program::console& term, const cluster_options& o) {
   auto deadline = clock::now() + timeout;
   std::string shown;
   while (true) {
-    auto now = probe.ask();
+    const auto answer = probe.ask();
+    if (!answer) return fail(term, answer.error());
+    const auto& now = *answer;
     auto text = o.as_json ? program::print(reports::health_as_json(now)) : as_text(now);
     bool last = !waits || (o.exit_when_healthy && (now.healthy || clock::now() >= deadline));
     if ((o.watch || last) && text != shown) {

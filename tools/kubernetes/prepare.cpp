@@ -27,6 +27,7 @@ client::result<std::optional<client::cluster>> reach_cluster(release& of, int32_
     const auto cluster = of.connect_to_pods(count);
     const auto info = cluster ? cluster->info() : cluster.error();
     if (info) reached = *cluster;
+    if (!info && info.error().code == ec::unsupported_version) return info.error();
     if (info || !must_answer) return std::string{};
     if (std::chrono::steady_clock::now() < deadline) return std::string{"the cluster to answer"};
     auto silence = info.error();

@@ -55,7 +55,7 @@ client::result<client::cluster> release::connect_to(const std::string& addresses
   if (connected || to.settings.empty()) return connected;
   // The upgrade that gives a cluster its secret meets nodes without TLS.
   to.settings.clear();
-  if (auto open = attempt()) return open;
+  if (auto open = attempt(); open || open.error().code == ec::unsupported_version) return open;
   return connected;
 }
 

@@ -97,7 +97,7 @@ public:
   // Tries each address of "bootstrap.servers" once, and goes on doing so for "bootstrap.wait.ms" (default 0).
   // Blocks. Errors: disconnected (no address answers; last_causes has one line for each), wrong_protocol (the
   // port speaks something else, which is named when it can be told), wrong_cluster, denied,
-  // unsupported_version, invalid_config.
+  // unsupported_version (a node runs a release before 0.6), invalid_config.
   static result<cluster> connect(const settings& settings);
   static result<cluster> connect(std::string_view bootstrap_servers);
 
