@@ -378,7 +378,6 @@ kj::Promise<result<controller_outcome>> front::delete_topic(topic_id id) {
 kj::Promise<result<controller_outcome>> front::acknowledge_recovery() {
   if (auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster); !allowed)
     return result<controller_outcome>{allowed.error()};
-  // A controller of an earlier release does not know the request, and its cluster has neither.
   if (auto now = routes(); now->recovery.removed.empty() && now->losses.empty())
     return result<controller_outcome>{ec::not_found,
                                       "this cluster was never recovered and reports no lost records, "

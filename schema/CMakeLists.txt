@@ -114,7 +114,6 @@ pessoa_library(pessoa_wire
     wire/peer_queue_codec.cpp
     wire/peer_signal_codec.cpp
     wire/peer_transaction_codec.cpp
-    wire/earlier_reasons.cpp
     seams/transport_failure.cpp
     wire/peer_upload_codec.cpp
     wire/peer_controller_codec.cpp

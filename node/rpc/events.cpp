@@ -76,10 +76,8 @@ kj::Promise<void> forward(rpc_caller& caller, events_context context, node_id no
       .then([context](
                 capnp::Response<wire::Admin::EventsResults>&& answer) mutable { context.setResults(answer); },
             [context](kj::Exception&& e) mutable {
-              refuse(context, e.getType() == kj::Exception::Type::UNIMPLEMENTED
-                                  ? error{ec::unsupported_version, "its release keeps no events"}
-                                  : error{ec::leader_not_available,
-                                          joined("it did not answer: ", e.getDescription().cStr())});
+              refuse(context,
+                     {ec::leader_not_available, joined("it did not answer: ", e.getDescription().cStr())});
             });
 }
 

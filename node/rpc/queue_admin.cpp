@@ -55,16 +55,7 @@ void write_queue_partition(const api::queue_partition_report& partition, const s
   out.getAt().setPartition(partition.key.index.value());
   wire::write(partition.key.topic, out.initTopicId());
   out.setFirstPartitions(partition.first_partitions);
-  // Clients of earlier releases refuse a progress with due times, or with ranges.
-  const auto untimed = progress.timing ? encode(progress.without_timing()) : encoded;
-  if (progress.timing) out.setTimedProgress(text(encoded).asBytes());
-  if (progress.retries.has_ranges()) {
-    const auto plain = encode(progress.without_timing().without_ranges());
-    out.setProgress(text(plain).asBytes());
-    out.setRangedProgress(text(untimed).asBytes());
-  } else {
-    out.setProgress(text(untimed).asBytes());
-  }
+  out.setProgress(text(encoded).asBytes());
   out.setStart(progress.start().value());
   out.setEnd(progress.end.value());
   const auto counts = progress.count_by_state();
@@ -121,8 +112,7 @@ kj::Promise<void> write_queue_page(api::front& node, const std::shared_ptr<const
   auto end = begin;
   for (size_t bytes = 0;
        end != all.end() && encoded.size() < queue_page_partitions_max && bytes < queue_page_bytes; ++end)
-    bytes += encoded.emplace_back(encode(end->progress)).size()
-             * ((end->progress.retries.has_ranges() ? 2 : 1) + (end->progress.timing ? 1 : 0));
+    bytes += encoded.emplace_back(encode(end->progress)).size();
   if (end != all.end()) {
     context.getResults().initNext().setTopic(text(end->topic));
     context.getResults().getNext().setPartition(end->key.index.value());

@@ -212,7 +212,6 @@ kj::Promise<void> retry_letters(
   return submit_letters(caller, context, false);
 }
 
-// Clients of release 0.5 learn the feature level from which refusal comes first, so this order is a contract.
 kj::Promise<void> retry_selected_letters(rpc_caller& caller, retry_selected_context context) {
   return submit_letters(caller, context, true);
 }

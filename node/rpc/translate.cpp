@@ -44,7 +44,7 @@ void write_topic(const actors::topic_route& topic, bool has_bucket, wire::Topic:
     write_partition(static_cast<int32_t>(i), topic.partitions[i], partitions[i]);
   auto entries = topic.config.entries();
   if (!has_bucket) std::erase_if(entries, [](const auto& entry) { return is_bucket_setting(entry.first); });
-  // Clients of earlier releases refuse settings that they do not know.
+  // Programs copy these to new topics, and take index.keys.unchecked for a check that has not passed.
   std::erase_if(entries, [&](const auto& entry) {
     return is_index_setting(entry.first) && !topic.chosen.contains(entry.first);
   });

@@ -182,16 +182,6 @@ offset queue_progress::start() const {
   return timing && timing->waiting != 0 ? std::min(first, timing->floor) : first;
 }
 
-queue_progress queue_progress::without_timing() const {
-  auto out = *this;
-  out.timing.reset();
-  if (!timing || timing->waiting == 0) return out;
-  out.end = start();
-  out.open.clear();
-  out.letters = {};
-  return out;
-}
-
 queue_progress queue_progress::moved_to(offset position, timestamp keeps_due_after) const {
   queue_progress out{.end = position, .dead = dead, .expired = expired, .retries = retries};
   const bool keeps = keeps_due_after != no_timestamp;
@@ -200,13 +190,6 @@ queue_progress queue_progress::moved_to(offset position, timestamp keeps_due_aft
   if (keeps && position >= end) cursor = std::max(cursor, due_position{keeps_due_after + 1, no_offset});
   floor = position >= end && !keeps ? position : std::min(floor, position);
   out.timing = {cursor, floor, floor == position ? 0 : due_progress::uncounted};
-  return out;
-}
-
-queue_progress queue_progress::without_ranges() const {
-  auto out = *this;
-  for (auto& mark : out.retries.marks)
-    mark.ranges.clear();
   return out;
 }
 

@@ -121,12 +121,8 @@ struct queue_progress {
   [[nodiscard]] open_counts count_by_state() const;
   // For another cluster: held records are ready, and nothing refers to a leader epoch or a producer.
   [[nodiscard]] queue_progress for_restore() const;
-  // For readers below feature level 5: it ends where jobs may wait, so they are repeated rather than lost.
-  [[nodiscard]] queue_progress without_timing() const;
   // After a seek. Waiting jobs below the position stay if it lies back, or if they are due after the given time.
   [[nodiscard]] queue_progress moved_to(offset position, timestamp keeps_due_after = no_timestamp) const;
-  // Without the ranges of its marks, which need feature level 4. Its encoding is readable at level 3.
-  [[nodiscard]] queue_progress without_ranges() const;
   friend bool operator==(const queue_progress&, const queue_progress&) = default;
 };
 

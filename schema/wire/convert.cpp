@@ -2,7 +2,6 @@
 
 #include "schema/base/endian.hpp"
 #include "schema/reason_names.hpp"
-#include "schema/wire/earlier_reasons.hpp"
 
 namespace pessoa::wire {
 
@@ -27,7 +26,7 @@ void write_error(const error& e, Error::Builder out, size_t bytes_max) {
   out.setMessage(kj::StringPtr{message.c_str(), message.size()});
   out.setHint(kj::StringPtr{info.hint.data(), info.hint.size()});
   const auto reason = pessoa::name_of(e.reason);
-  // Also if it is empty, because null stands for an earlier release.
+  // Also if it is empty: release 0.6 searches the message of an error that has none.
   out.setReason(kj::StringPtr{reason.data(), reason.size()});
 }
 
@@ -58,8 +57,7 @@ error read_error(Error::Reader in) {
   error out{stand_in(in.getCategory()), std::string{name} + ": " + message};
   for (auto& info : all_errors())
     if (info.name == name && info.code != ec::none) out = {info.code, message};
-  out.reason = in.hasReason() ? reason_named({in.getReason().cStr(), in.getReason().size()})
-                              : reason_from_earlier_node(out);
+  out.reason = reason_named({in.getReason().cStr(), in.getReason().size()});
   return out;
 }
 

@@ -156,8 +156,7 @@ TEST_CASE("rpc: all topics come in parts to a client that takes them, and at onc
   CHECK(names.size() == 5);
 }
 
-TEST_CASE("rpc: metadata has the feature levels, and the probe of release 0.5 keeps its answer",
-          "[node][rpc]") {
+TEST_CASE("rpc: metadata has the feature levels", "[node][rpc]") {
   one_thread_node n;
   REQUIRE(n.start().ok());
   rpc_session c{n};
@@ -165,8 +164,6 @@ TEST_CASE("rpc: metadata has the feature levels, and the probe of release 0.5 ke
   auto answer = c.ask(request);
   CHECK(answer.getMetadata().getFeatureLevel() == newest_feature_level);
   CHECK(answer.getMetadata().getNodes()[0].getFeatureLevel() == newest_feature_level);
-  auto probe = c.session.consumerRequest().send().getConsumer().retrySelectedLettersRequest();
-  CHECK(name_of(c.ask(probe).getError()) == "invalid_argument");
 }
 
 TEST_CASE("rpc: metadata waits for an index, until its deadline", "[node][rpc]") {

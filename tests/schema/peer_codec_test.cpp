@@ -246,26 +246,20 @@ TEST_CASE("peer codec: every kind of signal survives its bytes", "[schema][peer]
   }
 }
 
-TEST_CASE("peer codec: an error keeps its reason, also from an earlier or a newer node", "[schema][peer]") {
+TEST_CASE("peer codec: an error keeps its reason, also from a newer node", "[schema][peer]") {
   capnp::MallocMessageBuilder message;
   auto sent = message.initRoot<wire::Error>();
-  const auto read_back = [&](const error& why, bool is_from_earlier_node) {
+  const auto read_back = [&](const error& why) {
     wire::write_error(why, sent);
-    if (is_from_earlier_node) sent.disownReason();
     return wire::read_error(sent);
   };
-  const error queue{ec::invalid_argument, "'q' is a queue (a share group), not a consumer group"};
-  CHECK(read_back(queue, true).reason == error_reason::group_is_queue);
-  CHECK(read_back(queue, false).reason == error_reason::none);
-  CHECK(read_back({ec::invalid_config, "no topic setting is called 'a'"}, true).reason
-        == error_reason::unknown_topic_setting);
-  CHECK(read_back({ec::invalid_config, "retention.ms is negative"}, true).reason == error_reason::none);
-  const error reworded{ec::invalid_argument, "other words", error_reason::group_is_queue};
-  CHECK(read_back(reworded, false) == reworded);
+  CHECK(read_back({ec::invalid_config, "no topic setting is called 'a'"}).reason == error_reason::none);
+  const error queue{ec::invalid_argument, "other words", error_reason::group_is_queue};
+  CHECK(read_back(queue) == queue);
 
   sent.setName("error_of_tomorrow");
   sent.setReason("reason_of_tomorrow");
-  CHECK(pessoa::name_of(read_back(wire::read_error(sent), false).reason) == "reason_of_tomorrow");
+  CHECK(pessoa::name_of(read_back(wire::read_error(sent)).reason) == "reason_of_tomorrow");
 }
 
 TEST_CASE("peer codec: batches are neither copied out nor in", "[schema][peer]") {

@@ -72,7 +72,6 @@ TEST_CASE("queue progress: ranges of retried letters merge, read back and are tr
   CHECK(retried == "--xxx--xx-");
   CHECK(decode_queue_progress(encode(progress)).value() == progress);
   CHECK(encode(progress).front() == 2);
-  CHECK(encode(progress.without_ranges()).front() == 1);
   retries.add(topic, {offset{0}, offset{2}});
   retries.truncate(topic, offset{8});
   CHECK(retries.marks.front() == retry_mark{topic, offset{5}, {{offset{7}, offset{8}}}});

@@ -7,8 +7,6 @@ from collections.abc import Iterator
 from tree import File, Report, Tree, line_of
 
 NOT_PRODUCT = ("tests/", "bench/", "simulations/", "third_party/")
-# The one place that searches the messages of nodes, which earlier releases send without a reason.
-EARLIER_RELEASES = "schema/wire/earlier_reasons.cpp"
 # Here only a library's text tells: the code in the Abort of a Cap'n Proto peer, and the part of an exception that is for people.
 LIBRARY_SEAMS = ("client/rpc/wire_words.cpp", "node/peer/frame_stream.cpp", "services/registry/avro/parser.cpp")
 
@@ -40,7 +38,7 @@ def searches(file: File) -> Iterator[int]:
 
 def error_texts(tree: Tree, report: Report) -> None:
     for file in tree.files:
-        if not file.path.startswith(NOT_PRODUCT) and file.path != EARLIER_RELEASES:
+        if not file.path.startswith(NOT_PRODUCT):
             for position in searches(file):
                 report(file.path, line_of(file.text, position),
                        "searches the text of an error: give it a reason in schema/error_reasons.hpp")
