@@ -66,7 +66,6 @@ pessoa_library(pessoa_client PLANTED
     rpc/parallel_questions.cpp
     letter_reader.cpp
     dead_jobs.cpp
-    rpc/feature_probe.cpp
     rpc/column_calls.cpp
     admin_columns.cpp
   LINK pessoa_wire)

@@ -66,11 +66,8 @@ result<archive_list> archive_access::archives() const {
       *cluster_.internals(), "listing the archives in the bucket", engine::repeat::always,
       [](wire::Admin::Client& to) { return to.listArchivesRequest(); },
       [](engine& /*core*/, auto& answer) {
-        archive_list out{text(answer.getBucket()),
-                         wire::read<archive_id>(answer.getOwn()),
-                         {},
-                         answer.getRehearsal(),
-                         answer.getFeatureLevel()};
+        archive_list out{
+            text(answer.getBucket()), wire::read<archive_id>(answer.getOwn()), {}, answer.getRehearsal()};
         for (const auto archive : answer.getArchives())
           out.archives.push_back(wire::read<archive_id>(archive));
         return out;

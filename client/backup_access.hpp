@@ -24,7 +24,7 @@ class backup_hold;
 // Holds compaction and DeleteRecords in all topics until they are released, or until this ends.
 class held_cluster {
 public:
-  // Errors also: denied, unsupported_version; then the cluster makes no cut for this caller.
+  // Error also: denied; then the cluster makes no cut for this caller.
   static result<std::unique_ptr<held_cluster>> begin(const cluster& on);
   held_cluster(cluster on, std::shared_ptr<backup_hold> hold)
       : cluster_(std::move(on)), hold_(std::move(hold)) {}
@@ -57,7 +57,7 @@ public:
   result<committed_batches> read(const topic_info& topic, int32_t partition, int64_t from, uint32_t bytes_max,
                                  const std::vector<aborted_range>& open = {}) const;
 
-  // The users with their verifiers, and the rules. Errors also: denied, unsupported_version.
+  // The users with their verifiers, and the rules. Error also: denied.
   result<access_changed> export_access() const;
 
   // Admin.beginRestore, restoreBatches and finishRestore of client.capnp.

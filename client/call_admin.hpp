@@ -1,4 +1,4 @@
-// A blocking call of the admin capability that nodes of earlier releases do not have. Not installed.
+// A blocking call of the admin capability. Not installed.
 #pragma once
 
 #include "client/cluster_state.hpp"

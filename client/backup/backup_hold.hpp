@@ -12,7 +12,7 @@ public:
   explicit backup_hold(engine& core) : core_(core) {}
 
   // After each of these three, the client's metadata has every change that was made before the call.
-  // Holds all topics, in place of an earlier hold. Errors also: denied, unsupported_version.
+  // Holds all topics, in place of an earlier hold. Error also: denied.
   kj::Promise<result<bool>> begin();
   // Error of both also: not_found, if the hold has not lasted until now.
   kj::Promise<result<bool>> add_new_topics() { return change(wire::HoldAction::ADD_NEW_TOPICS); }

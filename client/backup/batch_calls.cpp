@@ -20,7 +20,7 @@ struct batch_read {
   bool passes_open = false; // reads beyond the last stable offset
   batch_bytes data = {};
   std::vector<aborted_range> aborted = {};
-  std::optional<deletion_marks> marks = {};
+  deletion_marks marks = {};
 };
 
 // A fetch leaves out the gaps before its first record.

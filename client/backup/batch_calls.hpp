@@ -15,7 +15,7 @@ namespace pessoa::client {
 struct fetched_batches {
   std::vector<uint8_t> data;
   std::vector<aborted_range> left_out; // aborted, or open at the cut
-  std::optional<deletion_marks> marks = {};
+  deletion_marks marks = {};
 };
 
 // Whole batches from the one that has `from`: about `bytes_max`, and at least one. `open`: of a cut. Requires: `from` is below

@@ -35,7 +35,7 @@ struct cluster_cut {
 struct committed_batches {
   std::vector<uint8_t> data; // markers and the batches of aborted and open transactions are gaps
   bool compacted = false;    // the log itself lacks records in this range
-  std::optional<deletion_marks> marks = {}; // none from a node of an earlier release
+  deletion_marks marks = {};
 };
 
 } // namespace pessoa::client

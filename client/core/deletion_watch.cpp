@@ -75,11 +75,9 @@ std::string deletion_watch::metadata_for_copy(const std::string& metadata, int64
 }
 
 std::optional<missed_deletions> deletion_watch::check(const topic_partition& at, int64_t from,
-                                                      int64_t log_start,
-                                                      const std::optional<deletion_marks>& marks) {
-  if (!marks) return std::nullopt;
-  const auto highest = std::max(marks->tombstones_end, marks->unclassified_end);
-  const auto new_mark = std::max(highest, marks->cleaned_by_all);
+                                                      int64_t log_start, const deletion_marks& marks) {
+  const auto highest = std::max(marks.tombstones_end, marks.unclassified_end);
+  const auto new_mark = std::max(highest, marks.cleaned_by_all);
   const auto read = read_end(from);
   if (!has_records_ || read == 0 || (!began_at_ && from <= log_start)) {
     // A reader at the log's start without a mark is new, or was sent there.
@@ -93,7 +91,7 @@ std::optional<missed_deletions> deletion_watch::check(const topic_partition& at,
     return missed_deletions{at, from, highest, false};
   }
   const auto safe_end = std::max(read, *began_at_);
-  if (const auto end = std::max(marks->tombstones_end, inherited_end_);
+  if (const auto end = std::max(marks.tombstones_end, inherited_end_);
       end > std::max(safe_end, reported_.tombstones_end)) {
     reported_.tombstones_end = end;
     return missed_deletions{at, read, end, true};
@@ -109,9 +107,9 @@ std::optional<missed_deletions> deletion_watch::check(const topic_partition& at,
     // While the stored offset is 0, only the move tells that the reader has keys.
     if (move_->to != 0) move_.reset();
   }
-  if (marks->unclassified_end > std::max(safe_end, reported_.unclassified_end)) {
-    reported_.unclassified_end = marks->unclassified_end;
-    return missed_deletions{at, read, marks->unclassified_end, false};
+  if (marks.unclassified_end > std::max(safe_end, reported_.unclassified_end)) {
+    reported_.unclassified_end = marks.unclassified_end;
+    return missed_deletions{at, read, marks.unclassified_end, false};
   }
   return std::nullopt;
 }

@@ -49,10 +49,9 @@ public:
   // The metadata for a copy of the log that lacks the log's marks, so that the reader is told there too.
   static std::string metadata_for_copy(const std::string& metadata, int64_t position, int64_t tombstones_end);
 
-  // Judges the answer to a fetch at `from`. `marks`: none from a node of an earlier release. Each finding comes once.
+  // Judges the answer to a fetch at `from`. Each finding comes once.
   [[nodiscard]] std::optional<missed_deletions> check(const topic_partition& at, int64_t from,
-                                                      int64_t log_start,
-                                                      const std::optional<deletion_marks>& marks);
+                                                      int64_t log_start, const deletion_marks& marks);
   // The fetch has returned records.
   void note_records() { has_records_ = true; }
   // Somebody else has moved the reader's offset. The reader keeps its keys, and so needs the tombstones from `from` on.
@@ -61,7 +60,7 @@ public:
   [[nodiscard]] int64_t read_end(int64_t position) const {
     return move_ && move_->to == position ? move_->from : position;
   }
-  // To be stored no later than the first position behind a record. None: no node has told its marks.
+  // To be stored no later than the first position behind a record. None: no fetch was answered yet.
   [[nodiscard]] std::optional<int64_t> began_at() const { return began_at_; }
 
 private:

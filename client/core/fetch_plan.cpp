@@ -430,7 +430,6 @@ void fetch_plan::note_gap(const topic_partition& at, int64_t from, int64_t to) {
 }
 
 void fetch_plan::check_deletions(part& p, const fetched& answer) {
-  p.is_unchecked = p.is_unchecked || !answer.marks;
   if (auto found = p.deletions.check(*p.at, p.fetch_next, answer.log_start, answer.marks)) {
     const auto [known, is_first] = missed_.try_emplace(*p.at, *found);
     if (!is_first && found->is_certain && !known->second.is_certain) known->second = *found;
@@ -644,8 +643,6 @@ result<partition_read> fetch_plan::take_from(const topic_partition& at) {
     gaps_.erase(gap);
   }
   if (auto missed = missed_.extract(at)) out.missed = std::move(missed.mapped());
-  out.is_unchecked = p.is_unchecked;
-  if (p.chunks.empty()) p.is_unchecked = false;
   return out;
 }
 

@@ -57,7 +57,7 @@ struct fetched {
   std::optional<int32_t> read_replica; // the follower to read from; then there are no batches
   bool downloading = false;            // no batches, because they are still to come from the bucket
   std::optional<int64_t> truncated_at = {}; // the log has lost its records from here on
-  std::optional<deletion_marks> marks = {}; // none from a node of an earlier release
+  deletion_marks marks = {};
 };
 
 // A piece of a partition that was fetched: whole batches, of which records below `from` are to be left out.
@@ -79,8 +79,6 @@ struct partition_read {
   // Each of these comes once, and no later than the first data from behind it.
   std::optional<offset_gap> gap = {};          // that the reset policy has skipped
   std::optional<missed_deletions> missed = {}; // reading goes on, if the reader wants that
-  bool is_unchecked =
-      false; // a node of an earlier release has answered, which cannot tell of missed deletions
 };
 
 class fetch_plan {
@@ -193,7 +191,6 @@ private:
     bool is_first_start = false;      // the reader has asked for that start, so it loses nothing if it moves
     std::optional<int64_t> lost_from; // the position that was out of range, while `place` is to be found
     deletion_watch deletions;
-    bool is_unchecked = false; // for take_from()
     uint32_t chunks_taken = 0; // and not released
     bool paused = false;
     bool dead = false;  // told an error that ends reading here, until a seek

@@ -185,12 +185,9 @@ kj::Promise<result<topic_info>> alter_topic(engine& core, const topic_change& gi
         request.setReplicas(static_cast<int16_t>(change.replicas.value_or(-1)));
         write_config(change.config, request.initConfig(static_cast<capnp::uint>(change.config.size())));
         return out.send().then(
-            [&core, replicas = change.replicas](
-                capnp::Response<wire::Admin::AlterTopicResults>&& r) -> result<topic_info> {
+            [&core](capnp::Response<wire::Admin::AlterTopicResults>&& r) -> result<topic_info> {
               if (r.hasError()) return error_of(r.getError());
               note(core, r.getIndex());
-              if (replicas && r.getTopic().getWantedReplicas() != *replicas)
-                return error{ec::unsupported_version, "the node has not changed the replication factor"};
               return read_topic(r.getTopic()).info;
             });
       });

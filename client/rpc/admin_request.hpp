@@ -1,4 +1,4 @@
-// A call of the admin capability that nodes of earlier releases do not have. On the loop.
+// Calls whose answers have an error or a value. On the loop.
 #pragma once
 
 #include "client/rpc/link.hpp"
@@ -6,22 +6,20 @@
 
 namespace pessoa::client {
 
-// `build` makes the request; `read` takes the value from an answer without an error. Error also: unsupported_version.
+// Sends the request; `read` takes the value from an answer without an error.
+template <class T, class Request, class Read>
+kj::Promise<result<T>> answer_to(Request request, Read read) {
+  return request.send().then([read](auto&& answer) -> result<T> {
+    if (answer.hasError()) return error_of(answer.getError());
+    return result<T>{read(answer)};
+  });
+}
+
+// Likewise for a request that `build` makes with the admin capability.
 template <class T, class Build, class Read>
 kj::Promise<result<T>> request_admin(link& at, const Build& build, Read read) {
   if (at.admin_refused()) return result<T>{*at.admin_refused()};
-  return build(at.admin())
-      .send()
-      .then(
-          [read](auto&& answer) -> kj::Promise<result<T>> {
-            if (answer.hasError()) return result<T>{error_of(answer.getError())};
-            return result<T>{read(answer)};
-          },
-          [](kj::Exception&& e) -> kj::Promise<result<T>> {
-            if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) return kj::mv(e);
-            return result<T>{ec::unsupported_version,
-                             "the node runs a release that does not know this request"};
-          });
+  return answer_to<T>(build(at.admin()), read);
 }
 
 } // namespace pessoa::client

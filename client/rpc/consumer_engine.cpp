@@ -40,9 +40,8 @@ bytes without_aborted(bytes batches, wire::Fetched::Reader answer) {
   return pessoa::without_aborted(std::move(batches), ranges);
 }
 
-std::optional<deletion_marks> marks_of(wire::Fetched::Reader answer) {
-  if (answer.getTombstonesEnd() < 0) return std::nullopt;
-  return deletion_marks{answer.getTombstonesEnd(), answer.getUnclassifiedEnd(), answer.getCleanedByAll()};
+deletion_marks marks_of(wire::Fetched::Reader answer) {
+  return {answer.getTombstonesEnd(), answer.getUnclassifiedEnd(), answer.getCleanedByAll()};
 }
 
 kj::Promise<result<place_found>> offset_call(link& at, const topic_id& topic, int32_t partition,

@@ -29,8 +29,7 @@ kj::Promise<result<place_found>> offset_call(link& at, const topic_id& topic, in
                                              const place_to_find& place, bool committed = false);
 // The batches of a committed fetch, with gaps in place of the aborted ones.
 bytes without_aborted(bytes batches, wire::Fetched::Reader answer);
-// None from a node of an earlier release.
-std::optional<deletion_marks> marks_of(wire::Fetched::Reader answer);
+deletion_marks marks_of(wire::Fetched::Reader answer);
 
 class consumer_engine final : public engine_part, public std::enable_shared_from_this<consumer_engine> {
 public:

@@ -74,7 +74,7 @@ result<void> add_queue_partition(wire::QueuePartition::Reader in, stored_queue& 
   if (topic.id != id)
     return {ec::not_found, "topic " + at.topic + " was deleted and created again meanwhile"};
   if (in.getEnd() < 0) return {};
-  auto data = in.getTimedProgress();
+  auto data = in.getTimedProgress(); // nodes of release 0.6 use these two for the later versions
   if (data.size() == 0) data = in.getRangedProgress().size() > 0 ? in.getRangedProgress() : in.getProgress();
   PESSOA_TRY(topic.progress[at.partition], decode_queue_progress(as_text({data.begin(), data.size()})));
   return {};
@@ -232,13 +232,7 @@ kj::Promise<result<std::vector<letter_outcome>>> retry_letters(engine& core, con
   const bool is_selection = std::any_of(batch.letters.begin(), batch.letters.end(),
                                         [](const auto& letter) { return letter.from > 0; });
   const auto ask = [queue, batch, is_selection](link& at, const known_topic& topic) {
-    if (batch.discards)
-      return send_letters(at.consumer().discardLettersRequest(), queue, topic.id, batch)
-          .catch_([](kj::Exception&& e) -> kj::Promise<result<outcomes>> {
-            if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) return kj::mv(e);
-            return result<outcomes>{ec::unsupported_version,
-                                    "the node runs a release that cannot discard jobs: upgrade all nodes"};
-          });
+    if (batch.discards) return send_letters(at.consumer().discardLettersRequest(), queue, topic.id, batch);
     return is_selection ? send_letters(at.consumer().retrySelectedLettersRequest(), queue, topic.id, batch)
                         : send_letters(at.consumer().retryLettersRequest(), queue, topic.id, batch);
   };

@@ -1,5 +1,6 @@
 #include "client/rpc/transaction_calls.hpp"
 
+#include "client/rpc/admin_request.hpp"
 #include "client/rpc/coordinator_call.hpp"
 #include "client/rpc/wire_words.hpp"
 #include "schema/topic_config.hpp"
@@ -12,20 +13,6 @@ namespace pessoa::client {
 namespace {
 
 using transaction_list = std::vector<transaction_info>;
-
-// Sends the request; `read` takes the value from an answer without an error.
-template <class T, class Request, class Read>
-kj::Promise<result<T>> answer_to(Request request, Read read) {
-  return request.send().then(
-      [read](auto&& answer) -> kj::Promise<result<T>> {
-        if (answer.hasError()) return result<T>{error_of(answer.getError())};
-        return result<T>{read(answer)};
-      },
-      [](kj::Exception&& e) -> kj::Promise<result<T>> {
-        if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) return kj::mv(e);
-        return result<T>{ec::unsupported_version, "the node runs a release without transactions"};
-      });
-}
 
 producer_identity read_identity(wire::ProducerIdentity::Reader in) {
   return {producer_id{in.getId()}, producer_epoch{in.getEpoch()}};
@@ -211,11 +198,9 @@ kj::Promise<result<transaction_info>> describe_transaction(engine& core, const s
 kj::Promise<result<bool>> may_commit_to(engine& core, const std::string& id,
                                         const topic_partition& partition) {
   const auto is_listed = [partition](auto& answer) {
-    bool found = !answer.getTransaction().hasMayCommitTo(); // an earlier release does not tell
     for (const auto each : answer.getTransaction().getMayCommitTo())
-      found =
-          found || (text(each.getTopic()) == partition.topic && each.getPartition() == partition.partition);
-    return found;
+      if (text(each.getTopic()) == partition.topic && each.getPartition() == partition.partition) return true;
+    return false;
   };
   return ask_about<bool>(core, id, "describing transactional id " + pessoa::quoted(id),
                          [id, is_listed](link& at) {

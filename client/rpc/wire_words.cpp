@@ -144,11 +144,9 @@ metadata_answer read_metadata(wire::Metadata::Reader in, bool all_topics) {
 topic_description read_description(wire::TopicDescription::Reader in) {
   topic_description out;
   out.topic = read_topic(in.getTopic()).info;
-  if (in.hasChosen()) {
-    out.chosen_config.emplace();
-    for (auto setting : in.getChosen())
-      out.chosen_config->insert_or_assign(text(setting.getKey()), text(setting.getValue()));
-  }
+  auto& chosen = out.chosen_config.emplace();
+  for (auto setting : in.getChosen())
+    chosen.insert_or_assign(text(setting.getKey()), text(setting.getValue()));
   for (auto p : in.getPartitions()) {
     partition_description d;
     d.partition = read_partition(p.getPartition());

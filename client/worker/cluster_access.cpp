@@ -92,9 +92,11 @@ result<partition_reader::slice> partition_reader::read() {
     PESSOA_CHECK(chunk_->read(slice_records, entries, owners));
     if (chunk_->done()) chunk_.reset();
   }
-  return slice{{std::move(entries), std::move(owners)},       chunk_ ? chunk_->position() : fetched_.position,
-               chunk_ ? std::nullopt : fetched_.at_end_as_of, std::exchange(fetched_.gap, std::nullopt),
-               std::exchange(fetched_.missed, std::nullopt),  fetched_.is_unchecked};
+  return slice{{std::move(entries), std::move(owners)},
+               chunk_ ? chunk_->position() : fetched_.position,
+               chunk_ ? std::nullopt : fetched_.at_end_as_of,
+               std::exchange(fetched_.gap, std::nullopt),
+               std::exchange(fetched_.missed, std::nullopt)};
 }
 
 void partition_reader::pause(bool paused) {

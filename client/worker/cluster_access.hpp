@@ -145,7 +145,6 @@ public:
     // As in partition_read. A reader that stops for `missed` must not store this slice's position.
     std::optional<offset_gap> gap = {};
     std::optional<missed_deletions> missed = {};
-    bool is_unchecked = false;
   };
   // The next records that are fetched; there may be none.
   result<slice> read();

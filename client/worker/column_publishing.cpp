@@ -9,7 +9,7 @@ namespace {
 
 result<std::string> warning_of_offer(const result<bool>& published, const std::string& topic,
                                      const std::string& publisher) {
-  if (published || published.error().code == ec::unsupported_version) return std::string{};
+  if (published) return std::string{};
   const auto& why = published.error();
   if (why.code != ec::invalid_argument) return why;
   if (why.reason != error_reason::described_by_another)

@@ -7,7 +7,7 @@
 namespace pessoa::client {
 
 // The value is a warning with its remedy: another publisher's description stays, or this one is too large. It is empty if the
-// description was stored, and below feature level 5. Errors: the others of admin::publish_columns().
+// description was stored. Errors: the others of admin::publish_columns().
 pending<std::string> offer_columns(cluster_access& cluster, const std::string& topic,
                                    const published_columns& columns);
 

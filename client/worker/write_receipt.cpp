@@ -39,7 +39,7 @@ result<covering_batch> read_covering(wire::Consumer::FetchResults::Reader in, in
   const auto data = answer.getBatches();
   out.data.assign(data.begin(), data.end());
   out.whole_bytes = answer.getBatchBytes();
-  out.is_stable = answer.getLastStable() < 0 || answer.getLastStable() > offset;
+  out.is_stable = answer.getLastStable() > offset;
   for (const auto range : answer.getAborted())
     if (range.getFirst() <= offset && offset < range.getMarker())
       out.aborted_producers.push_back(range.getProducerId());

@@ -213,7 +213,7 @@ class PartitionDescription:
 class TopicDescription:
     topic: Topic
     partitions: list[PartitionDescription]
-    chosen_config: dict[str, str] | None = None  # the settings that were set explicitly; None from a node of an earlier release
+    chosen_config: dict[str, str] | None = None  # the settings that were set explicitly
 
 
 @dataclass(frozen=True)

@@ -13,7 +13,6 @@ pessoa_library(pessoa_backup PRECOMPILED pessoa_cli_headers
     bucket_restore.cpp
     changed_topics.cpp
     checked_json.cpp
-    column_restore.cpp
     group_restore.cpp
     manifest.cpp
     open_transactions.cpp

@@ -14,14 +14,10 @@ namespace {
 
 constexpr size_t entries_per_change_max = 500; // a node accepts 1,000
 
-bool is_refusal(const client::error& why) {
-  return why.code == ec::denied || why.code == ec::unsupported_version;
-}
-
 // A cluster without a secret has neither users nor rules.
 client::result<bool> is_open_cluster(const client::access_control& control) {
   const auto nodes = control.status();
-  if (!nodes && is_refusal(nodes.error())) return nodes.error().code == ec::unsupported_version;
+  if (!nodes && nodes.error().code == ec::denied) return false;
   PESSOA_CHECK(nodes);
   return std::ranges::all_of(
       *nodes, [](const node_security_status& node) { return node.mode == security_mode::none; });
@@ -49,7 +45,7 @@ private:
       return {};
     }
     PESSOA_TRY(const bool is_open, is_open_cluster(control_));
-    if (is_open && is_refusal(exported.error())) return {};
+    if (is_open && exported.error().code == ec::denied) return {};
     PESSOA_CHECK(keep_earlier("users", &access_changed::users, exported.error()));
     auto listed = control_.list();
     if (!listed) return keep_earlier("access rules", &access_changed::added, listed.error());
@@ -60,7 +56,7 @@ private:
   template <class Entries>
   client::result<void> keep_earlier(const char* what, Entries access_changed::*part,
                                     const client::error& why) {
-    if (!is_refusal(why)) return why;
+    if (why.code != ec::denied) return why;
     PESSOA_TRY(const auto earlier, directory_.read_access_file());
     if (earlier) all_.*part = (*earlier).*part;
     report_.note(joined(what, " are left out", (all_.*part).empty() ? "" : ", and their earlier backup stays",
@@ -92,7 +88,7 @@ client::result<void> drop_existing_users_and_rules(const client::access_control&
                                                    access_changed& saved, transfer_report& report) {
   if (saved.users.empty() && saved.added.empty()) return {};
   const auto existing = control.list();
-  if (!existing && is_refusal(existing.error()))
+  if (!existing && existing.error().code == ec::denied)
     return with_hint(
         {existing.error().code, existing.error().message + "; nothing was restored", existing.error().reason},
         "restore as an administrator of a secured cluster, or leave --access out");

@@ -24,17 +24,6 @@ struct save_options : backup_options {
   bool without_cut = false;
 };
 
-// Half of the time for which tombstones stay, to leave room for the run itself.
-bool has_seen_all_tombstones(const saved_topic& earlier, const saved_topic& now) {
-  for (const auto* entry : {&earlier, &now}) {
-    const auto settings = topic_config::from(entry->config);
-    if (!settings) return false;
-    const auto age = now.saved_at_ms - earlier.saved_at_ms;
-    if (settings->compacts() && (age < 0 || age >= settings->delete_retention_ms / 2)) return false;
-  }
-  return true;
-}
-
 // A restored log has no marks, so the offsets of workers that have missed deletions carry it there.
 void pass_on_mark(saved_topic& entry, int32_t partition, int64_t tombstones_end) {
   if (tombstones_end == 0) return;
@@ -101,8 +90,7 @@ private:
     if (!options_.without_cut) {
       const auto held = client::held_cluster::begin(cluster_);
       if (held) return save_cut(**held);
-      if (held.error().code != ec::denied && held.error().code != ec::unsupported_version)
-        return held.error();
+      if (held.error().code != ec::denied) return held.error();
       reason = held.error().message;
     }
     PESSOA_CHECK(save_without_cut(topics));
@@ -261,12 +249,11 @@ private:
     const auto& [described, entry, ranges, cuts] = planned;
     const auto* earlier = find_earlier(entry);
     PESSOA_TRY(const auto settings, topic_config::from(entry.config));
-    const bool is_recent = earlier != nullptr && has_seen_all_tombstones(*earlier, entry);
     for (size_t i = 0; i < ranges.size(); ++i) {
       const bool was_saved = earlier != nullptr && i < earlier->partitions.size();
       const bool has_size = i < described.partitions.size() && !described.partitions[i].error;
       jobs.push_back({described.topic, entry, static_cast<int32_t>(i), ranges[i],
-                      was_saved ? &earlier->partitions[i] : nullptr, settings, is_recent, options_.timeout,
+                      was_saved ? &earlier->partitions[i] : nullptr, settings, options_.timeout,
                       has_size ? std::optional{described.partitions[i].bytes} : std::nullopt,
                       cuts.empty() ? nullptr : &cuts[i]});
     }

@@ -9,19 +9,6 @@
 
 namespace pessoa::backup {
 
-namespace {
-
-// A node of an earlier release tells only the values in force.
-std::map<std::string, std::string> explicit_settings(const client::topic_description& described) {
-  if (described.chosen_config) return *described.chosen_config;
-  auto out = described.topic.config;
-  for (const auto& [key, value] : topic_config{}.entries())
-    if (auto found = out.find(key); found != out.end() && found->second == value) out.erase(found);
-  return out;
-}
-
-} // namespace
-
 client::result<std::vector<client::topic_info>> list_selected(const client::admin& admin,
                                                               const std::vector<std::string>& patterns) {
   PESSOA_TRY(auto topics, admin.list_topics());
@@ -59,7 +46,7 @@ client::result<std::optional<planned_topic>> plan_topic(const client::admin& adm
   if (!described && described.error().code == ec::unknown_topic) return std::optional<planned_topic>{};
   PESSOA_CHECK(described);
   const auto& topic = described->topic;
-  saved_topic entry{name, topic.id, now, topic.wanted_replicas, explicit_settings(*described), {}, {}};
+  saved_topic entry{name, topic.id, now, topic.wanted_replicas, *described->chosen_config, {}, {}};
   if (topic.columns_digest != 0) {
     auto columns = admin.columns(name);
     if (!columns && (columns.error().code == ec::unknown_topic || columns.error().code == ec::not_found))

@@ -6,12 +6,10 @@
 #include "schema/apply_topic.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/bucket_address.hpp"
-#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/backup/archive_check.hpp"
 #include "services/backup/archive_plan.hpp"
 #include "services/backup/backup_directory.hpp"
-#include "services/backup/column_restore.hpp"
 #include "services/backup/group_restore.hpp"
 #include "services/backup/silence_watch.hpp"
 #include "services/program/table.hpp"
@@ -106,10 +104,6 @@ private:
       return with_hint({ec::invalid_argument,
                         joined("this cluster has taken over archive ", listed_.own, ", and writes to it")},
                        "start a new cluster with this bucket for the rehearsal");
-    if (options_.rehearse && listed_.feature_level < feature_level_4)
-      return with_hint(
-          {ec::unsupported_version, "a rehearsal needs a newer release on all nodes; nothing was restored"},
-          "upgrade them; 'pessoa cluster info' shows their versions");
     return {};
   }
 
@@ -358,9 +352,9 @@ private:
     for (const auto& found : plan.topics) {
       report_.show_progress("restoring", created.size(), plan.topics.size(), 0);
       PESSOA_TRY(auto topic, create(archive, found));
-      if (const auto& saved = found.topic.columns.get(); !saved.json.empty())
-        PESSOA_CHECK(restore_columns(client::admin{cluster_}, topic,
-                                     {saved.publisher, saved.json, saved.owner}, report_));
+      if (const auto& saved = found.topic.columns.get(); topic.restoring && !saved.json.empty())
+        PESSOA_CHECK(client::admin{cluster_}.publish_columns(
+            topic.name, {saved.publisher, saved.json, saved.owner}, true));
       created.push_back(std::move(topic));
     }
     PESSOA_CHECK(end_retention(created));

@@ -48,11 +48,6 @@ private:
     if (range_.start > planned_start_)
       out.push_back(joined("offsets ", job_.range.start, " to ", range_.start - 1, " of ", name(),
                            " are missing: retention or DeleteRecords removed them during the backup"));
-    if (may_lack_tombstones_)
-      out.push_back(
-          name()
-          + " took more than half of its delete.retention.ms to copy: keys that were deleted shortly "
-            "before or during the backup can return after a restore");
   }
 
   [[nodiscard]] client::result<int64_t> find(client::log_bound bound) const {
@@ -104,7 +99,7 @@ private:
 
   // Whether compaction has removed a tombstone from `from` on, so that the file may have a value that it has deleted.
   bool has_missed_deletions(const client::committed_batches& got, int64_t from) {
-    if (got.marks) tombstones_end_ = std::max(tombstones_end_, got.marks->tombstones_end);
+    tombstones_end_ = std::max(tombstones_end_, got.marks.tombstones_end);
     const auto missed = deletions_.check({job_.topic.name, job_.index}, from, range_.start, got.marks);
     deletions_.note_records();
     return missed.has_value();
@@ -147,8 +142,6 @@ private:
     return true;
   }
 
-  [[nodiscard]] bool is_recent() const { return job_.earlier == nullptr || job_.earlier_is_recent; }
-
   client::result<bool> is_part_of_log(const file_extent& copy) {
     const auto& last = *copy.last;
     const auto end = last.next_offset().value();
@@ -160,7 +153,7 @@ private:
       return data.error().code == ec::offset_out_of_range ? client::result<bool>{false} : data.error();
     // Compaction stays below the last stable offset, which the earlier copy has reached: its first mark is below its end.
     deletions_ = client::deletion_watch::resume(0);
-    if (data->marks ? has_missed_deletions(*data, end) : !is_recent()) return false;
+    if (has_missed_deletions(*data, end)) return false;
     PESSOA_TRY(const auto there, parse_batch_header(data->data));
     return there.epoch == last.epoch
            && (job_.settings.compacts() || (there.base_offset == last.base_offset && there.crc == last.crc));
@@ -199,12 +192,7 @@ private:
     if (!got) return got.error().code == ec::offset_out_of_range ? skip_removed(got.error()) : got.error();
     if (has_missed_deletions(*got, next_to_read())) return on_missed_deletions();
     // During a hold, compaction removes nothing in favour of a record beyond the cut.
-    const bool may_be_overtaken = got->compacted && job_.cut == nullptr;
-    met_compaction_ |= may_be_overtaken;
-    // The file may have a value whose tombstone has expired since.
-    may_lack_tombstones_ |= !got->marks && may_be_overtaken && job_.settings.compacts()
-                            && file_->extent().last
-                            && since(began_).count() >= job_.settings.delete_retention_ms / 2;
+    met_compaction_ |= got->compacted && job_.cut == nullptr;
     PESSOA_TRY(const auto batches, split_stored_batches(got->data));
     for (const auto& batch : batches) {
       if (position() >= range_.end) break;
@@ -280,7 +268,6 @@ private:
   const steady_clock::time_point began_ = steady_clock::now();
   bool met_compaction_ = false; // in this pass
   bool met_delete_horizon_ = false;
-  bool may_lack_tombstones_ = false;
   client::deletion_watch deletions_;
   int64_t tombstones_end_ = 0;
   bool has_started_again_ = false;

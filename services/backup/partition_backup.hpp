@@ -20,9 +20,6 @@ struct partition_job {
   client::offset_range range;
   const saved_partition* earlier = nullptr; // in the present manifest
   topic_config settings;
-  // For nodes of earlier releases, which do not tell: false if, by the clock, compaction may have removed a tombstone that the
-  // earlier copy lacks. A restore would bring its key back.
-  bool earlier_is_recent = true;
   std::chrono::milliseconds timeout{};        // after it, a copy that does not gain on compaction fails
   std::optional<uint64_t> log_bytes;          // on the leader's disk, if it has answered
   const client::cut_partition* cut = nullptr; // it has the same range; null: the backup makes no cut

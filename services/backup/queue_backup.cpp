@@ -23,10 +23,8 @@ client::result<void> queue_backup::read(const client::cluster& cluster) {
   // Without this right, a list lacks the hidden groups, and does not say so.
   if (const auto health = cluster.health(); !health && health.error().code == ec::denied)
     report_.note("any queues and groups that your user may not describe are left out");
-  const auto names = client::queue_admin{cluster}.list();
-  if (!names && names.error().code == ec::unsupported_version) return {};
-  PESSOA_CHECK(names);
-  for (const auto& name : *names) {
+  PESSOA_TRY(const auto names, client::queue_admin{cluster}.list());
+  for (const auto& name : names) {
     auto queue = client::read_stored_queue(cluster, name);
     if (queue) {
       queues_.emplace(name, std::move(*queue));

@@ -128,8 +128,6 @@ client::result<void> queue_restore::check_new(const planned_queue& queue) const 
   const auto possible = client::check_queue_creation(cluster_, queue.name, queue.settings);
   if (possible) return {};
   auto why = queue_refused(queue.name, possible.error());
-  if (why.code == ec::unsupported_version)
-    return with_hint(why, "upgrade all nodes, or choose topics that no queue reads with --topic");
   if (why.code == ec::invalid_config || why.code == ec::invalid_argument)
     return with_hint(
         {ec::corrupt_data, why.message},

@@ -9,7 +9,6 @@
 #include "services/backup/applications.hpp"
 #include "services/backup/bucket_restore.hpp"
 #include "services/backup/changed_topics.hpp"
-#include "services/backup/column_restore.hpp"
 #include "services/backup/commands.hpp"
 #include "services/backup/group_restore.hpp"
 #include "services/backup/partition_restore.hpp"
@@ -49,7 +48,8 @@ public:
     std::vector<client::topic_info> created;
     for (const auto* saved : topics) {
       PESSOA_TRY(auto topic, create(*saved));
-      if (saved->columns) PESSOA_CHECK(restore_columns(admin_, topic, *saved->columns, report_));
+      if (saved->columns && topic.restoring)
+        PESSOA_CHECK(admin_.publish_columns(topic.name, *saved->columns, true));
       created.push_back(std::move(topic));
     }
     PESSOA_CHECK(note_limits(topics, created));
@@ -92,23 +92,14 @@ private:
       return with_hint({created.error().code, joined("topic ", saved.name, ": ", created.error().message),
                         created.error().reason},
                        "upgrade all nodes to the release that the backup is from");
-    if (created || created.error().code != ec::unsupported_version) return created;
-    return access_.begin_restore(wanted, saved.fingerprint(), {});
+    return created;
   }
 
   client::result<void> note_limits(const std::vector<const saved_topic*>& topics,
                                    const std::vector<client::topic_info>& created) {
     std::set<std::string> cuts;
-    bool lacks_origins = false;
-    for (size_t i = 0; i < topics.size(); ++i) {
-      if (topics[i]->name == schemas_topic) continue;
-      cuts.insert(topics[i]->cut);
-      lacks_origins |= !topics[i]->cut.empty() && created[i].origins.empty();
-    }
-    if (lacks_origins)
-      report_.note(
-          "nodes of an earlier release cannot keep the topics' former ids: stream applications with state "
-          "and connectors may not go on");
+    for (const auto* topic : topics)
+      if (topic->name != schemas_topic) cuts.insert(topic->cut);
     if (cuts.size() > 1)
       report_.note("the topics were saved by different runs, so they are not one moment of the cluster");
     if (!changed_.empty() && std::ranges::any_of(created, &client::topic_info::restoring))

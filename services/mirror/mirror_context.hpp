@@ -94,9 +94,8 @@ public:
   std::condition_variable changed;
   std::map<std::string, std::vector<partition_copy_ptr>> copies; // by topic; each has a partition
   std::string topics_left_out, groups_left_out;
-  std::set<std::string> refused_topics;     // that have had a lasting problem, so no copy is waited for
-  std::set<std::string> undescribed_topics; // whose description the destination is too old for
-  bool wants_topics = false;                // a copy was deleted, and begins anew
+  std::set<std::string> refused_topics; // that have had a lasting problem, so no copy is waited for
+  bool wants_topics = false;            // a copy was deleted, and begins anew
   bool is_stopping = false;
 
 private:

@@ -2,7 +2,6 @@
 
 #include "pessoa/bucket_admin.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/error_reasons.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/backup/backup_directory.hpp"
 #include "services/backup/report.hpp"
@@ -133,38 +132,17 @@ private:
   client::result<void> describe(const std::string& name, const changed_columns& columns) {
     if (!columns) return {};
     PESSOA_CHECK(*columns);
-    auto published = admin_.publish_columns(name, **columns, true);
-    if (published || published.error().code != ec::unsupported_version) return published;
-    std::unique_lock lock{mirror_.mutex};
-    const bool is_new = mirror_.undescribed_topics.insert(name).second;
-    lock.unlock();
-    if (is_new)
-      mirror_.warn(
-          "topic " + name
-          + " gets the description of its columns only when all nodes of the destination are upgraded");
-    return {};
+    return admin_.publish_columns(name, **columns, true);
   }
 
   client::result<void> create(const source_topic& topic, setting_map settings,
                               const changed_columns& columns) {
     if (unanswered_) return *unanswered_;
     std::erase_if(settings, [](const auto& each) { return each.second.empty(); });
-    // Nodes of earlier releases would begin a plain restore. They do not know this setting, and refuse it.
-    settings.emplace(value_guard_setting, "");
     const auto created = client::begin_mirror(
         mirror_.destination,
         {topic.name, static_cast<int32_t>(topic.partitions.size()), std::nullopt, settings},
         mirror_fingerprint(mirror_.source_id, topic.id), topic.id.is_nil() ? "" : to_string(topic.id));
-    const bool is_too_old =
-        created ? !created->mirror : created.error().reason == error_reason::unknown_topic_setting;
-    // An earlier node has passed the request on without the flag, to a controller that knows the setting.
-    if (is_too_old && created && created->restoring) PESSOA_CHECK(admin_.delete_topic(topic.name));
-    if (is_too_old)
-      return backup::with_hint(
-          {ec::unsupported_version,
-           created ? "a node of the destination runs a release without mirrors"
-                   : "a node of the destination runs an earlier release: " + created.error().message},
-          "upgrade all nodes");
     if (!created && created.error().code == ec::timed_out) unanswered_ = created.error();
     PESSOA_CHECK(created);
     // A copy that the user may not describe would look deleted.

@@ -144,9 +144,8 @@ program::json topic_summary_as_json(const client::topic_info& topic) {
 
 std::map<std::string, std::string> shown_config(const client::topic_description& found) {
   auto config = found.topic.config;
-  if (found.chosen_config)
-    if (const auto codec = found.chosen_config->find("compression.type"); codec != found.chosen_config->end())
-      config[codec->first] = codec->second;
+  if (const auto codec = found.chosen_config->find("compression.type"); codec != found.chosen_config->end())
+    config[codec->first] = codec->second;
   return config;
 }
 

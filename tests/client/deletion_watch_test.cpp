@@ -38,7 +38,7 @@ struct watched_plan {
     const auto id = ask();
     static_cast<void>(plan.fetch_answered(id, with, now, random));
   }
-  void fetch_up_to(int64_t next, std::optional<deletion_marks> marks = deletion_marks{}) {
+  void fetch_up_to(int64_t next, deletion_marks marks = {}) {
     fetched got;
     got.batches = bytes::take(std::vector<uint8_t>(10));
     got.log_start = 0;
@@ -81,7 +81,6 @@ TEST_CASE("deletion watch: the mark must exceed both the position and the mark a
 
 TEST_CASE("deletion watch: a new reader takes the mark of its first records", "[client][consumer]") {
   deletion_watch watch;
-  CHECK(!watch.check(watched, 5, 5, std::nullopt));
   CHECK(watch.to_metadata().empty());
   CHECK(verdict(watch, 5, {20, 0}) == "nothing");
   CHECK(verdict(watch, 5, {40, 0}) == "nothing");
@@ -159,13 +158,12 @@ TEST_CASE("fetch plan: missed deletions are reported no later than the records b
           "[client][consumer]") {
   watched_plan at{offset_reset::none};
   at.plan.seek(watched, 10, -1, deletion_watch::resume(0));
-  at.fetch_up_to(20, std::nullopt);
-  const auto unchecked = at.plan.take_from(watched).value();
-  CHECK((unchecked.is_unchecked && !unchecked.missed));
+  at.fetch_up_to(20);
+  CHECK(!at.plan.take_from(watched)->missed);
   at.fetch_up_to(40, deletion_marks{30, 0});
   const auto read = at.plan.take_from(watched).value();
   REQUIRE(read.missed);
-  CHECK((read.missed->from == 20 && read.missed->to == 30 && read.missed->is_certain && !read.is_unchecked));
+  CHECK((read.missed->from == 20 && read.missed->to == 30 && read.missed->is_certain));
   CHECK(!at.plan.take_from(watched)->missed);
 }
 

@@ -22,7 +22,7 @@ struct state_fixture {
   static result<void> put(local_state& into, int64_t position, const std::string& value) {
     persistence::table_batch batch;
     batch.put("key" + std::to_string(position), value);
-    return into.apply(batch, position, timestamp{0});
+    return into.apply(batch, position);
   }
 };
 
@@ -32,28 +32,21 @@ TEST_CASE_METHOD(state_fixture, "local state: it is discarded when the changelog
                  "[streams]") {
   {
     auto before = state();
-    before.prepare(0, timestamp{0}).value();
+    before.prepare(0).value();
     put(before, 7, "value").value();
   }
-  auto discarded = [&](int64_t end, int64_t now) {
+  auto discarded = [&](int64_t end) {
     auto after = state();
-    const auto why = after.prepare(end, timestamp{now}).value();
+    const auto why = after.prepare(end).value();
     CHECK(after.position() == (why ? -1 : 7));
     CHECK(after.get("key7").has_value() == !why);
     return why.value_or("");
   };
-  SECTION("current") { CHECK(discarded(7, 500).empty()); }
-  SECTION("old, which counts only where the nodes tell no marks") {
-    CHECK(discarded(9, 501).empty());
-    auto after = state();
-    after.prepare(9, timestamp{501}).value();
-    CHECK(!after.may_have_missed_deletions(timestamp{500}));
-    CHECK(after.may_have_missed_deletions(timestamp{501}));
-  }
-  SECTION("ahead") { CHECK_THAT(discarded(6, 0), Contains("ahead")); }
+  SECTION("current") { CHECK(discarded(7).empty()); }
+  SECTION("ahead") { CHECK_THAT(discarded(6), Contains("ahead")); }
   SECTION("of another topic") {
     changelog.info.id = "second";
-    CHECK_THAT(discarded(9, 0), Contains("deleted topic"));
+    CHECK_THAT(discarded(9), Contains("deleted topic"));
   }
 }
 
@@ -69,21 +62,21 @@ TEST_CASE_METHOD(state_fixture, "local state: it keeps its receipt, and that of 
   }
   {
     auto upgraded = state();
-    CHECK(!upgraded.prepare(7, timestamp{0}).value());
+    CHECK(!upgraded.prepare(7).value());
     CHECK(upgraded.position() == 7);
     CHECK(!upgraded.receipt());
     upgraded.set_receipt({8, 2, 1234});
     put(upgraded, 9, "value").value();
   }
   auto reopened = state();
-  CHECK(!reopened.prepare(9, timestamp{0}).value());
+  CHECK(!reopened.prepare(9).value());
   const auto receipt = reopened.receipt().value_or(client::write_receipt{});
   CHECK(receipt.offset == 8);
   CHECK(receipt.epoch == 2);
   CHECK(receipt.timestamp_ms == 1234);
   CHECK(reopened.check_new_record(9).ok());
   CHECK_THAT(reopened.check_new_record(8).error().message, Contains("went back from offset 9 to 8"));
-  reopened.discard(timestamp{0}).value();
+  reopened.discard().value();
   CHECK(!reopened.receipt());
 }
 
@@ -91,22 +84,22 @@ TEST_CASE_METHOD(state_fixture, "local state: the mark at which it began is stor
                  "[streams]") {
   {
     auto before = state();
-    before.prepare(0, timestamp{0}).value();
+    before.prepare(0).value();
     CHECK(!before.began_at());
     before.set_began_at(40);
     put(before, 7, "value").value();
   }
   auto after = state();
-  after.prepare(50, timestamp{0}).value();
+  after.prepare(50).value();
   CHECK(after.began_at() == 40);
-  after.discard(timestamp{0}).value();
+  after.discard().value();
   CHECK(!after.began_at());
 }
 
 TEST_CASE_METHOD(state_fixture, "local state: a full disk is reported with the position and a remedy",
                  "[streams]") {
   auto table = state();
-  table.prepare(0, timestamp{0}).value();
+  table.prepare(0).value();
   put(table, 7, "small").value();
   disk.set_capacity(disk.bytes_used() + 100);
   const auto why = put(table, 9, std::string(100'000, 'x')).error();
@@ -120,7 +113,7 @@ TEST_CASE_METHOD(state_fixture,
                  "[streams]") {
   const auto second = state_directory::open(disk.env(), "/state", "app");
   CHECK(second->path() == "/state/app/slot-2");
-  state().prepare(0, timestamp{0}).value();
+  state().prepare(0).value();
   for (const auto& in_use : {std::set<std::string>{}, {"n-3"}, {}}) {
     directory->remove_unused(in_use).value();
     CHECK(disk.env().exists("/state/app/slot-1/n-3"));

@@ -253,13 +253,9 @@ result<launched_node> launch_by_guardian(const dev_cluster& cluster, const dev_n
 result<launched_node> launch_node(const dev_cluster& cluster, const dev_node& node,
                                   const program::environment& variables) {
   PESSOA_TRY(auto out, prepare_log(cluster, node));
-  auto join = peers_of(cluster, node);
-  if (join.empty() && cluster.nodes.size() > 1)
-    return error{ec::unsupported_version, "the other nodes were started by an older pessoa and have no peer "
-                                          "listener: 'pessoa dev restart N' fixes that"};
   auto listens = node.at;
   if (cluster.with_faults) replace_host(listens, "127.0.0.1", hidden_host);
-  auto arguments = start_arguments(cluster.data_of(node), listens, join);
+  auto arguments = start_arguments(cluster.data_of(node), listens, peers_of(cluster, node));
   if (cluster.with_faults) arguments.insert(arguments.end(), {"--advertise", "127.0.0.1"});
   if (!cluster.sites.empty()) arguments.push_back("--rack=" + cluster.site_of(node));
   add_bucket_arguments(cluster, variables, arguments);

@@ -42,7 +42,7 @@ std::vector<std::string> reasons_in(const client::cluster_info& info) {
   return out;
 }
 
-// These are warnings, so a cluster that cannot tell, such as one below feature level 5, has no finding.
+// These are warnings, so a cluster that cannot tell has no finding.
 void add_heavy_partitions(const examination& exam, part_findings& out) {
   const auto load = client::admin{exam.cluster}.load();
   if (!load) return;
@@ -108,8 +108,6 @@ part_findings examine_cluster(const examination& exam) {
 
 part_findings examine_bucket(const examination& exam) {
   auto status = client::bucket_admin{exam.cluster}.status();
-  // A node of an earlier release has no bucket.
-  if (!status && status.error().code == ec::unsupported_version) return {};
   if (!status) return {{exam.unexamined(status_part::bucket, "the bucket", status.error(), {"bucket"})}};
   const auto nodes = std::erase_if(status->nodes, [](const auto& node) { return node.error.has_value(); });
   const auto partitions =

@@ -52,7 +52,7 @@ struct partition_description {
 struct topic_description {
   topic_info topic;
   std::vector<partition_description> partitions;
-  // The settings that were set explicitly; none from a node of an earlier release.
+  // The settings that were set explicitly. describe_topic() always gives them.
   std::optional<std::map<std::string, std::string>> chosen_config = {};
 };
 
@@ -217,7 +217,7 @@ struct unclean_election {
   std::optional<int32_t> node = {}; // none: the one with the best log
   bool validate_only = false;       // nothing changes, and the notes say what would
   // The partition continues behind its objects in the bucket, on a node without its records. Errors also: not_found (it has no
-  // objects), unsupported_version, and those of the store.
+  // objects), and those of the store.
   bool from_bucket = false;
 };
 struct drain_options {
@@ -244,7 +244,7 @@ public:
   // None if nothing is published. A schema in the registry is not looked at.
   [[nodiscard]] result<std::optional<published_columns>> columns(std::string_view topic) const;
   // Empty JSON removes it. Without `replace` the caller becomes the owner, and another publisher's or owner's description stays.
-  // Errors also: invalid_argument (a limit; or with the reason described_by_another), unsupported_version.
+  // Errors also: invalid_argument (a limit; or with the reason described_by_another).
   [[nodiscard]] result<void> publish_columns(std::string_view topic, const published_columns& columns,
                                              bool replace = false) const;
 
@@ -273,7 +273,7 @@ public:
   // Aborts the open transaction as its timeout would. Error: not_found (the id, or an open transaction).
   result<void> abort_transaction(std::string_view id) const;
 
-  // -- moves and nodes. Error of all: unsupported_version, while a node runs an earlier release ---
+  // -- moves and nodes ---
   result<move_report> moves() const;
   result<cluster_load> load() const;
   result<decision> configure_moves(const move_settings& settings) const;

@@ -40,8 +40,8 @@ result<dead_job_page> list_dead_jobs(const cluster& on, std::string_view queue, 
                                      size_t limit = 1'000);
 
 // Delivers the records of these letters again; a later retry of all does not repeat them. A letter that was retried before does
-// nothing, and is not counted. Errors also: not_found (one is no letter of this queue; then none is retried); unsupported_version,
-// while a node runs an earlier release; invalid_argument (too many older jobs of a partition were passed over).
+// nothing, and is not counted. Errors also: not_found (one is no letter of this queue; then none is retried);
+// invalid_argument (too many older jobs of a partition were passed over).
 result<retry_report> retry_dead_jobs(const cluster& on, std::string_view queue,
                                      const std::vector<int64_t>& letters, const retry_options& options = {});
 // The same for queue_admin::discard().

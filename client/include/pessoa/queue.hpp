@@ -64,7 +64,7 @@ public:
 
   // Creates a missing queue as queue_admin::create() does. The queue remembers the topics; without any, the worker takes those
   // that the queue has now. Errors: unknown_topic, not_found (no topics, and no such queue), invalid_argument (the name is a
-  // consumer group's, or a topic has the queue's dead letters), invalid_config, unsupported_version, denials, timed_out.
+  // consumer group's, or a topic has the queue's dead letters), invalid_config, denials, timed_out.
   static result<queue_worker> create(const cluster& cluster, std::string_view queue,
                                      std::vector<std::string> topics = {}, const settings& settings = {});
   [[nodiscard]] const std::vector<std::string>& topics() const;

@@ -1,7 +1,7 @@
 // Creates, describes, changes and deletes queues, and puts their dead letters back. docs/reference/queues.md has the settings.
 //
-// Every function waits for its answer. Errors of all: those of pessoa/admin.hpp; unsupported_version, while a node runs an earlier
-// release. Errors of all that name a queue: not_found, invalid_argument (the name is a consumer group's).
+// Every function waits for its answer. Errors of all: those of pessoa/admin.hpp.
+// Errors of all that name a queue: not_found, invalid_argument (the name is a consumer group's).
 #pragma once
 
 #include "pessoa/cluster.hpp"

@@ -38,7 +38,7 @@ routine<void> description_publisher::refresh() {
     auto& wanted = offers_.at(each.first);
     if (wanted.digest == each.second) continue;
     PESSOA_AWAIT(const auto offered, make_offer(each.first, wanted));
-    if (!offered || !wanted.digest) break; // the other topics would get the same answer
+    if (!offered) break; // the other topics would get the same answer
   }
   co_return result<void>{};
 }

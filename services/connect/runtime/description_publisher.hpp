@@ -16,14 +16,14 @@ public:
 
   // Empty JSON takes back the connector's own description. A lasting refusal is only a warning.
   routine<void> publish(std::string topic, std::string json);
-  // Offers again what the cluster could not store before feature level 5, and what was removed or replaced since. It never fails.
+  // Offers again what was removed or replaced since. It never fails.
   routine<void> refresh();
   [[nodiscard]] bool is_refresh_due() const;
 
 private:
   struct offer {
     std::string json;
-    std::optional<uint64_t> digest = {}; // that the topic had afterwards; none: the feature level was too low
+    std::optional<uint64_t> digest = {}; // that the topic had afterwards; none: it is to be offered again
   };
   using digests = std::map<std::string, uint64_t>; // by topic
 

@@ -21,11 +21,6 @@ client::topic_partition store_partition() { return {std::string{schemas_topic}, 
 
 bool is_gone(const client::error& e) { return e.code == ec::unknown_topic || e.code == ec::unknown_topic_id; }
 
-client::error needs_upgrade() {
-  return {ec::unsupported_version,
-          "schemas can be stored when all nodes run a release that knows them: upgrade the nodes"};
-}
-
 client::result<void> check_usable(const client::topic_info& topic) {
   if (topic.restoring && !topic.mirror)
     return {ec::topic_restoring,
@@ -42,13 +37,10 @@ std::chrono::milliseconds api_timeout(const client::cluster& cluster) {
 }
 
 // A node's metadata may be behind. An empty change goes to the controller, whose answer is confirmed.
-client::result<std::optional<client::topic_info>> store_log::find_topic(bool was_absent) const {
+client::result<std::optional<client::topic_info>> store_log::find_topic() const {
   auto found = cluster_.topic(schemas_topic);
-  if (!found && is_gone(found.error())) {
-    auto confirmed = client::admin{cluster_}.alter_topic({std::string{schemas_topic}, {}, {}});
-    // Earlier releases want the right to change settings for this, and have no store.
-    if (confirmed || confirmed.error().code != ec::topic_denied || !was_absent) found = std::move(confirmed);
-  }
+  if (!found && is_gone(found.error()))
+    found = client::admin{cluster_}.alter_topic({std::string{schemas_topic}, {}, {}});
   if (!found && is_gone(found.error())) return std::optional<client::topic_info>{};
   PESSOA_CHECK(found);
   PESSOA_CHECK(check_usable(*found));
@@ -74,7 +66,7 @@ client::result<uint64_t> store_log::catch_up() {
 
 // False: the topic is not the one that the copy was made from.
 client::result<bool> store_log::try_to_catch_up(store_copy::position& from) {
-  PESSOA_TRY(const auto topic, find_topic(from.topic_id.empty()));
+  PESSOA_TRY(const auto topic, find_topic());
   const auto id = topic ? topic->id : "";
   if (id != from.topic_id) {
     copy_->begin_anew(from, id);
@@ -140,19 +132,16 @@ bool store_log::may_read_copy() {
 }
 
 client::result<void> store_log::create_topic() const {
-  // Controllers of earlier releases would not protect the topic. They do not know this setting, and refuse it.
-  const auto created = client::admin{cluster_}.create_topic(
-      {std::string{schemas_topic}, 1, std::nullopt, {{std::string{value_guard_setting}, ""}}});
+  const auto created =
+      client::admin{cluster_}.create_topic({std::string{schemas_topic}, 1, std::nullopt, {}});
   if (created || created.error().code == ec::topic_exists) return {};
-  const auto code = created.error().code;
-  return code == ec::invalid_config || code == ec::unsupported_version ? needs_upgrade() : created.error();
+  return created.error();
 }
 
 client::result<void> store_log::append(const std::string& record) {
   if (copy_->where().topic_id.empty()) PESSOA_CHECK(create_topic());
   if (!producer_) {
     PESSOA_TRY(const auto topic, cluster_.topic(schemas_topic));
-    if (!topic.config.contains(std::string{value_guard_setting})) return needs_upgrade();
     if (topic.mirror && topic.restoring)
       return {ec::topic_restoring,
               "the schemas are a mirror: change them at its source, or after 'pessoa mirror promote'"};

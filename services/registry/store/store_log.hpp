@@ -27,7 +27,7 @@ public:
 private:
   using time_point = std::chrono::steady_clock::time_point;
 
-  client::result<std::optional<client::topic_info>> find_topic(bool was_absent) const;
+  client::result<std::optional<client::topic_info>> find_topic() const;
   client::result<bool> try_to_catch_up(store_copy::position& from);
   client::result<bool> read_up_to(const store_copy::position& from, int64_t end);
   client::result<void> create_topic() const;

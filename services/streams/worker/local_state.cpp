@@ -1,7 +1,6 @@
 #include "services/streams/worker/local_state.hpp"
 
 #include "schema/error_reasons.hpp"
-#include "schema/topic_config.hpp"
 #include "services/streams/core/remedies.hpp"
 
 #include <algorithm>
@@ -12,7 +11,7 @@ namespace pessoa::streams {
 namespace {
 
 constexpr int slots_max = 1000;
-// Only in the table, never in the changelog: the time at which it was current, the changelog's topic id, the receipt,
+// Only in the table, never in the changelog: eight unused bytes, the changelog's topic id, the receipt,
 // and began_at().
 constexpr std::string_view source_key = "#source";
 
@@ -60,11 +59,6 @@ local_state::local_state(const state_directory& in, const std::string& store,
       path_(in.path() + '/' + state_directory::table_name(store, partition)), changelog_{changelog.info.name,
                                                                                          partition},
       changelog_id_(changelog.info.id), changelog_is_restored_(changelog.info.restore_source != 0) {
-  topic_config config;
-  if (const auto given = changelog.info.config.find("delete.retention.ms");
-      given != changelog.info.config.end())
-    static_cast<void>(config.set(given->first, given->second)); // the node has checked it
-  deletions_kept_ms_ = config.delete_retention_ms;
   const bool has_filters = usual == access::lookups;
   // LevelDB has two write buffers while it saves one.
   table_options_ = {.write_buffer_bytes = memory_bytes * (has_filters ? 3 : 6) / 8,
@@ -83,14 +77,13 @@ error local_state::disk_error(const pessoa::error& cause) const {
       error_reason::local_state_failed);
 }
 
-result<std::optional<std::string>> local_state::open(timestamp now) {
+result<std::optional<std::string>> local_state::open() {
   auto opened = persistence::table::open(env_, path_, table_options_);
   if (!opened) return disk_error(opened.error());
   table_ = std::move(opened->store);
   const auto source = table_->get(source_key);
   if (!source) return disk_error(source.error());
   const bool has_source = *source && (*source)->size() >= sizeof(int64_t);
-  current_at_ = has_source ? timestamp{read_sortable(**source, 0)} : now;
   std::istringstream fields{has_source ? (*source)->substr(sizeof(int64_t)) : changelog_id_};
   fields >> stored_id_;
   client::write_receipt receipt;
@@ -101,14 +94,9 @@ result<std::optional<std::string>> local_state::open(timestamp now) {
   return opened->rebuild;
 }
 
-// Half the time, because two machines' clocks are compared.
-bool local_state::may_have_missed_deletions(timestamp now) const {
-  return !empty() && std::abs(now.value() - current_at_.value()) > deletions_kept_ms_ / 2;
-}
-
-result<std::optional<std::string>> local_state::prepare(int64_t end, timestamp now) {
+result<std::optional<std::string>> local_state::prepare(int64_t end) {
   if (!table_) {
-    PESSOA_TRY(auto rebuilt, open(now));
+    PESSOA_TRY(auto rebuilt, open());
     if (rebuilt) return rebuilt;
   }
   std::optional<std::string> doubt;
@@ -116,16 +104,15 @@ result<std::optional<std::string>> local_state::prepare(int64_t end, timestamp n
     doubt = changelog_is_restored_ ? "it is from before the restore" : "it belongs to a deleted topic";
   else if (position() > end)
     doubt = "it is ahead of its changelog";
-  if (doubt) PESSOA_CHECK(discard(now));
-  if (empty()) current_at_ = now;
+  if (doubt) PESSOA_CHECK(discard());
   return doubt;
 }
 
-result<void> local_state::discard(timestamp now) {
+result<void> local_state::discard() {
   table_.reset();
   if (const auto removed = persistence::table::discard(env_, path_); !removed)
     return disk_error(removed.error());
-  PESSOA_CHECK(open(now));
+  PESSOA_CHECK(open());
   return {};
 }
 
@@ -138,12 +125,9 @@ result<void> local_state::check_new_record(int64_t offset) const {
                      "start the worker again");
 }
 
-result<void> local_state::apply(persistence::table_batch& changes, int64_t position,
-                                std::optional<timestamp> current_at) {
+result<void> local_state::apply(persistence::table_batch& changes, int64_t position) {
   PESSOA_CHECK(check_new_record(position - 1));
-  current_at_ = current_at.value_or(current_at_);
-  std::string source;
-  append_sortable(source, current_at_.value());
+  std::string source(sizeof(int64_t), '\0');
   const auto receipt = receipt_.value_or(client::write_receipt{});
   source += joined(changelog_id_, ' ', receipt.offset, ' ', receipt.epoch, ' ', receipt.timestamp_ms, ' ',
                    began_at_.value_or(-1));

@@ -46,8 +46,8 @@ public:
 
   // Opens the table unless it is open, and empties it unless the changelog can bring it up to date. That ends at `end`.
   // Returns why a table was discarded, if one was.
-  result<std::optional<std::string>> prepare(int64_t end, timestamp now);
-  result<void> discard(timestamp now);
+  result<std::optional<std::string>> prepare(int64_t end);
+  result<void> discard();
   // The changelog offset from which records are missing; -1: its start.
   [[nodiscard]] int64_t position() const { return table_->applied().value_or(-1); }
   // Of a record that the changelog had when the table last changed, at or after its position. Without that record, the
@@ -57,8 +57,6 @@ public:
   void set_receipt(const client::write_receipt& receipt) { receipt_ = receipt; }
   // Error: the changelog has gone back, if it has put a new record at this offset.
   [[nodiscard]] result<void> check_new_record(int64_t offset) const;
-  // By the clock, for nodes that do not tell: whether compaction may have removed deletions that it has not seen.
-  [[nodiscard]] bool may_have_missed_deletions(timestamp now) const;
   // The changelog's mark of deletions when the table was begun. It is stored with the next changes.
   [[nodiscard]] std::optional<int64_t> began_at() const { return began_at_; }
   void set_began_at(std::optional<int64_t> mark) { began_at_ = mark; }
@@ -66,9 +64,7 @@ public:
   // An estimate of the memory for LevelDB's indexes and for all filters.
   [[nodiscard]] size_t index_bytes() const { return 2 * table_->head().entries + table_->key_filter_bytes(); }
 
-  // `current_at`: it then has every committed change, as of this time.
-  result<void> apply(persistence::table_batch& changes, int64_t position,
-                     std::optional<timestamp> current_at);
+  result<void> apply(persistence::table_batch& changes, int64_t position);
 
   [[nodiscard]] bool empty() const override { return table_->head().entries <= 1; }
   std::optional<std::string> get(std::string_view key) override;
@@ -78,7 +74,7 @@ public:
   }
 
 private:
-  result<std::optional<std::string>> open(timestamp now);
+  result<std::optional<std::string>> open();
   [[nodiscard]] error disk_error(const pessoa::error& cause) const;
 
   persistence::storage_env& env_;
@@ -86,11 +82,9 @@ private:
   client::topic_partition changelog_;
   std::string changelog_id_, stored_id_;
   bool changelog_is_restored_;
-  int64_t deletions_kept_ms_ = 0;
   std::optional<int64_t> began_at_;
   persistence::table_options table_options_;
   std::unique_ptr<persistence::table> table_;
-  timestamp current_at_{0};
   std::optional<client::write_receipt> receipt_;
 };
 

@@ -1,7 +1,6 @@
 #include "services/streams/worker/table_topics.hpp"
 
 #include "client/rpc/admin_calls.hpp"
-#include "client/rpc/feature_probe.hpp"
 #include "schema/topic_config.hpp"
 
 #include <chrono>
@@ -9,16 +8,6 @@
 #include <iterator>
 
 namespace pessoa::streams {
-
-routine<void> check_table_support(cluster_access& cluster) {
-  PESSOA_AWAIT(const auto level, cluster.call<bool>(client::require_feature_level_4));
-  if (level) co_return result<void>{};
-  if (level.error().code != ec::unsupported_version) co_return level.error();
-  co_return with_remedy(ec::unsupported_version,
-                        "aggregates and revised joins of tables need feature level 4: "
-                            + level.error().message,
-                        "upgrade all nodes; 'pessoa cluster info' shows their versions");
-}
 
 bool has_retention(const client::topic_info& table) {
   topic_config config;

@@ -1,4 +1,4 @@
-// The needs of an application that reads tables: the cluster's feature level, and the topics of its rows and results.
+// The needs of an application that reads tables: the topics of its rows and results.
 #pragma once
 
 #include "pessoa/streams/settings.hpp"
@@ -9,9 +9,6 @@
 #include <string>
 
 namespace pessoa::streams {
-
-// Error: unsupported_version, below the feature level at which leaders report missed deletions.
-routine<void> check_table_support(cluster_access& cluster);
 
 // Whether retention can delete rows of the table.
 bool has_retention(const client::topic_info& table);

@@ -20,14 +20,11 @@ pending<std::vector<client::group_position>> read_offsets(cluster_access& cluste
 }
 
 // Why the changelog cannot bring the table up to date, if that is so.
-std::optional<std::string> find_gap(const result<partition_reader::slice>& slice, const local_state& table,
-                                    timestamp now) {
+std::optional<std::string> find_gap(const result<partition_reader::slice>& slice) {
   if (!slice)
     return slice.error().code == ec::offset_out_of_range ? std::optional{slice.error().message}
                                                          : std::nullopt;
   if (slice->missed) return to_string(*slice->missed);
-  if (slice->is_unchecked && table.may_have_missed_deletions(now))
-    return "it is too old for the changelog's delete.retention.ms";
   return std::nullopt;
 }
 
@@ -83,8 +80,7 @@ routine<void> task_runner::check_history(size_t store) {
                                              : "compaction has removed the last record that it has seen";
   }
   worker_.options.log("the local state of " + to_string(changelog) + " is rebuilt, because " + doubt);
-  if (const auto emptied = table.discard(worker_.cluster.core()->wall()); !emptied)
-    co_return fatal(emptied.error());
+  if (const auto emptied = table.discard(); !emptied) co_return fatal(emptied.error());
   co_return result<void>{};
 }
 
@@ -93,7 +89,7 @@ routine<void> task_runner::restore(size_t store, client::write_receipt opening) 
   auto& table = tables_[store];
   auto& cluster = worker_.cluster;
   const client::topic_partition changelog{stage_.stores[store].changelog, partition_};
-  const auto discarded = table.prepare(end - 1, cluster.core()->wall());
+  const auto discarded = table.prepare(end - 1);
   if (!discarded) co_return fatal(discarded.error());
   if (*discarded)
     worker_.options.log("the local state of " + to_string(changelog) + " is rebuilt, because " + **discarded);
@@ -104,10 +100,9 @@ routine<void> task_runner::restore(size_t store, client::write_receipt opening) 
                           table.position(), -1,        client::deletion_watch::resume(table.began_at())};
   while (table.position() < end) {
     const auto slice = reader.read();
-    const auto wall = cluster.core()->wall();
-    if (const auto gap = find_gap(slice, table, wall)) {
+    if (const auto gap = find_gap(slice)) {
       worker_.options.log("the local state of " + to_string(changelog) + " is rebuilt, because " + *gap);
-      const auto emptied = table.discard(wall);
+      const auto emptied = table.discard();
       co_return emptied ? error{ec::timed_out, to_string(changelog) + " has moved on while it was restored"}
                         : fatal(emptied.error());
     }
@@ -120,8 +115,7 @@ routine<void> task_runner::restore(size_t store, client::write_receipt opening) 
     const auto position = std::min(slice->position.value_or(-1), end);
     if (position > table.position()) {
       table.set_began_at(reader.deletions().began_at());
-      const auto applied =
-          table.apply(changes, position, position >= end ? std::optional{wall} : std::nullopt);
+      const auto applied = table.apply(changes, position);
       if (!applied) co_return fatal(applied.error());
     }
     worker_.totals.restored_records += slice->records.size();

@@ -251,8 +251,7 @@ result<void> task_runner::apply_to_tables(const commit_batch& batch, const std::
       const auto record = batch.records.record(i, headers);
       changes.replace(*record.key, record.value, batch.records.address_of(i).replaces);
     }
-    if (!changes.empty())
-      PESSOA_CHECK(tables_[store].apply(changes, ends[store], worker_.cluster.core()->wall()));
+    if (!changes.empty()) PESSOA_CHECK(tables_[store].apply(changes, ends[store]));
   }
   return {};
 }

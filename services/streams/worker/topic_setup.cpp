@@ -36,7 +36,6 @@ public:
       : cluster_(cluster), plan_(of), options_(options) {}
 
   routine<topic_layout> run() {
-    if (has_tables()) PESSOA_AWAIT_CHECK(check_table_support(cluster_));
     PESSOA_AWAIT_TRY(const auto partitions, find_inputs());
     PESSOA_CO_TRY(layout_.task_counts, count_tasks(plan_, partitions));
     const auto record_topic = topology_topic(plan_.application());

@@ -61,9 +61,6 @@ private:
         needs_bucket = needs_bucket || asks_for_bucket(key, value);
       if (!out_.topics.contains(name)) continue;
       PESSOA_TRY(const auto described, client::admin{cluster_}.describe_topic(name));
-      if (!described.chosen_config)
-        return {ec::unsupported_version,
-                "the node does not tell which settings of a topic were set: upgrade it"};
       out_.topics[name] = described.topic;
       out_.chosen_configs[name] = *described.chosen_config;
     }

@@ -167,10 +167,7 @@ private:
 
 } // namespace
 
-// A new cluster raises its feature level a moment after its nodes have registered.
-bool may_pass_soon(const client::error& why) {
-  return (why.retriable() && why.code != ec::disk_full) || why.code == ec::unsupported_version;
-}
+bool may_pass_soon(const client::error& why) { return why.retriable() && why.code != ec::disk_full; }
 
 progress carry_out(const plan& planned, const client::cluster& cluster, ownership_log& log,
                    std::chrono::steady_clock::time_point deadline) {

@@ -70,7 +70,6 @@ void load_description::add_file(const std::vector<std::string>& names) {
   if (done) return;
   is_given_up_ = true;
   const auto& why = done.error();
-  if (why.code == ec::unsupported_version) return;
   term_.warn(joined("the columns of this load are not published, so readers of topic ", topic_.name,
                     " do not get their types: ",
                     why.reason == error_reason::described_by_another ? joined(

@@ -1,6 +1,5 @@
 #include "tools/cli/sql/continuous.hpp"
 
-#include "client/rpc/feature_probe.hpp"
 #include "client/scan.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
@@ -71,8 +70,7 @@ client::result<bool> loses_rows(const client::cluster& cluster, const std::strin
   return std::ranges::any_of(ranges, [](const auto& each) { return each.start > 0; });
 }
 
-// Whether an INSERT stores the rows of its first table. Released queries must go on before feature level 4. The worker
-// refuses aggregates there itself.
+// Whether an INSERT stores the rows of its first table.
 client::result<bool> stores_rows(const client::cluster& cluster, const sql::plan& plan,
                                  const continuous_options& options, const std::string& application,
                                  program::console& term) {
@@ -90,17 +88,7 @@ client::result<bool> stores_rows(const client::cluster& cluster, const sql::plan
         + " loses old rows, whose results must stay; to apply it to the rows that are left, stop the query "
           "and run: pessoa group seek "
         + application + " --to start");
-  if (keeps_results) return false;
-  PESSOA_TRY(const bool is_allowed, client::has_feature_level_4(cluster));
-  if (!is_allowed && joins)
-    term.warn(
-        "a change of a joined table does not revise earlier results, because that needs feature level 4; "
-        "upgrade all nodes, and start the query again");
-  else if (!is_allowed && options.has_changed)
-    term.warn(
-        "the changed statement applies only to later records, because the earlier ones need feature level 4; "
-        "to apply it to all rows, delete the output topic and reset the query");
-  return is_allowed;
+  return !keeps_results;
 }
 
 // Gives an INSERT that decodes values a source of schemas that notices a newer description. Null for other queries.

@@ -130,7 +130,7 @@ reply describe_topic(const call& c) {
     if (const auto value = config.find(std::string{key.name}); value != config.end())
       settings.push_back({{"name", key.name},
                           {"value", setting_with_unit(key.name, value->second)},
-                          {"isSet", found.chosen_config && found.chosen_config->contains(value->first)},
+                          {"isSet", found.chosen_config->contains(value->first)},
                           {"about", key.about}});
   out["settings"] = settings;
   return json_response(out);

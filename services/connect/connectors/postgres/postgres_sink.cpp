@@ -64,8 +64,7 @@ stray_parts find_strays(const sink_batch& batch, const row_layout& layout) {
 error lacks_description(const std::string& topic) {
   return client::with_remedy(ec::not_found,
                              "topic " + topic + " has no description of its columns, which create needs",
-                             "start the query or the PostgreSQL source that writes it, on a cluster whose "
-                             "nodes are all upgraded to feature level 5, and the "
+                             "start the query or the PostgreSQL source that writes it, and the "
                              "sink goes on by itself; for records with a schema, set decode = true; for "
                              "others, create the table yourself, and leave create out");
 }

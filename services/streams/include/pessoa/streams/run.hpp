@@ -20,7 +20,6 @@ class topology;
 //   invalid_argument      a function of the topology has thrown, or the group has members of another topology
 //   message_too_large     a key, a state or a result is above its limit
 //   offset_out_of_range   input was deleted before it was processed, or tombstones of a table were
-//   unsupported_version   the topology has read_table(), and the cluster lacks feature level 4
 //   disk_full, storage_failed   the state directory
 client::result<void> run(const topology& app, const client::cluster& cluster, const settings& options = {},
                          const std::stop_token& stop = {});

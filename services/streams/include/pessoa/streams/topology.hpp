@@ -535,7 +535,7 @@ public:
   }
 
   // Reads a topic as a table, for aggregates that follow updates and deletions. The rows are stored under `name`. A record
-  // that cannot be decoded is bad, and if it is skipped, its key has no row. The cluster needs feature level 4.
+  // that cannot be decoded is bad, and if it is skipped, its key has no row.
   template <class K, class V>
   [[nodiscard]] row_table<K, V> read_table(std::string name, std::string topic) {
     static_assert(!detail::is_optional<K> && !detail::is_optional<V>, "a row has a key and a value");
