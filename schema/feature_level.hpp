@@ -20,7 +20,6 @@ inline constexpr int32_t oldest_feature_level = 5;
 inline constexpr int32_t newest_feature_level = 5;
 // Replay: a log must give the image that it gave when it was written.
 inline constexpr int32_t level_with_history = 2, level_with_distinct_losses = 3;
-inline constexpr int32_t feature_level_4 = 4;
 
 inline constexpr std::string_view upgrade_remedy =
     "stop all older nodes and start them with release 0.7 or later, or finish the upgrade to 0.6 first";

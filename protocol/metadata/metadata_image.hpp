@@ -149,7 +149,7 @@ public:
   // Not acknowledged yet; at most losses_max.
   [[nodiscard]] const std::vector<records_lost>& losses() const { return losses_; }
   static constexpr size_t losses_max = 1000;
-  // Empty below feature level 2.
+  // Empty below level_with_history.
   [[nodiscard]] const term_history& history() const { return history_; }
 
   [[nodiscard]] node_load load(node_id node) const;

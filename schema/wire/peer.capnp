@@ -370,7 +370,7 @@ struct JobCounts {
   firstOverdue @4 :Int64; firstPendingDue @5 :Int64; firstPendingOffset @6 :Int64;
 }
 
-# -- surveys of uploads, at feature level 4 ---
+# -- surveys of uploads ---
 
 struct AskUploads { process @0 :UInt64; round @1 :UInt64; }
 struct UploadProgress { partition @0 :PartitionKey; end @1 :Int64; uploaded @2 :Int64; }

@@ -8,7 +8,7 @@ namespace pessoa::client {
 
 struct bucket_node {
   int32_t id = -1;
-  // "ready", "starting", "upgrading", "waiting", "failing", "no_catalog", "shared", "restoring", "rehearsing", "no_bucket".
+  // "ready", "starting", "waiting", "failing", "no_catalog", "shared", "restoring", "rehearsing", "no_bucket".
   // "unknown": see `error`.
   std::string state;
   std::string bucket;      // "s3://events/prod", or a directory; empty: it runs without --bucket

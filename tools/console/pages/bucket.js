@@ -10,7 +10,7 @@ const PAGE_SIZE = 50;
 const TONES = {
   good: ['ready', 'current', 'uploading'],
   bad: ['failing', 'stuck', 'unknown', 'no_catalog', 'shared', 'restoring', 'no_bucket'],
-  warn: ['waiting', 'upgrading', 'unconfirmed', 'no_permit'],
+  warn: ['waiting', 'unconfirmed', 'no_permit'],
 };
 const stateBadge = ({state}) => badge(state, Object.keys(TONES).find(tone => TONES[tone].includes(state)) ?? '');
 // A node that waits is held up, but partitions wait in every interval.
