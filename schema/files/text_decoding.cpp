@@ -1,11 +1,14 @@
 #include "schema/files/text_decoding.hpp"
 
+#include "schema/base/bytes.hpp"
+#include "schema/base/endian.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 
 #include <kj/encoding.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace pessoa {
 
@@ -30,18 +33,18 @@ result<text_encoding> take_encoding(std::string& front) {
 }
 
 result<void> take_utf16(std::string& raw, text_encoding encoding, std::string& out) {
-  const size_t low = encoding == text_encoding::utf16_little ? 0 : 1;
-  std::u16string units(raw.size() / 2, 0);
+  const auto load = encoding == text_encoding::utf16_little ? load_le<uint16_t> : load_be<uint16_t>;
+  std::u16string units(raw.size() / 2, u'\0');
   for (size_t i = 0; i < units.size(); ++i)
-    units[i] = static_cast<char16_t>(static_cast<uint8_t>(raw[2 * i + 1 - low]) << 8U
-                                     | static_cast<uint8_t>(raw[2 * i + low]));
-  if (!units.empty() && (units.back() & 0xfc00U) == 0xd800)
-    units.pop_back(); // its other half is still to come
+    units[i] = load(as_bytes(raw).data() + 2 * i);
+  if (!units.empty() && (units.back() & 0xfc00) == 0xd800) units.pop_back(); // its pair is still to come
   raw.erase(0, 2 * units.size());
-  const auto text = kj::decodeUtf16(kj::arrayPtr(units.data(), units.size()));
-  out.append(text.begin(), text.end());
+  const auto text = kj::decodeUtf16(kj::arrayPtr(std::as_const(units).data(), units.size()));
+  // KJ writes a surrogate without its pair as if it were a character.
+  const auto is_surrogate = [](uint8_t first, uint8_t second) { return first == 0xed && second >= 0xa0; };
+  out.append(text.begin(), std::adjacent_find(text.begin(), text.end(), is_surrogate));
   if (!text.hadErrors) return {};
-  return {ec::invalid_argument, "the input is UTF-16 and damaged: a surrogate lacks its other half"};
+  return {ec::invalid_argument, "the input is UTF-16 and damaged: a surrogate is not part of a pair"};
 }
 
 result<std::string> decode_text(std::string raw, const std::string& name) {
@@ -64,10 +67,7 @@ result<void> check_utf8(std::string_view text, const std::string& name, size_t f
   for (size_t at = 0, line = first_line; at < text.size(); ++line) {
     const auto end = std::min(text.find('\n', at), text.size());
     if (!is_utf8(text.substr(at, end - at)))
-      return {
-          ec::invalid_argument,
-          joined(name, " line ", line,
-                 " is not UTF-8: save the file as UTF-8, or convert it with 'iconv -f ENCODING -t UTF-8'")};
+      return {ec::invalid_argument, joined(name, " line ", line, " is not UTF-8; ", iconv_remedy)};
     at = end + 1;
   }
   return {};

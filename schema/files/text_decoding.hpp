@@ -11,6 +11,10 @@ namespace pessoa {
 
 enum class text_encoding : uint8_t { utf8, utf16_little, utf16_big };
 
+// For a text that is not UTF-8.
+inline constexpr const char* iconv_remedy =
+    "if it is windows-1252, 'iconv -f WINDOWS-1252 -t UTF-8' converts it ('iconv -l' lists other encodings)";
+
 // Of a byte-order mark at the front: "UTF-8", "UTF-16", "UTF-32"; empty: there is none. Four bytes decide.
 std::string_view marked_encoding(std::string_view front);
 

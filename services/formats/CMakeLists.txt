@@ -24,4 +24,4 @@ pessoa_library(pessoa_formats
     printable_text.cpp
     value_output.cpp
   LINK pessoa_program_words
-  PRIVATE_LINK CapnProto::kj)
+  PRIVATE_LINK pessoa_wire)

@@ -44,7 +44,7 @@ void line_splitter::end_line(const emit& each) {
 }
 
 result<void> check_line_encoding(std::string_view front, const std::string& subject) {
-  auto encoding = formats::marked_encoding(front);
+  auto encoding = marked_encoding(front);
   const bool alternates = front.size() >= 4 && (front[0] == 0) == (front[2] == 0)
                           && (front[1] == 0) == (front[3] == 0) && (front[0] == 0) != (front[1] == 0);
   if (encoding.empty() && alternates) encoding = "UTF-16";
