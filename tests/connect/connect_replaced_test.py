@@ -64,30 +64,28 @@ class Replaced(CaptureWorld):
         self.catch_up(self.sink())
         self.assertEqual((self.copied(), self.warnings()), ([1, 2], []))
 
-    def test_a_sink_of_an_earlier_release_warns_until_it_has_copied_anew(self):
+    def test_a_sink_that_has_stored_no_id_blocks_too_and_can_be_acknowledged(self):
         self.fill(1)
         self.catch_up(self.sink())
         self.pretend_earlier_release()
         self.replace(2)
-        self.assertRegex(self.catch_up(self.sink()), "warning: " + REPLACED)
-        self.assertEqual(self.copied(), [1, 2])
-        self.assertRegex(" ".join(self.run_command("status").out.decode().split()), "connector copy may have a wrong copy")
-        (warning,) = self.warnings()
-        self.truncate_as_told(warning)
-        self.run_as_told("reset", warning)
-        self.catch_up(self.sink())
-        self.assertEqual((self.copied(), self.warnings()), ([2], []))
-
-    @long_test
-    def test_a_sink_of_an_earlier_release_is_quiet_about_an_unchanged_topic_and_an_acknowledged_one(self):
-        self.fill(1)
-        self.catch_up(self.sink())
-        self.pretend_earlier_release()
-        self.assertNotIn("warning", self.catch_up(self.sink()))
-        self.replace(2)
-        self.run_as_told("acknowledge", self.catch_up(self.sink()))
+        message = self.is_blocked(self.sink(), REPLACED).err.decode()
+        self.assertEqual(self.copied(), [1])
+        self.run_as_told("acknowledge", message)
         self.assertNotIn("warning", self.catch_up(self.sink()))
         self.assertEqual((self.copied(), self.warnings()), ([1, 2], []))
+
+    @long_test
+    def test_a_sink_that_has_stored_no_id_goes_on_with_an_unchanged_topic_and_with_an_emptied_table(self):
+        self.fill(1)
+        self.catch_up(self.sink())
+        self.pretend_earlier_release()
+        self.assertNotIn("warning", self.catch_up(self.sink()))
+        self.put_records("connect.copy", ("position/input/shop.t", None))
+        self.replace(2)
+        self.truncate_as_told(self.is_blocked(self.sink(), REPLACED).err.decode())
+        self.catch_up(self.sink())
+        self.assertEqual((self.copied(), self.warnings()), ([2], []))
 
     @long_test
     def test_a_table_that_two_topics_share_is_filled_again_from_both(self):
@@ -124,6 +122,10 @@ class Replaced(CaptureWorld):
         self.replace(2)
         self.assertIn("the destination may have rows of the former topic", self.catch_up(sink))
         self.assertEqual((len(server.requests), len(self.warnings())), (2, 1))
+        self.assertRegex(" ".join(self.run_command("status").out.decode().split()), "connector copy may have a wrong copy")
+        self.run_as_told("reset", self.warnings()[0])
+        self.catch_up(sink)
+        self.assertEqual(self.warnings(), [])
 
     @long_test
     def test_the_total_of_a_changed_query_is_not_doubled_by_running_workers(self):

@@ -25,7 +25,7 @@ std::string position_or_empty(const positions& stored, std::string_view prefix, 
   return found == stored.end() ? "" : found->second;
 }
 
-result<std::optional<stale_copy>> find_stale_copy(const std::string& connector, int32_t rules, sink& to,
+result<std::optional<stale_copy>> find_stale_copy(const std::string& connector, sink& to,
                                                   const sink_partition& partition,
                                                   const std::string& former_id) {
   auto* keyed = dynamic_cast<keyed_sink*>(&to);
@@ -37,9 +37,9 @@ result<std::optional<stale_copy>> find_stale_copy(const std::string& connector, 
     PESSOA_TRY(rows.emptying_all, to.how_to_empty(partition));
   }
   if (rows.emptying_all.empty()) return std::optional<stale_copy>{};
-  const bool blocks = keyed != nullptr && rules >= rules_for_replaced_inputs;
+  const bool blocks = keyed != nullptr;
   const auto message = joined("topic ", partition.topic.name, " was deleted and created again, and ",
-                              rows.place, keyed != nullptr ? " still has" : " may have",
+                              rows.place, blocks ? " still has" : " may have",
                               " rows of the former topic, which no tombstone will delete");
   const auto exact = blocks && !rows.is_shared ? rows.emptying + ", and the sink goes on by itself"
                                                : joined("stop the sink, ", rows.emptying_all,
@@ -83,40 +83,35 @@ private:
   std::shared_ptr<sink_share> share_;
 };
 
-// The state topic knows no predecessor if the connector or the cluster is new. The id is stored, so that it can be acknowledged.
-routine<std::string> adopt_copied_topic(context& shared, std::shared_ptr<sink> destination,
-                                        std::shared_ptr<const sink_partition> partition) {
+// The state topic knows no predecessor if the connector or the cluster is new.
+routine<std::string> find_copied_topic(context& shared, std::shared_ptr<sink> destination,
+                                       std::shared_ptr<const sink_partition> partition) {
   const auto keyed = std::dynamic_pointer_cast<keyed_sink>(destination);
   if (!keyed) co_return std::string{};
   const std::function<result<std::string>()> ask = [keyed, partition] {
     return keyed->find_copied_topic(*partition);
   };
-  PESSOA_AWAIT_TRY(auto id, shared.call<std::string>(ask));
-  if (id.empty() || continues_topic(partition->topic, id)) co_return std::string{};
-  const std::vector<client::record> records(
-      1, position_record(0, joined(input_prefix, partition->topic.name), id));
-  PESSOA_AWAIT_CHECK(shared.writer.write(shared.state_topic.info.name, records));
-  co_return id;
+  PESSOA_AWAIT_TRY(const auto id, shared.call<std::string>(ask));
+  co_return continues_topic(partition->topic, id) ? std::string{} : id;
 }
 
 routine<void> adopt_input(context& shared, std::shared_ptr<sink> destination,
                           std::shared_ptr<const sink_partition> partition) {
   const auto& topic = partition->topic;
   PESSOA_AWAIT_TRY(const auto stored, read_state(shared));
-  auto known_id = position_or_empty(stored.positions, input_prefix, topic.name);
+  const auto known_id = position_or_empty(stored.positions, input_prefix, topic.name);
   auto former_id = replaced_id(stored.positions, topic);
   if (known_id.empty() && stored.rules < rules_for_replaced_inputs) {
     PESSOA_AWAIT_TRY(former_id, infer_replaced_id(shared, stored.positions, topic));
   }
   if (known_id.empty() && former_id.empty()) {
-    PESSOA_AWAIT_TRY(former_id, adopt_copied_topic(shared, destination, partition));
-    known_id = former_id;
+    PESSOA_AWAIT_TRY(former_id, find_copied_topic(shared, destination, partition));
   }
   std::optional<stale_copy> stale;
   if (!former_id.empty()) {
     const std::function<result<std::optional<stale_copy>>()> ask =
-        [connector = shared.of().name, rules = stored.rules, destination, partition, former_id] {
-          return find_stale_copy(connector, rules, *destination, *partition, former_id);
+        [connector = shared.of().name, destination, partition, former_id] {
+          return find_stale_copy(connector, *destination, *partition, former_id);
         };
     PESSOA_AWAIT_TRY(stale, shared.call<std::optional<stale_copy>>(ask));
   }
@@ -124,7 +119,13 @@ routine<void> adopt_input(context& shared, std::shared_ptr<sink> destination,
   if (stale) {
     // The rows may be another worker's, which has stored the new id before it wrote them.
     PESSOA_AWAIT_TRY(const auto now, read_state(shared));
-    if (position_or_empty(now.positions, input_prefix, topic.name) != known_id) co_return result<void>{};
+    const auto present_id = position_or_empty(now.positions, input_prefix, topic.name);
+    if (present_id != known_id && present_id != former_id) co_return result<void>{};
+    if (stale->blocks && present_id.empty()) {
+      // Only a stored id can be acknowledged.
+      records.push_back(position_record(0, joined(input_prefix, topic.name), former_id));
+      PESSOA_AWAIT_CHECK(shared.writer.write(shared.state_topic.info.name, records));
+    }
     if (stale->blocks) co_return stale->why;
     const auto warning = shared.options.with_path(stale->as_warning());
     records.push_back(position_record(0, joined(replacement_warning_prefix, topic.name), warning));
@@ -176,7 +177,7 @@ void check_replaced_input(const std::string& connector, const stored_state& stor
   const auto former_id = replaced_id(stored.positions, topic);
   if (former_id.empty()) return;
   const auto stale = without_exceptions(
-      [&] { return find_stale_copy(connector, stored.rules, destination, partition, former_id); });
+      [&] { return find_stale_copy(connector, destination, partition, former_id); });
   if (!stale)
     report.problems.push_back(stale.error());
   else if (*stale && (*stale)->blocks)

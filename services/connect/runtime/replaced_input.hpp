@@ -7,7 +7,7 @@
 namespace pessoa::connect {
 
 // After the sink has opened the partition, and before it writes. Error: blocked, while the destination is known to have rows
-// of the former topic. A sink that cannot tell, or that began under an earlier release, stores a warning instead.
+// of the former topic. A sink that cannot tell stores a warning instead.
 routine<void> judge_replaced_input(context& shared, std::shared_ptr<sink_share> share,
                                    std::shared_ptr<const sink_partition> partition);
 

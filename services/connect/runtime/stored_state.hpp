@@ -31,7 +31,7 @@ inline constexpr std::string_view deletion_mark_prefix = "began/";
 // of a sink that went on although that topic was replaced.
 inline constexpr std::string_view input_prefix = "input/", replacement_warning_prefix = "replaced/";
 
-// A connector keeps the rules under which it began; those of earlier releases are 0.
+// A connector keeps the number with which it began. With 0, it may have written topics whose ids it has not stored.
 inline constexpr int32_t rules_for_replaced_inputs = 1, current_rules = rules_for_replaced_inputs;
 
 // Of one task of a source, to one topic.
