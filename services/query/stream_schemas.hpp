@@ -16,9 +16,7 @@ std::vector<std::string> stale_id_headers(bool rewrites_key, bool rewrites_value
 class stream_schemas {
 public:
   stream_schemas(const schemas::record_schemas& opened, const registry::warning_handler& warn)
-      : decoding(opened.decoding, warn), encoders(opened.encoders), source_(opened.decoding.source) {
-    if (opened.target_exists) encoders.spare_earlier_worker(warn);
-  }
+      : decoding(opened.decoding, warn), encoders(opened.encoders), source_(opened.decoding.source) {}
 
   schemas::record_decoding decoding;
   schemas::topic_encoders encoders;

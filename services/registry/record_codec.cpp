@@ -7,7 +7,6 @@
 #include "pessoa/threads.hpp"
 
 #include <algorithm>
-#include <mutex>
 
 namespace pessoa::registry {
 
@@ -104,12 +103,6 @@ client::result<record_encoder> record_encoder::make(schema_source& source, const
   return record_encoder{subject, std::move(message), std::move(newest), {!has_literal_times, true, wording}};
 }
 
-void record_encoder::spare_earlier_worker(warning_handler warn) {
-  if (!by_.may_have_unchecked_writers) return;
-  warn_instead_ = [warn = std::move(warn), once = std::make_shared<std::once_flag>()](
-                      const std::string& text) { std::call_once(*once, warn, text); };
-}
-
 std::optional<std::string> record_encoder::describe_unchecked() const {
   const auto all = by_.schema->unchecked_constraints();
   if (all.empty()) return std::nullopt;
@@ -123,18 +116,11 @@ client::result<void> record_encoder::encode(std::string_view json, std::string& 
   const auto id = static_cast<uint32_t>(by_.id);
   bytes = {'\0', static_cast<char>(id >> 24U), static_cast<char>(id >> 16U), static_cast<char>(id >> 8U),
            static_cast<char>(id)};
-  const auto data_begin = bytes.size();
   auto checks = checks_;
   checks.faults = faults;
   if (faults != nullptr) faults->clear();
   const auto done = by_.schema->encode(json, message_, bytes, checks);
   if (done) return {};
-  bytes.resize(data_begin);
-  if (warn_instead_ && by_.schema->encode(json, message_, bytes)) {
-    warn_instead_(joined("records are written although they do not fit subject ",
-                         pessoa::quoted(subject_, 300), "; the first: ", done.error().message));
-    return {};
-  }
   return client::with_remedy(ec::invalid_record,
                              joined("it does not fit subject ", pessoa::quoted(subject_, 300), " (schema ",
                                     by_.id, "): ", done.error().message),

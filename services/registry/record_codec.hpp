@@ -17,7 +17,6 @@ struct identified_schema {
   int32_t id = 0;
   schema_ptr schema;
   std::optional<std::string> writers_rule = {}; // the name of one that another registry's serializers apply
-  bool may_have_unchecked_writers = true;       // false: the subject is younger than record_checks
 };
 
 struct found_schema {
@@ -105,8 +104,6 @@ public:
                                              std::string message = {}, bool has_literal_times = false,
                                              remedy_wording wording = remedy_wording::command);
 
-  // For a worker whose topic exists. If it may have run before there were record_checks, they only warn, once.
-  void spare_earlier_worker(warning_handler warn);
   // A warning about the constraints that are not checked, if there are any.
   [[nodiscard]] std::optional<std::string> describe_unchecked() const;
   [[nodiscard]] std::vector<std::string> member_names() const { return by_.schema->member_names(message_); }
@@ -124,7 +121,6 @@ private:
   std::string subject_, message_;
   identified_schema by_;
   record_checks checks_;
-  warning_handler warn_instead_;
 };
 
 } // namespace pessoa::registry

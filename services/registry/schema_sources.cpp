@@ -137,10 +137,7 @@ public:
     const auto found = store_->read([&](const store_view& view) -> outcome<identified_schema> {
       PESSOA_TRY(const auto version, view.state.find_version(subject, latest_version));
       PESSOA_TRY(auto parsed, view.cache.parsed(view.state, version.id));
-      const bool is_older = std::ranges::any_of(view.state.subject(subject).versions, [&](const auto& each) {
-        return view.state.about(each.second.id).origin == id_origin::unknown;
-      });
-      return identified_schema{version.id, std::move(parsed), {}, is_older};
+      return identified_schema{version.id, std::move(parsed)};
     });
     if (found) return *found;
     if (found.error().code != refusal_code::subject_not_found) return found.error().to_error();

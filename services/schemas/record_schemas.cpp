@@ -13,7 +13,7 @@ std::optional<std::string> schema_flags::find_contradiction() const {
 client::result<record_schemas> open_record_schemas(const schema_flags& flags, const client::cluster& cluster,
                                                    program::console& term, const std::string& target) {
   PESSOA_TRY(auto decoding, open_decoding(flags, cluster, term));
-  return open_encoding(std::move(decoding), flags, cluster, term, target);
+  return open_encoding(std::move(decoding), flags, term, target);
 }
 
 client::result<decoding_setup> open_decoding(const schema_flags& flags, const client::cluster& cluster,
@@ -24,15 +24,13 @@ client::result<decoding_setup> open_decoding(const schema_flags& flags, const cl
 }
 
 client::result<record_schemas> open_encoding(decoding_setup decoding, const schema_flags& flags,
-                                             const client::cluster& cluster, program::console& term,
-                                             const std::string& target) {
+                                             program::console& term, const std::string& target) {
   const auto source = decoding.source;
   if (!source) return record_schemas{};
   PESSOA_TRY(auto encoders, make_encoders(flags.encode, *source, target));
   PESSOA_CHECK(
       prepare_writing(encoders, *source, target, [&term](const std::string& text) { term.warn(text); }));
-  const bool target_exists = flags.encode.any() && !target.empty() && cluster.topic(target).ok();
-  return record_schemas{std::move(decoding), std::move(encoders), target_exists};
+  return record_schemas{std::move(decoding), std::move(encoders)};
 }
 
 } // namespace pessoa::schemas

@@ -17,7 +17,6 @@ struct schema_flags {
 struct record_schemas {
   decoding_setup decoding; // has a source also if only encoding is asked for
   topic_encoders encoders;
-  bool target_exists = false; // known only with encoders
 };
 
 // Asks nobody unless a flag is given. `target` is the topic that is written. Errors: those of open_schemas() and
@@ -28,7 +27,6 @@ client::result<record_schemas> open_record_schemas(const schema_flags& flags, co
 client::result<decoding_setup> open_decoding(const schema_flags& flags, const client::cluster& cluster,
                                              program::console& term);
 client::result<record_schemas> open_encoding(decoding_setup decoding, const schema_flags& flags,
-                                             const client::cluster& cluster, program::console& term,
-                                             const std::string& target);
+                                             program::console& term, const std::string& target);
 
 } // namespace pessoa::schemas

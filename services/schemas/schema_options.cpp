@@ -79,11 +79,6 @@ client::result<topic_encoders> make_encoders(const encode_options& options, regi
   return out;
 }
 
-void topic_encoders::spare_earlier_worker(const registry::warning_handler& warn) {
-  if (keys) keys->spare_earlier_worker(warn);
-  if (values) values->spare_earlier_worker(warn);
-}
-
 client::result<void> prepare_writing(const topic_encoders& by, registry::schema_source& source,
                                      const std::string& topic, const registry::warning_handler& warn) {
   for (const auto& encoder : {by.keys, by.values}) {

@@ -38,9 +38,6 @@ void add_encode_options(program::command app, encode_options& options);
 
 struct topic_encoders {
   std::optional<registry::record_encoder> keys, values;
-
-  // See record_encoder.
-  void spare_earlier_worker(const registry::warning_handler& warn);
 };
 // Errors: invalid_argument (--message without --encode), and those of record_encoder::make().
 client::result<topic_encoders> make_encoders(const encode_options& options, registry::schema_source& source,

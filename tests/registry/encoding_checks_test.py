@@ -51,16 +51,14 @@ class EncodingChecks(RecordsWorld):
         self.work("t", 2, *run, "--literal-times")
         self.assertEqual(self.decoded(), [{"at": TIME}, {"at": "1970-01-21T11:00:07.205Z"}])
 
-    def test_a_worker_from_an_earlier_release_only_warns(self):
+    def test_a_worker_refuses_also_by_a_version_without_an_origin(self):
         self.add_schema("names", '"string"')
         steps = [{"step": "schema", "id": 2, "type": "JSON", "text": json.dumps(PAY), "references": []},
                  {"step": "version", "subject": "t-value", "version": 1, "id": 2, "deleted": False}]
         self.ok("produce", STORE, stdin=json_lines([{"format": 1, "revision": 2, "token": "1", "steps": steps}]))
-        self.ok("produce", "raw", "--create", stdin=b"{}\n{}\n")
-        said = self.work("t", 2, "streams", "run", "app", "--from", "raw", "--to", "t", "--encode")
-        self.assertEqual(said.count("although they do not fit"), 1, said)
-        self.fails(1, "amount", *ENCODE, stdin=b"{}")
-        self.fails(1, "amount", "streams", "run", "new", "--from", "raw", "--to", "new", "--encode=t-value")
+        self.ok("produce", "raw", "--create", stdin=b"{}\n")
+        self.fails(1, "amount", "streams", "run", "app", "--from", "raw", "--to", "t", "--encode")
+        self.assertEqual(self.decoded(), [])
 
     def test_a_record_that_breaks_its_json_schema_is_refused(self):
         self.add_schema("pay", PAY, extension="json")

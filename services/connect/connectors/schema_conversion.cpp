@@ -200,10 +200,7 @@ private:
     if (const auto found = encoders_.find(topic); found != encoders_.end()) return &found->second;
     PESSOA_TRY(auto values, make_encoder(of_.value_subject, topic + "-value", of_.message));
     PESSOA_TRY(auto keys, make_encoder(of_.key_subject, topic + "-key", {}));
-    encoders made{std::move(keys), std::move(values)};
-    if (const auto found = cluster_.topic(topic); found || found.error().code != ec::unknown_topic)
-      made.spare_earlier_worker(warning_printer());
-    return &encoders_.emplace(topic, std::move(made)).first->second;
+    return &encoders_.emplace(topic, encoders{std::move(keys), std::move(values)}).first->second;
   }
 
   static result<std::optional<std::string>> encode_part(const std::optional<std::string>& json,

@@ -109,10 +109,10 @@ routine<void> adopt_input(context& shared, std::shared_ptr<sink> destination,
   }
   std::optional<stale_copy> stale;
   if (!former_id.empty()) {
-    const std::function<result<std::optional<stale_copy>>()> ask =
-        [connector = shared.of().name, destination, partition, former_id] {
-          return find_stale_copy(connector, *destination, *partition, former_id);
-        };
+    const std::function<result<std::optional<stale_copy>>()> ask = [connector = shared.of().name, destination,
+                                                                    partition, former_id] {
+      return find_stale_copy(connector, *destination, *partition, former_id);
+    };
     PESSOA_AWAIT_TRY(stale, shared.call<std::optional<stale_copy>>(ask));
   }
   std::vector<client::record> records;
@@ -176,8 +176,8 @@ void check_replaced_input(const std::string& connector, const stored_state& stor
     report.notes.push_back(std::move(earlier));
   const auto former_id = replaced_id(stored.positions, topic);
   if (former_id.empty()) return;
-  const auto stale = without_exceptions(
-      [&] { return find_stale_copy(connector, destination, partition, former_id); });
+  const auto stale =
+      without_exceptions([&] { return find_stale_copy(connector, destination, partition, former_id); });
   if (!stale)
     report.problems.push_back(stale.error());
   else if (*stale && (*stale)->blocks)

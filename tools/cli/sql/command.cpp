@@ -146,7 +146,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
   signals.reset();
   setup.on_registry_outage = {};
   if (!query) return program::fail(term, report_failed_start(*cluster, target, continuous, query.error()));
-  const auto schemas = schemas::open_encoding(*decoding, o.schemas, *cluster, term, target.value_or(""));
+  const auto schemas = schemas::open_encoding(*decoding, o.schemas, term, target.value_or(""));
   if (!schemas)
     return program::fail(term, report_failed_start(*cluster, target, continuous, schemas.error()));
   for (const auto& encoder : {schemas->encoders.keys, schemas->encoders.values})
