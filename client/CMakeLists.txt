@@ -83,6 +83,7 @@ pessoa_library(pessoa_client_worker
   SOURCES
     worker/cluster_access.cpp
     worker/column_publishing.cpp
+    worker/reader_position.cpp
     worker/record_writer.cpp
     worker/topic_access.cpp
     worker/write_receipt.cpp

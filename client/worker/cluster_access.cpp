@@ -59,13 +59,13 @@ std::optional<std::string> cluster_access::take_trouble() {
 // -- reading ---
 
 partition_reader::partition_reader(cluster_access& cluster, topic_partition at, topic_id topic,
-                                   int64_t offset, int32_t epoch, const deletion_watch& deletions)
+                                   const reader_position& from)
     : cluster_(cluster), at_(std::move(at)) {
   const bool is_new = cluster_.assigned_.emplace(at_, topic).second;
   PESSOA_ASSERT(is_new, to_string(at_));
   assign();
-  (offset < 0 ? cluster_.consumer_->seek(at_, at_start{})
-              : cluster_.consumer_->seek(at_, offset, epoch, deletions))
+  (from.offset < 0 ? cluster_.consumer_->seek(at_, at_start{})
+                   : cluster_.consumer_->seek(at_, from.offset, from.epoch, from.deletions))
       .value();
 }
 

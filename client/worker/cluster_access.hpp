@@ -2,6 +2,7 @@
 #pragma once
 
 #include "client/rpc/consumer_engine.hpp"
+#include "client/worker/reader_position.hpp"
 #include "client/worker/routine.hpp"
 
 namespace pessoa::client {
@@ -130,10 +131,9 @@ private:
 // Reads the committed records of one partition. One reader for a partition at a time.
 class partition_reader {
 public:
-  // From `offset` on, or from the start if that is negative. A reader that has records from before `offset` gives
-  // the `deletions` that it has stored.
-  partition_reader(cluster_access& cluster, topic_partition at, topic_id topic, int64_t offset,
-                   int32_t epoch = -1, const deletion_watch& deletions = {});
+  // Each fetch has the position judged again. Requires: its offsets are those of `topic`.
+  partition_reader(cluster_access& cluster, topic_partition at, topic_id topic,
+                   const reader_position& from = {});
   partition_reader(const partition_reader&) = delete;
   partition_reader& operator=(const partition_reader&) = delete;
   ~partition_reader();

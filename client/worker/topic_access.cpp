@@ -1,8 +1,10 @@
 #include "client/worker/topic_access.hpp"
 
+#include "client/cluster_state.hpp"
 #include "client/core/scan_plan.hpp"
 #include "client/rpc/admin_calls.hpp"
 #include "client/rpc/place_questions.hpp"
+#include "client/rpc/transaction_calls.hpp"
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
 
@@ -62,6 +64,37 @@ routine<void> watch_open_transactions(cluster_access& cluster, std::map<topic_pa
   co_return result<void>{};
 }
 
+reader_position position_in(const std::vector<group_position>& offsets, const topic_partition& at) {
+  const auto found = std::ranges::find(offsets, at, &group_position::at);
+  if (found == offsets.end()) return {};
+  return {to_string(found->topic), found->offset, found->epoch,
+          deletion_watch::from_metadata(found->metadata)};
+}
+
+// A new leader's high watermark may lag, so the epoch alone tells of a truncation.
+result<position_verdicts> check_group_positions(const cluster& on, const std::string& group,
+                                                const topic_description& topic) {
+  std::vector<topic_partition> all;
+  for (const auto& log : topic.partitions)
+    all.push_back({topic.topic.name, log.partition.index});
+  const auto ask_offsets = [group, all](engine& core) { return stable_offsets(core, group, all); };
+  PESSOA_TRY(const auto offsets, on.internals()->wait<std::vector<group_position>>(ask_offsets));
+  position_verdicts out;
+  for (size_t i = 0; i < all.size(); ++i) {
+    const auto& log = topic.partitions[i];
+    const auto stored = position_in(offsets, all[i]);
+    if (log.error || stored.offset < 0) continue;
+    const auto ask = [at = all[i], stored](engine& core) {
+      return find_truncation(core, at, stored.offset, stored.epoch);
+    };
+    PESSOA_TRY(const auto epoch_end, on.internals()->wait<std::optional<int64_t>>(ask));
+    out[all[i]] = check_position(
+        stored,
+        {.start = log.log_start, .epoch_end = epoch_end, .marks = deletion_marks{log.tombstones_end}});
+  }
+  return out;
+}
+
 routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t partition,
                          std::optional<int64_t> end, record_visitor visit) {
   const topic_partition at{topic.info.name, partition};
@@ -73,7 +106,7 @@ routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t par
   }
   scan_plan plan;
   plan.set(at, {0, *end});
-  partition_reader reader{cluster, at, topic.id, -1};
+  partition_reader reader{cluster, at, topic.id};
   for (auto watching = watch_open_transactions(cluster, {std::pair{at, *end}}); !plan.is_done();) {
     watching.poll();
     PESSOA_CO_TRY(auto slice, reader.read());

@@ -1,6 +1,7 @@
 // Finds and creates a worker's topics, and reads those in which it keeps its own records.
 #pragma once
 
+#include "client/rpc/group_engine.hpp"
 #include "client/worker/cluster_access.hpp"
 #include "pessoa/admin.hpp"
 
@@ -15,6 +16,13 @@ struct ensured_topic {
 };
 // An existing topic is left as it is.
 routine<ensured_topic> ensure_topic(cluster_access& cluster, new_topic wanted);
+
+// As a group has committed it.
+reader_position position_in(const std::vector<group_position>& offsets, const topic_partition& at);
+using position_verdicts = std::map<topic_partition, position_verdict>;
+// For the partitions that have an offset and a leader; for a thread that may block.
+result<position_verdicts> check_group_positions(const cluster& on, const std::string& group,
+                                                const topic_description& topic);
 
 // To be polled beside a reader that has to reach these ends. It notes each open transaction before them as a trouble.
 routine<void> watch_open_transactions(cluster_access& cluster, std::map<topic_partition, int64_t> ends);

@@ -110,15 +110,16 @@ write_receipt receipt_of(engine& core, const std::string& topic, const delivery&
 routine<write_fate> check_write(cluster_access& cluster, topic_partition at, write_receipt receipt) {
   const auto ask_end = [at](engine& core) { return find_places(core, {{at, at_end{}}}); };
   PESSOA_AWAIT_TRY(const auto ends, cluster.call<std::vector<place_found>>(ask_end));
-  if (ends.front().offset.value_or(0) <= receipt.offset) co_return write_fate::lost;
-  // A leader would refuse a later epoch than its own, as older disks can leave behind, for ever.
-  if (receipt.epoch < ends.front().epoch) {
+  const reader_position behind{.offset = receipt.offset + 1, .epoch = receipt.epoch};
+  partition_state log{.end = ends.front().offset.value_or(0)};
+  // A leader would refuse a later epoch than its own, as older disks can leave behind, for ever. Only this needs the right to read.
+  if (log.end >= behind.offset && behind.epoch < ends.front().epoch) {
     const auto ask_truncation = [at, receipt](engine& core) {
       return find_truncation(core, at, receipt.offset + 1, receipt.epoch);
     };
-    PESSOA_AWAIT_TRY(const auto truncation, cluster.call<std::optional<int64_t>>(ask_truncation));
-    if (truncation) co_return write_fate::lost;
+    PESSOA_AWAIT_TRY(log.epoch_end, cluster.call<std::optional<int64_t>>(ask_truncation));
   }
+  if (check_position(behind, log).is == position_fate::truncated) co_return write_fate::lost;
   for (const auto until = cluster.now() + lost_marker_wait;;) {
     PESSOA_AWAIT_TRY(auto batch, fetch_whole(cluster, at, receipt.offset));
     if (batch.is_stable || cluster.now() >= until) co_return judge_covering(std::move(batch), at, receipt);

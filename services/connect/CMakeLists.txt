@@ -23,7 +23,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/topic_staging.cpp
     runtime/worker.cpp
     runtime/output_watch.cpp
-    runtime/missed_deletions.cpp
+    runtime/lost_input.cpp
     runtime/replaced_input.cpp
   LINK pessoa_connect_state)
 pessoa_has_coroutines(pessoa_connect_runtime pessoa_connect_runtime_planted)

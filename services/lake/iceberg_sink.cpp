@@ -213,19 +213,23 @@ public:
   }
 
   result<std::string> find_copied_topic(const connect::sink_partition& partition) override {
+    return find_topic_of_rows(partition, false);
+  }
+
+  result<std::string> find_topic_of_rows(const connect::sink_partition& partition, bool takes_own) {
     const auto& topic = partition.topic.name;
     return with_checked_metadata(topic, [&]() -> result<std::string> {
       PESSOA_TRY(const auto found, lake_.table_of(table_name_of(topic)));
       PESSOA_TRY(const bool exists, found->open(topic));
       if (!exists || !is_keyed(partition.topic) || found->live_files().empty()) return std::string{};
-      return find_foreign_id(found->offsets(), partition.topic);
+      return takes_own ? partition.topic.id : find_foreign_id(found->offsets(), partition.topic);
     });
   }
 
   // The table may know the former topic by the id of the one that it was restored from.
   result<std::optional<connect::kept_rows>> find_kept_rows(const connect::sink_partition& partition,
-                                                           const std::string& /*former_id*/) override {
-    PESSOA_TRY(const auto id, find_copied_topic(partition));
+                                                           const std::string& asked_id) override {
+    PESSOA_TRY(const auto id, find_topic_of_rows(partition, asked_id == partition.topic.id));
     if (id.empty()) return std::optional<connect::kept_rows>{};
     const auto place = "the table " + name_for_people(partition.topic.name);
     return std::optional{connect::kept_rows{place, "delete " + place, "delete " + place}};
@@ -297,9 +301,10 @@ private:
 
   // The runtime judges the replaced topic of a keyed table.
   result<void> check_appended_topic(const table& of, const client::topic_info& topic) {
-    if (is_keyed(topic) || find_foreign_id(of.offsets(), topic).empty()) return {};
+    const auto former_id = find_foreign_id(of.offsets(), topic);
+    if (is_keyed(topic) || former_id.empty()) return {};
     const auto place = "the table " + name_for_people(topic.name);
-    if (topic.restore_source != 0 && topic.origins.empty())
+    if (client::check_topic(former_id, topic).is == client::position_fate::unknown_copy)
       return connect::blocked(joined("topic ", topic.name, " was restored from a backup without a cut, so ",
                                      place, " may have its records already"),
                               "write to a new table, or restore a backup that has a cut");

@@ -1,5 +1,6 @@
 #include "services/lake/topic_offsets.hpp"
 
+#include "client/worker/reader_position.hpp"
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
@@ -12,12 +13,8 @@ namespace {
 
 constexpr const char* former_prefix = "former:";
 
-bool is_own_id(const client::topic_info& topic, const std::string& id) {
-  return id == topic.id || std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0;
-}
-
 bool is_foreign_id(const client::topic_info& topic, const std::string& id) {
-  return !id.starts_with(former_prefix) && !is_own_id(topic, id);
+  return !id.starts_with(former_prefix) && !descends_from(topic, id);
 }
 
 } // namespace
@@ -28,7 +25,7 @@ result<std::optional<int64_t>> find_offset(const table_offsets& offsets,
   const auto remedy =
       joined("write to a new table; or roll the table back to a snapshot whose ", offsets_property,
              " are within the restored topic, and remove the table's property of that name");
-  if (std::ranges::any_of(offsets, [&topic](const auto& entry) { return is_own_id(topic, entry.first); })
+  if (std::ranges::any_of(offsets, [&topic](const auto& entry) { return descends_from(topic, entry.first); })
       && std::ranges::any_of(offsets,
                              [&topic](const auto& entry) { return is_foreign_id(topic, entry.first); }))
     return connect::blocked("the table has records from another restore or mirror of topic " + topic.name,
@@ -71,7 +68,8 @@ void advance_offset(table_offsets& offsets, const connect::sink_batch& batch) {
 }
 
 bool has_former_topic(const table_offsets& offsets, const client::topic_info& topic) {
-  return std::ranges::any_of(offsets, [&topic](const auto& entry) { return !is_own_id(topic, entry.first); });
+  return std::ranges::any_of(offsets,
+                             [&topic](const auto& entry) { return !descends_from(topic, entry.first); });
 }
 
 std::string find_foreign_id(const table_offsets& offsets, const client::topic_info& topic) {

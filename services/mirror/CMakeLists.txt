@@ -40,4 +40,4 @@ pessoa_library(pessoa_mirror PRECOMPILED pessoa_cli_headers
     foreign_schemas.cpp
     log_anchor.cpp
     offset_gate.cpp
-  LINK pessoa_backup pessoa_cli_mirror_source)
+  LINK pessoa_backup pessoa_client_worker pessoa_cli_mirror_source)

@@ -1,5 +1,6 @@
 #include "services/mirror/partition_check.hpp"
 
+#include "client/worker/reader_position.hpp"
 #include "schema/base/joined.hpp"
 
 namespace pessoa::mirror {
@@ -17,6 +18,9 @@ struct partition_survey {
   std::optional<int64_t> end = {};
   std::optional<log_anchor> anchor = {};
 
+  [[nodiscard]] client::position_fate fate() const {
+    return client::check_position({.offset = end.value_or(0)}, {.start = source_start, .end = source_end}).is;
+  }
   void note(const client::result<void>& outcome) {
     if (!outcome && !failure) failure = outcome.error();
   }
@@ -115,7 +119,7 @@ private:
 
   // A stream application deletes the records of its repartition topics after it has committed their offsets.
   [[nodiscard]] client::result<bool> has_processed_removed_records(const partition_survey& survey) const {
-    if (survey.source_start <= survey.end.value_or(0)) return false;
+    if (survey.fate() != client::position_fate::expired) return false;
     const std::pair at{survey.place.topic, survey.place.index};
     const auto is_past = [&](const source_commit& commit) {
       return std::pair{commit.topic, commit.index} == at && commit.position >= survey.source_start;
@@ -134,7 +138,7 @@ private:
 
   client::result<void> resume(partition_survey& survey) {
     const auto end = survey.end.value_or(0);
-    if (survey.source_end < end) {
+    if (survey.fate() == client::position_fate::truncated) {
       survey.suspect(
           joined(went_back(survey), "it ends at offset ", survey.source_end, ", and the copy at ", end));
       return {};
@@ -202,7 +206,7 @@ private:
 
   client::result<void> begin_copying(const partition_survey& survey, int64_t end, int32_t last_epoch) {
     auto& copy = *survey.copy;
-    if (survey.source_start > end) {
+    if (survey.fate() == client::position_fate::expired) {
       PESSOA_CHECK(client::restore_partitions(
                        mirror_.destination,
                        {{copy.topic->info, copy.index, copy_gap(end, survey.source_start).requests}})

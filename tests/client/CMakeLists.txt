@@ -17,9 +17,10 @@ pessoa_test(client
     wakeup_test.cpp
     work_plan_test.cpp
     deletion_watch_test.cpp
+    reader_position_test.cpp
     overloads_test.cpp
     guarded_stream_test.cpp
-  LINK pessoa_fake_node)
+  LINK pessoa_fake_node pessoa_client_worker)
 pessoa_compile_alone(leader_test.cpp)
 pessoa_compile_alone(overloads_test.cpp)
 target_compile_definitions(test_client PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

@@ -85,7 +85,7 @@ class PostgresSink(ForgetfulTopic):
         self.server.sql(origin, "DELETE FROM t WHERE id IN (2, 5); INSERT INTO t VALUES (7)")
         self.catch_up(source)
         self.await_compaction(2, 5)
-        self.is_blocked(self.sink, MISSED)
+        self.check_finds(self.sink, MISSED)
         said = self.is_blocked(self.sink, MISSED).err
         self.assertEqual(self.rows(), [1, 2, 3, 4, 5, 6])
         self.server.sql(self.database, re.search(r"'(TRUNCATE [^']*)'", said.decode())[1])
@@ -121,6 +121,7 @@ class PostgresSink(ForgetfulTopic):
             return [struct.unpack_from("<qq", file.read_bytes(), 8) for file in files]
 
         self.until(lambda: any(end > 4 and tombstones_end == 4 for end, tombstones_end in marks()), "a later marker is removed")
+        self.ok("connect", "check", self.config(self.sink))
         self.assertNotIn("tombstone", self.catch_up(self.sink))
         self.assertEqual(self.rows(), [1, 3, 4, 5, 6])
 
@@ -137,6 +138,7 @@ class PostgresSink(ForgetfulTopic):
         self.put(5)
         said = self.is_blocked(self.sink, MISSED).err
         self.follow(said, r"pessoa group seek [^;]*")
+        self.ok("connect", "check", self.config(self.sink))
         self.assertEqual(self.catch_up(self.sink).count("may have removed a tombstone at offset 2 of"), 2)
         self.assertEqual(self.rows(), [1, 2, 3, 4, 5])
 
@@ -252,7 +254,7 @@ class OtherReaders(ForgetfulTopic):
         self.put(1, 2, 3)
         self.catch_up(sink("first"))
         self.delete_unseen(2)
-        said = self.is_blocked(sink("first"), MISSED + "(?s:.*)set index to the name of a new one").err
+        said = self.check_finds(sink("first"), MISSED + "(?s:.*)set index to the name of a new one").err
         self.follow(said, r"pessoa connect reset .*?--yes")
         self.catch_up(sink("second"))
         self.assertEqual(sorted(document["id"] for document in server.documents("second").values()), [1, 3])

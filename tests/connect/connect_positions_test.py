@@ -1,6 +1,7 @@
 """Sinks whose destination is ahead of their group: after a reset, and as a killed worker of an earlier release leaves them."""
 import json
 import os
+import re
 import shutil
 import unittest
 from pathlib import Path
@@ -82,6 +83,20 @@ class Files(KilledSinks, SinkHistory):
         self.reset()
         self.write(8, where=where)
         self.assertEqual(self.copied(), [0, 2, 4, 6, 8])
+
+    def test_check_finds_a_group_beyond_the_end_of_its_epoch_and_its_remedy_works(self):
+        self.write(0)
+        epoch = self.epoch("shop.t")
+        self.change_leader()
+        self.produce("shop.t", [{"id": 1}, {"id": 2}])
+        self.set_position("connect.copy", "shop.t", 3, epoch)
+        checked = self.run_command("connect", "check", self.config(self.sink()))
+        self.assertEqual(checked.status, 1, checked)
+        self.assertIn(b"has passed offsets 1 to 2 of shop.t-0", checked.out)
+        self.ok(*re.search(r"pessoa (group seek .*)", checked.out.decode())[1].split())
+        self.ok("connect", "check", self.config(self.sink()))
+        self.catch_up(self.sink())
+        self.assertEqual(self.copied(), [0, 1, 2])
 
     def test_an_equal_last_object_does_not_hide_a_different_one(self):
         self.write(0)

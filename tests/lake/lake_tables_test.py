@@ -249,6 +249,17 @@ class Tables(LakeWorld):
         self.fill("t", "--name", "second")
         self.assertEqual(set(self.by_key("t")), {"old", "new"})
 
+    def test_check_finds_missed_deletions_while_the_table_has_rows(self):
+        self.create_table_topic("t", 1, "segment.ms=100", "min.cleanable.dirty.ratio=0", "delete.retention.ms=1")
+        sink = {"sink.lake": {"type": "iceberg", "topics": ["t"], "to": str(self.lake)}}
+        self.put("t", {1: {"n": 1}, 2: {"n": 2}})
+        self.catch_up(sink)
+        self.put("t", {2: None})
+        self.until(lambda: [each["key"] for each in self.records("t")] == ["1"], "the tombstone is removed")
+        self.check_finds(sink, "compaction has removed a tombstone at offset 2 of t-0")
+        shutil.rmtree(self.lake / "t")
+        self.ok("connect", "check", self.config(sink))
+
     def test_a_replaced_topic_blocks_after_a_restore(self):
         self.create_table_topic("t")
         self.put("t", {"old": {"n": 1}})

@@ -85,15 +85,15 @@ TEST_CASE_METHOD(state_fixture, "local state: the mark at which it began is stor
   {
     auto before = state();
     before.prepare(0).value();
-    CHECK(!before.began_at());
+    CHECK(!before.stored_position().deletions.began_at());
     before.set_began_at(40);
     put(before, 7, "value").value();
   }
   auto after = state();
   after.prepare(50).value();
-  CHECK(after.began_at() == 40);
+  CHECK(after.stored_position().deletions.began_at() == 40);
   after.discard().value();
-  CHECK(!after.began_at());
+  CHECK(!after.stored_position().deletions.began_at());
 }
 
 TEST_CASE_METHOD(state_fixture, "local state: a full disk is reported with the position and a remedy",

@@ -1,11 +1,13 @@
 // pessoa connect check FILE: every problem that `run` would meet, and the statements that mend them.
 #include "client/scan.hpp"
+#include "client/worker/topic_access.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/schema_guard.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
 #include "services/connect/runtime/judging_sink.hpp"
+#include "services/connect/runtime/lost_input.hpp"
 #include "services/connect/runtime/replaced_input.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/setup.hpp"
@@ -75,6 +77,7 @@ public:
     term.flush();
     check_report in_cluster;
     check_context context;
+    client::position_verdicts verdicts;
     stored_state committed;
     if (cluster_ != nullptr) {
       const auto known = describe_connector(*cluster_, of.name);
@@ -85,16 +88,21 @@ public:
       if (of.is_source()) add_problem(in_cluster, read_positions(of, committed, context));
       for (const auto& topic : of.topics)
         add_problem(in_cluster, find_partitions(of, topic, known ? known->group : client::group_description{},
-                                                context, in_cluster));
+                                                context, verdicts, in_cluster));
     }
     const auto found =
         without_exceptions([&]() -> result<check_report> { return instance->check_all(context); });
     auto report = found ? *found : check_report{.problems = {found.error()}};
     if (of.is_source()) check_outputs(of, dynamic_cast<const source&>(*instance), committed, report);
-    if (!of.is_source() && report.problems.empty())
-      for (const auto& partition : context.partitions)
-        if (partition.index == 0)
-          check_replaced_input(of.name, committed, dynamic_cast<sink&>(*instance), partition, report);
+    auto* checked_sink = report.problems.empty() ? dynamic_cast<sink*>(instance.get()) : nullptr;
+    for (const auto& partition : context.partitions) {
+      if (checked_sink != nullptr && partition.index == 0)
+        check_replaced_input(of.name, committed, *checked_sink, partition, report);
+      const auto& verdict = verdicts[{partition.topic.name, partition.index}];
+      add_problem(in_cluster, without_exceptions([&] {
+                    return check_lost_input(of.name, verdict, checked_sink, partition);
+                  }));
+    }
     if (cluster_ != nullptr) check_schemas(of, *instance, committed, report);
     if (cluster_ != nullptr && of.make_selection) check_selection(of, *instance, context, report);
     report.problems.insert(report.problems.end(), in_cluster.problems.begin(), in_cluster.problems.end());
@@ -248,7 +256,7 @@ private:
 
   result<void> find_partitions(const definition& of, const std::string& name,
                                const client::group_description& group, check_context& context,
-                               check_report& report) const {
+                               client::position_verdicts& verdicts, check_report& report) const {
     const auto topic = is_topic_pattern(name) ? missing_input(name) : cluster_->topic(name);
     if (!topic && topic.error().code == ec::unknown_topic) {
       const auto is_written = [&name](const auto& entry) { return matches_topic(name, entry.first); };
@@ -265,11 +273,10 @@ private:
       const auto next =
           stored == group.offsets.end() || stored->committed < 0 ? log.log_start : stored->committed;
       context.partitions.push_back({as_sinks_know(*topic), at.partition, next > log.log_start ? next : 0});
-      if (!log.error && next < log.log_start)
-        report.problems.push_back(blocked(joined("topic ", name, ", partition ", at.partition, ", offset ",
-                                                 next, " is gone, and was never written"),
-                                          "to begin again at the oldest record: " + reset_command(of.name)));
     }
+    if (group.offsets.empty()) return {};
+    PESSOA_TRY(auto found, client::check_group_positions(*cluster_, state_topic_of(of.name), logs));
+    verdicts.merge(found);
     return {};
   }
 

@@ -157,7 +157,7 @@ private:
     const auto& topic = partition.topic;
     PESSOA_TRY(const auto ids, first_names_in(topic_directory(topic, former_id) + restores_directory));
     for (const auto& id : ids) {
-      if (id == topic.id || std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0) continue;
+      if (descends_from(topic, id)) continue;
       PESSOA_TRY(const auto end, find_end(partition_directory(partition, id)));
       if (end)
         return blocked(

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "pessoa/connect/connector.hpp"
+#include "schema/base/result.hpp"
 
 namespace pessoa::connect {
 
@@ -24,5 +25,17 @@ public:
   // requirements hold.
   virtual result<std::string> find_copied_topic(const sink_partition& /*partition*/) { return std::string{}; }
 };
+
+// Likewise for any sink. `emptying_all` is empty if it has no keys of that topic, as far as it can tell.
+inline result<kept_rows> find_rows_of_topic(sink& to, const sink_partition& partition,
+                                            const std::string& id) {
+  kept_rows rows{"the destination"};
+  if (auto* keyed = dynamic_cast<keyed_sink*>(&to)) {
+    PESSOA_TRY(const auto found, keyed->find_kept_rows(partition, id));
+    return found.value_or(rows);
+  }
+  PESSOA_TRY(rows.emptying_all, to.how_to_empty(partition));
+  return rows;
+}
 
 } // namespace pessoa::connect

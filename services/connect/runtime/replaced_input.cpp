@@ -28,16 +28,9 @@ std::string position_or_empty(const positions& stored, std::string_view prefix, 
 result<std::optional<stale_copy>> find_stale_copy(const std::string& connector, sink& to,
                                                   const sink_partition& partition,
                                                   const std::string& former_id) {
-  auto* keyed = dynamic_cast<keyed_sink*>(&to);
-  kept_rows rows{"the destination"};
-  if (keyed != nullptr) {
-    PESSOA_TRY(auto found, keyed->find_kept_rows(partition, former_id));
-    if (found) rows = std::move(*found);
-  } else {
-    PESSOA_TRY(rows.emptying_all, to.how_to_empty(partition));
-  }
+  PESSOA_TRY(const auto rows, find_rows_of_topic(to, partition, former_id));
   if (rows.emptying_all.empty()) return std::optional<stale_copy>{};
-  const bool blocks = keyed != nullptr;
+  const bool blocks = dynamic_cast<keyed_sink*>(&to) != nullptr;
   const auto message = joined("topic ", partition.topic.name, " was deleted and created again, and ",
                               rows.place, blocks ? " still has" : " may have",
                               " rows of the former topic, which no tombstone will delete");

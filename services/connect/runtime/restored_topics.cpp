@@ -10,27 +10,13 @@ namespace pessoa::connect {
 
 namespace {
 
-// A partition that was added after the cut has no records of the origin.
-int64_t end_in(const std::vector<int64_t>& ends, int32_t partition) {
-  const auto index = static_cast<size_t>(partition);
-  return index < ends.size() ? ends[index] : 0;
-}
+using client::end_in;
 
 bool is_from_bucket(const client::topic_info& topic) {
   return !topic.origins.empty() && topic.origins.front().id == topic.id;
 }
 
 } // namespace
-
-bool is_unpromoted(const client::topic_info& topic) {
-  return topic.mirror && topic.restoring && !topic.origins.empty();
-}
-
-// A restore without a cut does not record its origin.
-bool continues_topic(const client::topic_info& topic, const std::string& id) {
-  if (topic.origins.empty()) return id == topic.id || topic.restore_source != 0 || topic.mirror;
-  return id == topic.id || std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0;
-}
 
 const std::string& sink_partition::topic_id_at(int64_t offset) const {
   if (is_unpromoted(topic)) return topic.origins.front().id;
@@ -47,7 +33,6 @@ int64_t next_id_change(const sink_partition& partition, int64_t from) {
   return next;
 }
 
-// Beyond the stable end the sink has passed a transaction that the restore lacks, and that its producer will repeat.
 result<std::optional<int64_t>> find_former_offset(
     const sink_partition& partition,
     const std::function<result<std::optional<int64_t>>(const std::string& topic_id)>& stored_for,
@@ -55,19 +40,19 @@ result<std::optional<int64_t>> find_former_offset(
   for (const auto& origin : partition.topic.origins) {
     PESSOA_TRY(const auto stored, stored_for(origin.id));
     if (!stored) continue;
-    if (is_unpromoted(partition.topic))
+    const auto verdict = client::check_position({origin.id, *stored}, {&partition.topic, partition.index});
+    if (verdict.is == client::position_fate::unpromoted)
       return blocked("the destination has records from the source of the mirror " + partition.topic.name
                          + ", which is not promoted yet",
                      "run the sink on the source until 'pessoa mirror promote'");
-    const auto end = end_in(origin.stable_ends, partition.index);
-    if (*stored <= end) return stored;
+    if (verdict.is != client::position_fate::ahead_of_restore) return stored;
     const auto* copy = partition.topic.mirror             ? "mirror"
                        : partition.topic.id == origin.cut ? "bucket"
                                                           : "backup";
     return blocked(joined("the destination is ahead of the restored cluster: it has topic ",
                           partition.topic.name, ", partition ", partition.index, " up to offset ", *stored,
-                          ", and the ", copy, " up to ", end),
-                   remedy(origin.id, end));
+                          ", and the ", copy, " up to ", verdict.from),
+                   remedy(origin.id, verdict.from));
   }
   return std::optional<int64_t>{};
 }
@@ -106,12 +91,9 @@ result<std::optional<std::string>> check_written_topic(const std::string& connec
                      "may repeat what the topic has"};
   const bool both_have_cuts = !positions.origins.empty() && !written.origins.empty();
   const bool is_known = !written_id.empty();
-  const bool differs =
-      both_have_cuts
-          ? positions.origins.front().cut != written.origins.front().cut
-                || (is_known
-                    && std::ranges::count(written.origins, written_id, &client::topic_origin::id) == 0)
-          : is_known && positions.restore_source == 0;
+  const bool differs = both_have_cuts ? positions.origins.front().cut != written.origins.front().cut
+                                            || (is_known && !descends_from(written, written_id))
+                                      : is_known && positions.restore_source == 0;
   if (!differs) return warning{};
   if (written.mirror || positions.mirror)
     return blocked("topics " + positions.name + " and " + written.name

@@ -1,6 +1,7 @@
 // The rules for topics that were restored from a cut. docs/internals/protocols/backup.md
 #pragma once
 
+#include "client/worker/reader_position.hpp"
 #include "pessoa/connect/connector.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 
@@ -12,11 +13,10 @@ inline constexpr const char* if_records_are_shared =
     ". But if this cluster has those records too, because they were written after a restore from a bucket, "
     "and then restored again or mirrored, only ";
 
-// A mirror whose records are all its source's, up to ends that are not known yet.
-[[nodiscard]] bool is_unpromoted(const client::topic_info& topic);
-
 // Whether it is the topic with that id, or may be a copy of it. `topic` is as sinks know it.
-[[nodiscard]] bool continues_topic(const client::topic_info& topic, const std::string& id);
+[[nodiscard]] inline bool continues_topic(const client::topic_info& topic, const std::string& id) {
+  return client::check_topic(id, topic).is != client::position_fate::replaced;
+}
 
 // The first offset above `from` at which topic_id_at() may change; INT64_MAX if there is none.
 [[nodiscard]] int64_t next_id_change(const sink_partition& partition, int64_t from);

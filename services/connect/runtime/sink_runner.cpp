@@ -2,13 +2,12 @@
 
 #include "client/rpc/place_questions.hpp"
 #include "client/scan.hpp"
-#include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/row_headers.hpp"
 #include "services/connect/runtime/appending_sink.hpp"
 #include "services/connect/runtime/comparing_sink.hpp"
 #include "services/connect/runtime/input_transform.hpp"
-#include "services/connect/runtime/missed_deletions.hpp"
+#include "services/connect/runtime/lost_input.hpp"
 #include "services/connect/runtime/replaced_input.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/resuming_sink.hpp"
@@ -130,6 +129,10 @@ struct sink_runner::session {
   ~session() {
     clear();
     if (staging) staging->leave(partition->index);
+  }
+
+  [[nodiscard]] client::reader_position position() const {
+    return {partition->topic.id, from, epoch, deletions};
   }
 
   void clear() {
@@ -289,7 +292,7 @@ routine<void> sink_runner::open(session& at) {
     at.deletions.note_move(group_offset, at.from); // the destination was set back
   }
   if (at.from != group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
-  at.reader.emplace(context_.cluster, at_, at.topic, at.from, at.epoch, at.deletions);
+  at.reader.emplace(context_.cluster, at_, at.topic, at.position());
   co_return result<void>{};
 }
 
@@ -316,25 +319,21 @@ routine<void> sink_runner::check_position(session& at, bool is_stored) {
       PESSOA_AWAIT_TRY(at.epoch, infer_epoch(at));
     }
   }
-  PESSOA_AWAIT_TRY(const auto first, find_truncation(at.from, at.epoch));
-  if (!first) co_return result<void>{};
-  const auto range = joined("offsets ", *first, " to ", at.from - 1, " of ", to_string(at_));
+  PESSOA_AWAIT_TRY(const auto epoch_end, find_truncation(at.from, at.epoch));
+  const auto verdict = client::check_position(at.position(), {.epoch_end = epoch_end});
+  if (verdict.is != client::position_fate::truncated) co_return result<void>{};
+  const auto first = verdict.from;
   const auto seek = joined("stop the sink and run: pessoa group seek ", context_.cluster.config().group,
                            " --topic ", at_.topic, " --partition ", at_.partition, " --to ");
-  const auto* reason =
-      has_epoch
-          ? ", but the partition has lost its newest records since, and others take their offsets"
-          : ", but its group does not know that, as after a reset, a return to older disks or a crash of an "
-            "earlier release, and the leader has changed, so other records may have them now";
-  const auto message = joined("the sink has passed ", range, reason);
-  if (!is_stored) co_return blocked(message, joined("to write those too, ", seek, *first));
+  const auto message = describe_truncation(at_, verdict, has_epoch);
+  if (!is_stored) co_return blocked(message, joined("to write those too, ", seek, first));
   co_return blocked(message,
-                    joined("set the destination back to offset ", *first,
+                    joined("set the destination back to offset ", first,
                            " or before (move the later objects away, or lower next_offset), or wait until "
                            "the partition has offset ",
                            at.from - 1,
                            " and make sure that the destination has all those records ('pessoa consume ",
-                           at_.topic, " -p ", at_.partition, " -o ", *first, "'); then ", seek, "start"));
+                           at_.topic, " -p ", at_.partition, " -o ", first, "'); then ", seek, "start"));
 }
 
 routine<std::optional<int64_t>> sink_runner::find_truncation(int64_t position, int32_t epoch) {
@@ -410,7 +409,7 @@ routine<std::optional<size_t>> sink_runner::compare_batch(session& at, int64_t f
   auto& cluster = context_.cluster;
   auto position = std::max(from, log_start);
   const auto all = std::make_shared<buffer>();
-  client::partition_reader reader{cluster, at_, at.topic, position};
+  client::partition_reader reader{cluster, at_, at.topic, {.offset = position}};
   while (position < next) {
     auto slice = reader.read();
     // Retention may pass the reader, which is no reason to wait for a person.
@@ -533,10 +532,7 @@ result<bool> sink_runner::gather(session& at) {
     // The next opening tells whether any of the lost records were written.
     if (!slice && at.reader->truncated_at()) return unavailable(slice.error().message);
     if (!slice && slice.error().code == ec::offset_out_of_range)
-      return client::with_remedy(ec::offset_out_of_range,
-                                 describe(at.next)
-                                     + " is gone, and was never written: " + slice.error().message,
-                                 "to begin again at the oldest record: " + reset_command(context_.of().name));
+      return expired_input(context_.of().name, at_, at.next, ": " + slice.error().message);
     if (!slice) return slice.error();
     at.missed = std::move(slice->missed);
     at.at_end = slice->at_end_as_of.has_value();

@@ -225,7 +225,7 @@ routine<void> source_runner::open(session& at) {
   if (takes_requests) at.tables.emplace(committed);
   if (takes_requests && number_ == 0)
     at.own_positions.emplace(context_.cluster, client::topic_partition{name, number_}, state_topic.id,
-                             at.end->load());
+                             client::reader_position{.offset = at.end->load()});
   co_return result<void>{};
 }
 

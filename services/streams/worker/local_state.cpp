@@ -12,7 +12,7 @@ namespace {
 
 constexpr int slots_max = 1000;
 // Only in the table, never in the changelog: eight unused bytes, the changelog's topic id, the receipt,
-// and began_at().
+// and the mark of deletions.
 constexpr std::string_view source_key = "#source";
 
 error directory_error(const pessoa::error& cause) {

@@ -58,8 +58,11 @@ public:
   // Error: the changelog has gone back, if it has put a new record at this offset.
   [[nodiscard]] result<void> check_new_record(int64_t offset) const;
   // The changelog's mark of deletions when the table was begun. It is stored with the next changes.
-  [[nodiscard]] std::optional<int64_t> began_at() const { return began_at_; }
   void set_began_at(std::optional<int64_t> mark) { began_at_ = mark; }
+  // The receipt stands in for an epoch.
+  [[nodiscard]] client::reader_position stored_position() const {
+    return {stored_id_, position(), -1, client::deletion_watch::resume(began_at_)};
+  }
 
   // An estimate of the memory for LevelDB's indexes and for all filters.
   [[nodiscard]] size_t index_bytes() const { return 2 * table_->head().entries + table_->key_filter_bytes(); }

@@ -96,8 +96,8 @@ routine<void> task_runner::restore(size_t store, client::write_receipt opening) 
   PESSOA_AWAIT_CHECK(check_history(store));
   table.set_receipt(opening);
 
-  partition_reader reader{cluster,          changelog, worker_.layout.topics.at(changelog.topic).id,
-                          table.position(), -1,        client::deletion_watch::resume(table.began_at())};
+  partition_reader reader{cluster, changelog, worker_.layout.topics.at(changelog.topic).id,
+                          table.stored_position()};
   while (table.position() < end) {
     const auto slice = reader.read();
     if (const auto gap = find_gap(slice)) {
@@ -140,22 +140,20 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
                                  state));
   for (const auto& input : stage_.inputs) {
     const client::topic_partition from{input.topic, partition_};
-    const auto stored = std::ranges::find(offsets, from, &client::group_position::at);
-    auto position = stored == offsets.end() ? client::group_position{} : *stored;
+    const auto& topic = worker_.layout.topics.at(input.topic);
+    auto position = client::position_in(offsets, from);
     const auto* groups = at.core->groups_of(at.readers.size());
     if (const auto own = groups != nullptr ? groups->corrected_offset(position.offset) : position.offset;
         own != position.offset) {
       worker_.options.log(
           joined(to_string(from), " goes on from offset ", own,
                  " instead of the group's, because its groups have every change before that"));
-      position = {};
-      position.offset = own;
+      position = {topic.info.id, own, -1, client::deletion_watch::resume(std::nullopt)};
       // With the epoch, the reader notices if the log has lost changes. A restored log has other epochs.
-      if (worker_.layout.topics.at(input.topic).info.restore_source == 0) position.epoch = groups->epoch();
+      if (topic.info.restore_source == 0) position.epoch = groups->epoch();
     }
     at.committed.push_back(position.offset);
-    at.readers.emplace_back(worker_.cluster, from, worker_.layout.topics.at(input.topic).id, position.offset,
-                            position.epoch, client::deletion_watch::from_metadata(position.metadata));
+    at.readers.emplace_back(worker_.cluster, from, topic.id, position);
   }
   // The operators of tables store their positions.
   if (!stage_.has_rows && std::ranges::none_of(at.committed, [](int64_t offset) { return offset >= 0; })

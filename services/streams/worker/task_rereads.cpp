@@ -52,8 +52,8 @@ routine<void> task_runner::resume_rows(session& at) {
   if (from.position == group_offset && from.reread_cause.empty()) co_return result<void>{};
   const auto deletions = at.readers.front().deletions();
   at.readers.clear();
-  at.readers.emplace_back(worker_.cluster, input, worker_.layout.topics.at(input.topic).id, from.position, -1,
-                          deletions);
+  at.readers.emplace_back(worker_.cluster, input, worker_.layout.topics.at(input.topic).id,
+                          client::reader_position{.offset = from.position, .deletions = deletions});
   co_return result<void>{};
 }
 
@@ -142,7 +142,7 @@ routine<bool> task_runner::read_results(session& at, client::known_topic output,
     return client::find_places(core, {{from, client::at_start{}}});
   });
   PESSOA_AWAIT_TRY(const auto starts, std::move(asking_start));
-  partition_reader reader{cluster, from, output.id, -1};
+  partition_reader reader{cluster, from, output.id};
   for (int64_t position = 0; position < end && !closing_;) {
     PESSOA_CO_TRY(const auto slice, reader.read());
     position = slice.position.value_or(position);

@@ -7,7 +7,6 @@
 #include "client/scan.hpp"
 #include "client/worker/record_writer.hpp"
 #include "services/streams/core/statement_tag.hpp"
-#include "services/streams/worker/restored_topics.hpp"
 #include "services/streams/worker/table_topics.hpp"
 #include "services/streams/worker/topology_record.hpp"
 
@@ -28,6 +27,14 @@ topic_settings internal_settings(bool compacted) {
           {"message.timestamp.type", "CreateTime"},
           {"message.timestamp.before.max.ms", unlimited},
           {"message.timestamp.after.max.ms", unlimited}};
+}
+
+// Whether the last so many restores of both topics were from the same cuts.
+bool were_restored_together(const client::topic_info& a, const client::topic_info& b, size_t restores) {
+  if (a.origins.size() < restores || b.origins.size() < restores) return false;
+  for (size_t i = 0; i < restores; ++i)
+    if (a.origins[i].cut != b.origins[i].cut) return false;
+  return true;
 }
 
 class topic_preparation {
@@ -172,7 +179,7 @@ private:
       const auto before = recorded_.input_ids.find(name);
       if (before == recorded_.input_ids.end() || before->second == info.id || info.restore_source == 0)
         continue;
-      const auto restores = restores_since(info, before->second);
+      const auto restores = client::check_topic(before->second, info).restores;
       if (!restores && !recorded_.names.empty() && info.mirror)
         return with_remedy(ec::invalid_config,
                            "topic " + name + " is the mirror of another topic than the application has read",
@@ -282,7 +289,7 @@ private:
     if (const auto before = recorded_.names.find(part.name); before != recorded_.names.end())
       ids.insert(before->second.topic_ids.begin(), before->second.topic_ids.end());
     if (auto& id = ids.try_emplace(name, info.id).first->second; id != info.id) {
-      const auto restores = restores_since(info, id);
+      const auto restores = client::check_topic(id, info).restores;
       if (!restores && info.restore_source != 0) co_return misfit(name);
       if (found.created && home_is_restored_) {
         // It would be in the way of the restore.
@@ -349,7 +356,7 @@ private:
     const auto& changelog = layout_.topics.at(rows.stores.front().changelog).info;
     // A backup without a cut leaves no origins.
     if (output.origins.empty()) return output.restore_source == changelog.restore_source;
-    const auto restores = restores_since(output, former_id);
+    const auto restores = client::check_topic(former_id, output).restores;
     return restores && were_restored_together(changelog, output, *restores);
   }
 

@@ -1,5 +1,6 @@
 #include "services/connect/connectors/http/index_claim.hpp"
 
+#include "client/worker/reader_position.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "services/connect/connectors/findings.hpp"
@@ -33,11 +34,6 @@ std::optional<std::string> find_short_ids(const search_index& index, const std::
   for (const auto& member : index.members)
     if (const auto& found = member_at(member, path); found.is_string()) return found.get<std::string>();
   return std::nullopt;
-}
-
-bool is_or_was(const client::topic_info& topic, const std::string& id) {
-  return !id.empty()
-         && (id == topic.id || std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0);
 }
 
 const std::string& first_id_of(const client::topic_info& topic) {
@@ -84,7 +80,8 @@ result<program::json> index_claim::register_topic(search_index& index, const cli
     if (!short_ids) {
       const auto before = meta_of(index);
       const bool is_claimed = before.contains(claim_member);
-      const bool has_run = resumes_ || is_or_was(topic, text_at(before, joined('/', claim_member, "/id")));
+      const bool has_run =
+          resumes_ || descends_from(topic, text_at(before, joined('/', claim_member, "/id")));
       short_ids = has_run && has_documents && !short_ids_for_ ? first_id_of(topic) : "";
       if (has_run || !before.contains(sink_member)) is_foreign = has_documents && !has_run && !is_claimed;
       if (resumes_ && !is_claimed && (!has_documents || short_ids_for_))
@@ -120,7 +117,7 @@ result<void> index_claim::check_keys(const search_index& index, const program::j
             + " has documents that the sink has not written, whose versions could keep records with keys out",
         std::string{"choose a new index"} + no_keys_remedy);
   }
-  if (const auto id = text_at(claim, "/id"); id != topic.id && is_or_was(topic, id))
+  if (const auto id = text_at(claim, "/id"); id != topic.id && descends_from(topic, id))
     return blocked("index " + name_ + " has the keys of topic " + topic.name
                        + " from before its restore, and may be ahead of it: it stores no offsets",
                    "if the sink has not run since the backup, remove \"pessoa\" from the _meta of the "

@@ -200,9 +200,7 @@ result<void> offsets_table::check_later_rows(const sink_partition& partition, co
                                              std::to_string(topic.partitions.size())}));
   for (int i = 0; i < rows.size(); ++i) {
     const auto id = rows.view(i, 0);
-    if (id == topic.id
-        || (id != former_id && std::ranges::count(topic.origins, id, &client::topic_origin::id) > 0))
-      continue;
+    if (id != former_id && descends_from(topic, std::string{id})) continue;
     const auto if_shared = id == former_id ? ""
                                            : joined(if_records_are_shared, "give that row the topic_id ",
                                                     former_id, ", in place of any row that has it");

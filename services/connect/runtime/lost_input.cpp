@@ -1,0 +1,78 @@
+#include "services/connect/runtime/lost_input.hpp"
+
+#include "client/worker/remedy.hpp"
+#include "schema/base/joined.hpp"
+#include "services/connect/runtime/keyed_sink.hpp"
+
+#include <functional>
+#include <string>
+
+namespace pessoa::connect {
+
+namespace {
+
+error kept_keys(const std::string& connector, const client::missed_deletions& missed,
+                const std::string& emptying) {
+  auto remedy =
+      joined("for an exact copy, stop the sink, ", emptying, ", and run: ", reset_command(connector));
+  if (missed.is_certain)
+    remedy += joined("; to go on with those keys instead: pessoa group seek ", state_topic_of(connector),
+                     " --accept-missed-deletions",
+                     "; keep the topic's delete.retention.ms above the sink's longest outage");
+  return blocked(to_string(missed) + ", so the destination may keep deleted keys", remedy);
+}
+
+} // namespace
+
+error expired_input(const std::string& connector, const client::topic_partition& at, int64_t offset,
+                    const std::string& cause) {
+  return client::with_remedy(ec::offset_out_of_range,
+                             joined("topic ", at.topic, ", partition ", at.partition, ", offset ", offset,
+                                    " is gone, and was never written", cause),
+                             "to begin again at the oldest record: " + reset_command(connector));
+}
+
+std::string describe_truncation(const client::topic_partition& at, const client::position_verdict& verdict,
+                                bool has_epoch) {
+  const auto* reason =
+      has_epoch
+          ? ", but the partition has lost its newest records since, and others take their offsets"
+          : ", but its group does not know that, as after a reset, a return to older disks or a crash of an "
+            "earlier release, and the leader has changed, so other records may have them now";
+  return joined("the sink has passed offsets ", verdict.from, " to ", verdict.to - 1, " of ", to_string(at),
+                reason);
+}
+
+routine<void> judge_missed_deletions(context& shared, std::shared_ptr<sink> destination,
+                                     std::shared_ptr<const sink_partition> partition,
+                                     client::missed_deletions missed) {
+  const std::function<result<std::string>()> ask = [destination, partition] {
+    return destination->how_to_empty(*partition);
+  };
+  PESSOA_AWAIT_TRY(const auto emptying, shared.call<std::string>(ask));
+  const auto why = kept_keys(shared.of().name, missed, emptying);
+  if (missed.is_certain && !emptying.empty()) co_return why;
+  sink_events told;
+  told.warnings.push_back(emptying.empty() ? to_string(missed) + ", so the destination lacks those deletions"
+                                           : why.message + "; " + why.hint);
+  shared.report(told);
+  co_return result<void>{};
+}
+
+result<void> check_lost_input(const std::string& connector, const client::position_verdict& verdict,
+                              sink* destination, const sink_partition& partition) {
+  using enum client::position_fate;
+  const client::topic_partition at{partition.topic.name, partition.index};
+  if (verdict.is == expired) return expired_input(connector, at, verdict.from, "");
+  if (verdict.is == truncated)
+    return blocked(describe_truncation(at, verdict, true),
+                   joined("stop the sink, set a destination that stores offsets back to offset ",
+                          verdict.from, " or before, and run: pessoa group seek ", state_topic_of(connector),
+                          " --topic ", at.topic, " --partition ", at.partition, " --to ", verdict.from));
+  if (verdict.is != deletions_missed || destination == nullptr) return {};
+  PESSOA_TRY(const auto rows, find_rows_of_topic(*destination, partition, partition.topic.id));
+  if (rows.emptying_all.empty()) return {};
+  return kept_keys(connector, {at, verdict.from, verdict.to, true}, rows.emptying_all);
+}
+
+} // namespace pessoa::connect
