@@ -1,4 +1,4 @@
-"""Runs one command at a time with its output in a log, and leaves no process behind, not even a detached server."""
+"""Runs commands with their output in logs, and leaves no process behind, not even a detached server."""
 from __future__ import annotations
 
 import ctypes
@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -24,6 +24,36 @@ class Stopped(Exception):
 @dataclass
 class Exit:
     problem: str  # empty after status 0
+
+
+@dataclass
+class Job:
+    words: Sequence[str]
+    environment: Mapping[str, str]
+    log: Path  # of no other job that runs beside it
+    on_line: Callable[[str], None]
+    on_exit: Callable[[Exit], None]
+    timeout_seconds: float = math.inf
+
+
+class Running:
+    """The output goes to a file, because a pipe would stay open as long as any orphan lives."""
+
+    def __init__(self, job: Job, folder: Path, files: ExitStack) -> None:
+        self.job, self.rest = job, b""
+        self.deadline = time.monotonic() + job.timeout_seconds
+        with job.log.open("ab") as output:
+            self.reader = files.enter_context(job.log.open("rb"))
+            self.reader.seek(0, os.SEEK_END)
+            process = subprocess.Popen(job.words, cwd=folder, env=job.environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                                       start_new_session=True)
+        self.pid = process.pid
+        process.returncode = 0  # reap() collects it, so Popen must not
+
+    def read(self, has_ended: bool) -> None:
+        *lines, self.rest = (self.rest + self.reader.read()).split(b"\n")
+        for line in [*lines, self.rest] if has_ended and self.rest else lines:
+            self.job.on_line(line.decode(errors="replace"))
 
 
 def descendants() -> list[int]:
@@ -83,31 +113,38 @@ class Processes:
         if self.stop_signal:
             raise Stopped(self.stop_signal)
 
-    def run(self, words: Sequence[str], folder: Path, environment: Mapping[str, str], log: Path, on_line: Callable[[str], None],
-            timeout_seconds: float = math.inf) -> Exit:
-        """The output goes to a file, because a pipe would stay open as long as any orphan lives."""
-        self.raise_if_stopped()
-        deadline = time.monotonic() + timeout_seconds
-        with log.open("ab") as output, log.open("rb") as reader:
-            reader.seek(0, os.SEEK_END)
+    def run(self, jobs: Sequence[Job], folder: Path, at_once: int = 1) -> None:
+        """Starts the jobs in their order. An orphan does not tell whose it is, so orphans live until the last job has ended."""
+        waiting = list(jobs)
+        running: list[Running] = []
+        grace_seconds = 0.0
+        with ExitStack() as files:
             try:
-                process = subprocess.Popen(words, cwd=folder, env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                                           start_new_session=True)
-            except OSError as error:
-                return Exit(f"it cannot be started: {error}")
-            ended, rest = None, b""
-            try:
-                while not ended:
-                    time.sleep(POLL_SECONDS)
-                    ended = reap().get(process.pid)
-                    *lines, rest = (rest + reader.read()).split(b"\n")
-                    for line in [*lines, rest] if ended and rest else lines:
-                        on_line(line.decode(errors="replace"))
-                    if not ended or ended.problem:  # the signal may have caused the failure
+                while waiting or running:
+                    if waiting and len(running) < at_once:
                         self.raise_if_stopped()
-                    if not ended and time.monotonic() > deadline:
-                        return Exit(f"it timed out after {timeout_seconds:.0f} s")
-                return ended
+                        job = waiting.pop(0)
+                        try:
+                            running.append(Running(job, folder, files))
+                        except OSError as error:
+                            job.on_exit(Exit(f"it cannot be started: {error}"))
+                    elif self.poll(running):
+                        grace_seconds = GRACE_SECONDS
             finally:
-                process.returncode = 0  # reap() collects it, so Popen must not
-                end_descendants(0 if ended else GRACE_SECONDS)
+                end_descendants(GRACE_SECONDS if running else grace_seconds)
+
+    def poll(self, running: list[Running]) -> bool:
+        """Removes the jobs that have ended or timed out. Returns whether one has timed out."""
+        time.sleep(POLL_SECONDS)
+        exits, has_timed_out = reap(), False
+        for each in list(running):
+            ended = exits.get(each.pid)
+            each.read(ended is not None)
+            if not ended and time.monotonic() > each.deadline:
+                ended, has_timed_out = Exit(f"it timed out after {each.job.timeout_seconds:.0f} s"), True
+            if ended and not (ended.problem and self.stop_signal):  # the signal may have caused the failure
+                running.remove(each)
+                each.job.on_exit(ended)
+        if running:
+            self.raise_if_stopped()
+        return has_timed_out

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
-from .processes import Exit, Processes
+from .processes import Exit, Job, Processes
 from .records import Record
 
 
@@ -45,7 +45,7 @@ class Run:
         self.record.done, self.record.total = len(self.record.fingerprints.keys() & self.record.passed), len(self.record.fingerprints)
         self.save()
 
-    def command(self, line: str, on_line: Callable[[str], None] = lambda _: None, timeout_seconds: float = math.inf) -> Exit:
+    def job(self, line: str, log: Path, on_line: Callable[[str], None], on_exit: Callable[[Exit], None]) -> Job:
         """The line has a shell's quotes, and may begin with NAME=VALUE. Our other variables are unset, since many shorten a test."""
         environment = {name: value for name, value in os.environ.items()
                        if not name.startswith("PESSOA_") or name == "PESSOA_SKIP_PACKAGES"}
@@ -53,9 +53,18 @@ class Run:
         while variable := re.fullmatch(r"(\w+)=(.*)", words[0]):
             environment[variable[1]] = variable[2]
             del words[0]
-        with self.record.log.open("a") as log:
-            print(f"\nrelease-check: {time.strftime('%F %T')}: {line[:200]}", file=log)
-        return self.processes.run(words, self.clone, environment, self.record.log, on_line, timeout_seconds)
+        heading = f"\nrelease-check: {time.strftime('%F %T')}: {line[:200]}"
+        for file in {self.record.log, log}:
+            with file.open("a") as stream:
+                print(heading if file == log else f"{heading} writes to {log}", file=stream)
+        return Job(words, environment, log, on_line, on_exit)
+
+    def command(self, line: str, on_line: Callable[[str], None] = lambda _: None, timeout_seconds: float = math.inf) -> Exit:
+        exits: list[Exit] = []
+        job = self.job(line, self.record.log, on_line, exits.append)
+        job.timeout_seconds = timeout_seconds
+        self.processes.run([job], self.clone)
+        return exits[0]
 
     def require(self, line: str) -> str:
         """Returns the output of a command without which the stage cannot go on."""

@@ -1,8 +1,8 @@
-"""The stages, in the order in which they run."""
+"""The stages, in the order in which they run. The sanitizers come first, because the mend of a finding outdates all other results."""
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from .commands import Commands
@@ -13,7 +13,8 @@ from .stage import Stage
 ROOT = Path(__file__).resolve().parents[2]
 FINGERPRINTS = "tests/changed/fingerprints.py"
 FILES = f"{FINGERPRINTS} release files"
-CTEST = f"ctest --test-dir build/release --no-tests=error -j {3 * len(os.sched_getaffinity(0))}"  # as in scripts/test
+CORES = len(os.sched_getaffinity(0))
+CTEST = f"ctest --test-dir build/release --no-tests=error -j {3 * CORES}"  # as in scripts/test
 SETUP = ("scripts/setup --wheel",)
 
 
@@ -32,8 +33,10 @@ PACKAGED = ["CMakeLists.txt", "client", "python", "packaging", "deploy", "exampl
 KAFKA_MESSAGES = ["kafka/definitions", "kafka/generator"]  # tests make requests from them
 FOREIGN_SOURCES = ["scripts/interop", *KAFKA_MESSAGES, *(f"tests/interop/{folder}" for folder in ("go", "java", "npm", "serializers"))]
 
-# One suite for each foreign client and server, with what it uses beside the node.
+# One suite for each foreign client and server, with what it uses beside the node. The longest starts first.
 REQUIRED_SUITES = {
+    "kubernetes": ["tests/kubernetes", "tests/chaos/judge.py", "deploy", "Containerfile", "examples/shop", *WORKERS,
+                   *built("pessoa-console", "python/package")],
     "kcat": ["tests/interop/kcat_test.py"],
     "confluent": ["tests/interop/confluent_test.py"],
     "kafka_python_3": ["tests/interop/kafka_python_3_test.py"],
@@ -49,9 +52,9 @@ REQUIRED_SUITES = {
     "bucket_story": ["tests/system/bucket_story_test.py"],
     "connect_postgres": ["tests/connect", *WORKERS],
     "connect_search": ["tests/connect/connect_search_test.py", *WORKERS],
-    "kubernetes": ["tests/kubernetes", "tests/chaos/judge.py", "deploy", "Containerfile", "examples/shop", *WORKERS,
-                   *built("pessoa-console", "python/package")],
 }
+# These measure time, or compile on all cores.
+SUITES_ALONE = ("partial", "console_scale", "librdkafka", "python")
 SHOP = [*NODE, *WORKERS, *built("python/package"), "scripts/interop", "scripts/build-release", "docs/releases.md", "examples/shop",
         "tests/chaos/shop_test.py"]
 
@@ -77,6 +80,11 @@ def seeds(count: int) -> Seeds:
     return Seeds(FILES, "build/release/pessoa-sim", [*NODE, *WORKERS], count)
 
 
+def suites(command: str, uses: Mapping[str, Sequence[str]]) -> Commands:
+    return Commands(FILES, {f"{command} {suite}": used for suite, used in uses.items()}, at_once=CORES,
+                    alone=[f"{command} {suite}" for suite in SUITES_ALONE], prepare_option="--prepare")
+
+
 def other_suites() -> list[str]:
     """The suites that scripts/interop has beyond the required ones and the shop."""
     listed = (ROOT / "scripts/interop").read_text().split("\nall=(")[1].split(")")[0].split()
@@ -88,6 +96,9 @@ def fuzz_targets() -> list[str]:
 
 
 STAGES = [
+    Stage("tsan", "real nodes under ThreadSanitizer and faults, in each mode of the journal", sanitized_nodes("tsan"),
+          ("scripts/setup --tsan",)),
+    Stage("asan", "the same under AddressSanitizer", sanitized_nodes("asan"), SETUP),
     Stage("programs", "the release build of all programs and libraries",
           Commands(FILES, {"build/release/pessoa --version": ["build/release"]}), SETUP),
     Stage("system", "the system tests at their full length, and the counts of costs",
@@ -97,20 +108,17 @@ STAGES = [
     Stage("released", "the data of all releases, and the example programs of the last",
           release_tests(r"-R '^released\.'", ["../shared/released", *INSTALLED]), SETUP),
     Stage("packages", "the archive, the packages, the wheel and pip from a git URL, in fresh systems",
-          release_tests("-L '^packages$'", PACKAGED), SETUP),
-    Stage("tsan", "real nodes under ThreadSanitizer and faults, in each mode of the journal", sanitized_nodes("tsan"),
-          ("scripts/setup --tsan",)),
-    Stage("asan", "the same under AddressSanitizer", sanitized_nodes("asan"), SETUP),
+          release_tests("-L '^packages$'", PACKAGED), (*SETUP, "scripts/setup --tools=conda,man")),
     Stage("interop", "one suite for each foreign client and server",
-          Commands(FILES, {f"PESSOA_HISTORIES=20 scripts/interop {suite}": [*NODE, *FOREIGN_SOURCES, *used]
-                           for suite, used in REQUIRED_SUITES.items()}), SETUP),
+          suites("PESSOA_HISTORIES=20 scripts/interop",
+                 {suite: [*NODE, *FOREIGN_SOURCES, *used] for suite, used in REQUIRED_SUITES.items()}), SETUP),
     Stage("shop", "the shop, with an upgrade from the last release and two minutes of faults",
           Commands(FILES, {"PESSOA_CHAOS_SECONDS=120 scripts/interop shop": SHOP}), SETUP),
     Stage("seeds", "500 fresh default seeds", seeds(500), SETUP),
 
     Stage("all-tests", "scripts/test --all, except the packages",
           Ctest(f"{FINGERPRINTS} release tests .,../shared/released -LE '^packages$'", "scripts/test --all"),
-          (*SETUP, "scripts/build"), is_required=False),
+          (*SETUP, "scripts/setup --tools=java", "scripts/build"), is_required=False),
     Stage("tsan-tier", "the short tier under ThreadSanitizer", sanitized_tier("tsan"),
           ("scripts/setup --tsan", "scripts/build --preset tsan short_tier"), is_required=False),
     Stage("asan-tier", "the short tier under AddressSanitizer", sanitized_tier("asan"),
@@ -126,6 +134,6 @@ STAGES = [
     Stage("long-shop", "the shop, with an upgrade from the last release and an hour of faults",
           Commands(FILES, {"PESSOA_CHAOS_SECONDS=3600 scripts/interop shop": SHOP}), SETUP, is_required=False),
     Stage("more-interop", "the other suites of scripts/interop",
-          Commands(FILES, {f"scripts/interop {suite}": ["build/release", "scripts/interop", "tests", "examples", "python", "client"]
-                           for suite in other_suites()}), SETUP, is_required=False),
+          suites("scripts/interop", {suite: ["build/release", "scripts/interop", "tests", "examples", "python", "client"]
+                                     for suite in other_suites()}), SETUP, is_required=False),
 ]

@@ -1,6 +1,6 @@
 # The scripts' own tests: with stand-ins for apt and for the product, so they need neither.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(group Every Build Setup Demo Wheel)
+foreach(group Every Build Interop Setup Demo Wheel)
   string(TOLOWER ${group} name)
   add_test(NAME "scripts: ${name}" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py ${group})
   set_tests_properties("scripts: ${name}" PROPERTIES TIMEOUT 120 LABELS scripts)

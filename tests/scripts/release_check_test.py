@@ -168,6 +168,33 @@ class ReleaseCheck(unittest.TestCase):
         self.assertEqual(self.results(), ["unfinished (1 of 3)", "not run", "not run"])
         self.assertEqual(self.check(0), [B, C, "x", "y", "chunk 1"])
 
+    def test_suites_are_prepared_first_and_run_side_by_side_unless_they_need_the_machine(self):
+        self.behave("p", "wait for s")  # so it outlives r, whose end must not end it
+        self.behave("r", "leave a server")
+        self.behave("s", "skip case")
+        ran = self.check(1, "beside")
+        self.assert_no_process_is_left()
+        self.assertEqual(ran[:4], [f"{name} --prepare" for name in "pqrs"])
+        self.assertEqual((sorted(ran[4:-2]), ran[-2:]), (["p", "r", "s"], ["p ends", "q"]))
+        self.assertEqual(self.rows["(beside)"][0], "FAILED (3 of 4)")
+        log = Path(re.search(r"part s: a case was skipped: needs a JDK; see (.*)", self.output)[1])
+        self.assertEqual(re.findall("output of (.)", log.read_text()), ["s"])
+        self.behave("s")
+        self.assertEqual(self.check(3, "beside"), ["s --prepare", "s"])
+
+    def test_a_suite_that_cannot_be_prepared_fails_alone(self):
+        self.behave("r --prepare", "fail")
+        self.assertEqual(sorted(self.check(1, "beside")[4:]), ["p", "q", "s"])
+        self.assertIn("part r: its preparation failed with status 1", self.output)
+
+    def test_a_stop_ends_all_suites_that_run_and_fails_none(self):
+        self.behave("p", "wait for nothing")
+        process = self.start_until_it_hangs("r", "beside")
+        process.terminate()
+        self.finish(process, 143)
+        self.assert_no_process_is_left()
+        self.assertEqual(self.rows["(beside)"][0], "unfinished (0 of 4)")
+
     def test_seeds_add_up_and_a_mend_of_the_simulator_keeps_their_count(self):
         self.env["SEEDS"] = "400"
         process = self.start_until_it_hangs("chunk 3", "seeds")

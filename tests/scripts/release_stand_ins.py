@@ -48,6 +48,8 @@ def check(root, *arguments):
         Stage("suites", "", commands.Commands(files, suites)),
         Stage("seeds", "", seeds.Seeds(files, "./simulator", ["source"], count=int(os.environ["SEEDS"]))),
         Stage("extra", "", commands.Commands(files, {f"PESSOA_SECONDS=9 {me} part z": ["source"]}), is_required=False),
+        Stage("beside", "", commands.Commands(files, {f"PESSOA_SECONDS=9 {me} part {name}": ["source"] for name in "pqrs"}, at_once=2,
+                                              alone=[f"PESSOA_SECONDS=9 {me} part q"], prepare_option="--prepare"), is_required=False),
     ], arguments)
 
 
@@ -59,10 +61,17 @@ def fingerprints(*groups):
     return 0
 
 
-def part(name):
+def part(name, *options):
     assert {each: value for each, value in os.environ.items() if each.startswith("PESSOA_")} == {"PESSOA_SECONDS": "9"}
     assert Path("../shared/released/check").exists() and Path("source").read_text() != "uncommitted"
-    behaviour = begin(name)
+    behaviour = begin(" ".join([name, *options]))
+    print(f"output of {name}")
+    if behaviour.startswith("wait for "):
+        deadline = time.monotonic() + 30
+        while behaviour.removeprefix("wait for ") not in (CONTROL / "ran").read_text().splitlines():
+            assert time.monotonic() < deadline, behaviour
+            time.sleep(0.01)
+        begin(f"{name} ends")
     print("\n".join(OUTPUTS.get(behaviour, [])))
     return 77 if behaviour == "skip" else int(behaviour == "fail")
 

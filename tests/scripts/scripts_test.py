@@ -54,6 +54,9 @@ class Every(unittest.TestCase):
     def test_changed_does_not_go_with_all(self):
         self.assertEqual(run("test", "--changed", "--all").returncode, 2)
 
+    def test_the_release_check_begins_with_the_sanitizers(self):
+        self.assertRegex(run("release-check", "--help").stdout, r"required stages:\n  tsan .*\n  asan ")
+
     def test_ci_runs_the_test_script(self):
         with open(os.path.join(ROOT, ".ci", "run"), encoding="utf-8") as stream:
             self.assertIn("exec scripts/test", stream.read())
@@ -138,6 +141,33 @@ class Build(unittest.TestCase):
         self.assertEqual(self.configured_for(home="/usr")[0], "--fresh --preset release")
 
 
+class Interop(unittest.TestCase):
+    """scripts/interop in a tree of its own, whose set-up and suites write down their calls."""
+
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        files = {"scripts/setup": '#!/bin/sh\necho setup $* >>calls; flock -n build/interop/lock echo "not locked" >>calls; exit 0\n',
+                 "bin/go": "#!/bin/sh\n", "tests/interop/go/go.mod": "",
+                 "tests/interop/kafka_go_test.py": "import os\nos.system('flock -n build/interop/lock echo tested >>calls')\nexit(3)\n"}
+        for name, text in files.items():
+            (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / name).write_text(text)
+            (self.root / name).chmod(stat.S_IRWXU)
+        for name in "interop", "tools-path.sh":
+            shutil.copy(Path(ROOT, "scripts", name), self.root / "scripts")
+
+    def calls_of(self, status, *options):
+        done = run(self.root / "scripts/interop", "--pessoa", "/bin/true", "kafka_go", *options, PATH=f"{self.root}/bin:/usr/bin:/bin")
+        self.assertEqual(done.returncode, status, done.stderr)
+        return (self.root / "calls").read_text().splitlines()
+
+    def test_a_suite_installs_its_tools_under_the_lock_and_tests_without_it(self):
+        self.assertEqual(self.calls_of(1), ["setup", "setup --tools=go", "tested"])
+
+    def test_prepare_runs_no_test(self):
+        self.assertEqual(self.calls_of(0, "--prepare"), ["setup", "setup --tools=go"])
+
+
 class Setup(unittest.TestCase):
     """scripts/setup against a machine made of stand-ins: only what lies in `bin` can be called."""
 
@@ -145,13 +175,14 @@ class Setup(unittest.TestCase):
         self.folder = tempfile.TemporaryDirectory()
         self.bin = os.path.join(self.folder.name, "bin")
         os.mkdir(self.bin)
-        for tool in ("bash", "dirname", "cat", "sed", "env", "mkdir"):
+        for tool in ("bash", "dirname", "cat", "sed", "env", "mkdir", "sort", "rm"):
             os.symlink(shutil.which(tool), os.path.join(self.bin, tool))
         self.calls = os.path.join(self.folder.name, "calls")
         self.stand_in("apt-get", f'echo "apt-get $*" >>{self.calls}')
         self.stand_in("python3", f'echo "python3 $*" >>{self.calls}')
         os.mkdir(os.path.join(self.folder.name, "scripts"))
         self.script = shutil.copy(os.path.join(ROOT, "scripts", "setup"), os.path.join(self.folder.name, "scripts"))
+        shutil.copy(os.path.join(ROOT, "scripts", "tools-path.sh"), os.path.join(self.folder.name, "scripts"))
         self.pycapnp = os.path.join(self.folder.name, "third_party", "python", "pycapnp-2.2.4.dist-info")
         os.makedirs(self.pycapnp)
         os.makedirs(os.path.join(self.folder.name, "third_party", "nanobind", "nanobind-3.1.0.dist-info"))
@@ -213,6 +244,25 @@ class Setup(unittest.TestCase):
         self.assertIn("missing: auditwheel", self.setup_script("--check", "--wheel").stderr)
         self.assertEqual(self.setup_script("--build-only", "--wheel").returncode, 0)
         self.assertLessEqual({"auditwheel", "patchelf"}, {call.split()[-1].split("==")[0] for call in self.called()})
+
+    def test_the_tools_of_suites_come_from_debian_on_request_unless_the_path_has_them(self):
+        self.installed(missing=["default-jdk-headless", "maven", "protobuf-compiler", "unzip"])
+        self.assertEqual(self.setup_script("--check").returncode, 0)
+        self.stand_in("mvn", "")
+        self.assertIn("missing: default-jdk-headless protobuf-compiler unzip\n",
+                      self.setup_script("--check", "--tools=java,protoc,unzip").stderr)
+        self.stand_in("javac", "echo javac 17.0.15")
+        self.assertEqual((self.setup_script("--tools=java").returncode, self.called()), (0, []))
+        self.assertEqual(self.setup_script("--tools=rust").returncode, 2)
+
+    def test_a_go_that_is_too_old_is_replaced_once_from_conda_forge(self):
+        self.stand_in("go", "echo go version go1.19.8 linux/amd64")
+        self.assertIn("micromamba is missing", self.setup_script("--tools=go").stderr)
+        self.stand_in("recent", "echo go version go1.26.3 linux/amd64")
+        self.stand_in("micromamba", f'echo "$*" >>{self.calls}; mkdir -p "$5/bin"; {shutil.which("cp")} {self.bin}/recent "$5/bin/go"')
+        self.assertIn("missing: go 1.26", self.setup_script("--check", "--tools=go").stderr)
+        self.assertEqual([self.setup_script("--tools=go").returncode for _ in range(2)], [0, 0])
+        self.assertEqual([call.split()[-2:] for call in self.called()], [["conda-forge", "go-nocgo=1.26"]])
 
     def test_a_user_who_may_do_neither_gets_the_exact_line(self):
         self.installed(missing=["libcaf-dev", "mold"])
