@@ -41,6 +41,3 @@ class BuildGraph:
     def paths_in(self, text: str) -> set[str]:
         words = (re.sub(r"\$(.)", r"\1", word.removeprefix("${cmake_ninja_workdir}")) for word in _WORD.findall(text))
         return {os.path.normpath(os.path.join(self.build, word)) for word in words if word not in ("|", "||")}
-
-    def is_linked(self, path: str) -> bool:
-        return "_LINKER_" in self.rules.get(path, "")

@@ -23,8 +23,8 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "tests/tidy"))
 
-from readers import Reader  # noqa: E402
-from selection import Change, Project, Test, is_below, list_tests  # noqa: E402
+from readers import Reader, module_names  # noqa: E402
+from selection import Project, Suite, Test, is_below, list_tests  # noqa: E402
 from tree import File, Tree  # noqa: E402
 
 # ctest lists these too, but they do not change what a test does.
@@ -39,14 +39,12 @@ def hash_of(path: str) -> str:
 
 
 def opens(reader: Reader, file: File) -> bool:
-    """Narrower than may_read(), which would make most results depend on the manual and on files that are named by common words."""
+    """Narrower than may_read(), which would make most results depend on the manual."""
     name = os.path.basename(file.path)
     if file.is_code and not file.path.startswith(("tests/", "examples/")):  # it counts as part of a program
         return False
     if file.suffix == ".md" and name not in reader.names and ".md" not in reader.suffixes:
         return False
-    if not file.suffix and os.path.dirname(file.path) not in ("", "scripts", os.path.dirname(reader.path)):
-        return reader.names_its_folder(file.path)
     return reader.may_read(file.path)
 
 
@@ -60,7 +58,8 @@ class Inputs:
         self.scripts = {project.absolute(reader.path): reader for reader in project.readers if reader.path.endswith(".py")}
         self.modules: dict[str, set[str]] = defaultdict(set)
         for path in self.scripts:
-            self.modules[Path(path).stem].add(path)
+            for name in module_names(path):
+                self.modules[name].add(path)
         self.hash_of = functools.cache(hash_of)
         self.opened = functools.cache(self.files_opened_by)
 
@@ -96,8 +95,8 @@ class Inputs:
                 found |= self.opened(path)
         return found
 
-    def of_test(self, test: Test, change: Change) -> set[str]:
-        paths = {path for path in change.needs(test) if not path.endswith("CMakeLists.txt")}  # its definition counts instead
+    def of_test(self, test: Test, suite: Suite) -> set[str]:
+        paths = {path for path in suite.needs(test) if not path.endswith("CMakeLists.txt")}  # its definition counts instead
         if any(variable == f"PESSOA_BIN={self.build}/pessoa" for variable in test.values("ENVIRONMENT")):
             paths.add(self.build)
         return self.files_of(paths)
@@ -136,8 +135,8 @@ def main(preset: str, kind: str, arguments: list[str]) -> int:
     if kind == "files":
         parts = {paths: (paths, files_of(paths)) for paths in arguments}
     else:
-        common, change = files_of(arguments[0]), Change(project, [], list_tests(project.build, []))
-        parts = {test.name: (definition_of(test), common | inputs.of_test(test, change))
+        common, suite = files_of(arguments[0]), Suite(project, list_tests(project.build, []))
+        parts = {test.name: (definition_of(test), common | inputs.of_test(test, suite))
                  for test in list_tests(project.build, arguments[1:])}
     build_targets(preset, inputs.targets(set().union(*(files for _, files in parts.values()))))
     for name, (definition, files) in parts.items():

@@ -1,16 +1,19 @@
 """The choice of tests, on this project's own build. usage: selection_test.py BUILD"""
 import os
+import subprocess
 import sys
 import tempfile
 import unittest
+from collections import defaultdict
 from dataclasses import replace
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/tidy"))
 
+from build_graph import reachable  # noqa: E402
 from fingerprints import Inputs, definition_of  # noqa: E402
-from selection import Change, Project, list_tests  # noqa: E402
+from selection import Change, Project, Suite, list_tests  # noqa: E402
 from tree import Tree  # noqa: E402
 
 BUILD = str(Path(sys.argv.pop(1)).resolve())
@@ -22,11 +25,12 @@ class Selection(unittest.TestCase):
         cls.project = Project(Tree(str(ROOT)), BUILD)
         cls.inputs = Inputs(cls.project)
         cls.all_tests = list_tests(BUILD, [])
+        cls.suite = Suite(cls.project, cls.all_tests)
         cls.tests = {test.name: test for test in cls.all_tests}
 
-    def check(self, path, runs, spares=(), builds=(), leaves=()):
-        self.assertTrue((ROOT / path).exists(), path)
-        change = Change(self.project, [path], self.all_tests)
+    def check(self, path, runs, spares=(), builds=(), leaves=(), is_removed=False):
+        self.assertEqual((ROOT / path).exists(), not is_removed, path)
+        change = Change(self.suite, [path])
         self.assertEqual(change.doubts, [])
         self.assertEqual([name for name in (*runs, *spares) if change.affects(self.tests[name])], list(runs))
         targets = change.targets([self.tests[name] for name in runs])
@@ -54,8 +58,7 @@ class Selection(unittest.TestCase):
         self.check("schema/wire/peer.capnp", ["chaos: kill"], builds=["tests/schema/test_wire"])
 
     def test_a_fixture_passes_its_inputs_on(self):
-        library = Path(BUILD, "libpessoa_streams.so").resolve().name
-        self.check("examples/word_count.cpp", ["examples: stream applications"], ["system.topic"], builds=[library],
+        self.check("examples/word_count.cpp", ["examples: stream applications"], ["system.topic"], builds=["libpessoa_streams.so"],
                    leaves=["tests/actors/test_actors"])
 
     def test_python_files_affect_their_importers(self):
@@ -63,24 +66,67 @@ class Selection(unittest.TestCase):
         self.check("python/pessoa/aio.py", ["python.aio", "python.plugin"], ["chaos: kill"])
 
     def test_a_page_affects_the_tests_that_read_it(self):
-        self.check("docs/queues.md", ["system.manual", "tidy: links"], ["system.topic", "connect.files"])
+        self.check("docs/queues.md", ["system.manual", "tidy: links"], ["connect.files", "system.tutorial", "system.streams"])
+        self.check("docs/tutorial.md", ["system.tutorial"])
         self.check("services/connect/README.md", ["tidy: links"], ["connect.files"])
 
     def test_a_source_affects_the_tests_of_the_bugs_planted_in_it(self):
         self.check("services/connect/connectors/postgres/pgoutput.cpp", ["fuzz: every target has a bug to find"])
 
+    def test_a_source_affects_the_check_of_the_mistakes_that_quote_it(self):
+        quoted = [line for plant in (ROOT / "tests/sql/plants").iterdir() for line in plant.read_text().split() if line.endswith(".cpp")]
+        self.check(min(quoted), ["sql.plants"])
+
+    def test_a_module_of_a_package_affects_its_importers(self):
+        for module in "ctest", "command", "__init__":  # from release_check import command
+            self.check(f"scripts/release_check/{module}.py", ["scripts: release-check"], ["system.topic"])
+        self.check("scripts/release_check/stages.py", ["scripts: every"])  # through a script without a suffix
+
+    def test_a_script_affects_the_tests_of_the_scripts_that_use_it(self):
+        self.assertIn(str(ROOT / "scripts/wheel"), self.project.dependents[str(ROOT / "scripts/versions.sh")])
+
+    def test_a_removed_file_affects_only_what_used_it(self):
+        self.check("tools/console/api/removed.cpp", ["console.api"], ["system.topic"], is_removed=True)
+        self.check("kafka/definitions/removed.txt", ["chaos: kill"], ["chaos: judge"], is_removed=True)  # the build globs these
+        self.check("python/pessoa/removed.py", ["python.aio"], ["chaos: kill"], is_removed=True)
+        self.check("tests/fuzz/corpus/uuid/removed", ["corpus: uuid"], ["chaos: kill"], is_removed=True)
+        tree = Tree(str(ROOT))
+        removed = ["tests/connect/s3_stand_in.py", "tests/support/temporary_directory.hpp"]
+        tree.files = [file for file in tree.files if file.path not in removed]
+        tree.by_path = {file.path: file for file in tree.files}
+        change = Change(Suite(Project(tree, BUILD), self.all_tests), removed)
+        self.assertEqual([change.affects(self.tests[name]) for name in ("connect.s3", "system.topic")], [True, False])
+        self.assertIn("tests/persistence/test_persistence", change.targets([]))
+
+    def test_the_graph_has_each_file_that_the_compiler_has_read(self):
+        inputs = defaultdict(set)
+        for path, dependents in self.project.dependents.items():
+            for dependent in dependents:
+                inputs[dependent].add(path)
+        missed = {}
+        records = subprocess.run(["ninja", "-C", BUILD, "-n", "-t", "deps"], capture_output=True, text=True, check=True).stdout
+        for record in filter(None, records.split("\n\n")):
+            output, *read = (os.path.normpath(os.path.join(BUILD, line.split(": #deps")[0].strip())) for line in record.splitlines())
+            ours = {path for path in read if path.startswith(f"{ROOT}/") and "/third_party/" not in path}
+            if not (unknown := ours - reachable([output], inputs)) or output not in self.project.graph.rules:
+                continue
+            if all(map(os.path.exists, [output, *ours])) and os.path.getmtime(output) > max(map(os.path.getmtime, ours)):  # not outdated
+                missed |= dict.fromkeys(unknown, output)
+        self.assertEqual(missed, {})
+
     def test_a_folders_build_file_affects_its_targets_and_tests(self):
         self.check("tests/sql/CMakeLists.txt", ["sql.select"], ["system.topic"], builds=["tests/sql/test_sql"])
 
     def test_in_doubt_everything_runs(self):
-        for path in "cmake/toolchain.cmake", "CMakeLists.txt", "node/removed.cpp", next(ROOT.glob(".container*")).name:  # no test names it
+        unnamed = next(ROOT.glob(".container*")).name  # no test names it
+        for path in "cmake/toolchain.cmake", "CMakeLists.txt", "removed/CMakeLists.txt", unnamed:
             with self.subTest(path=path):
-                change = Change(self.project, [path], self.all_tests)
+                change = Change(self.suite, [path])
                 self.assertTrue(all(map(change.affects, self.all_tests)))
                 self.assertEqual(change.targets([]), ["short_tier"])
 
     def used_by(self, name):
-        files = self.inputs.of_test(self.tests[name], Change(self.project, [], self.all_tests))
+        files = self.inputs.of_test(self.tests[name], self.suite)
         return {os.path.relpath(path, BUILD if path.startswith(BUILD + "/") else ROOT) for path in files}
 
     def test_a_fingerprint_has_the_programs_and_scripts_of_its_test_and_no_others(self):
