@@ -3,6 +3,7 @@
 #include "api/bucket_lacks.hpp"
 #include "api/rights.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/base/utf8.hpp"
 #include "schema/internal_topics.hpp"
 
@@ -65,8 +66,8 @@ std::string why_wrong_bucket(node_id id, const actors::routing_snapshot& routes)
                 ": restart it with that --bucket");
 }
 
-std::string give_up_command(const std::string& topic, partition_id partition) {
-  return joined("pessoa bucket give-up ", topic, " -p ", partition);
+std::string give_up_command(const std::string& topic, partition_id partition, const char* flag = "") {
+  return cited(command_for("bucket give-up", topic, "-p", partition, flag));
 }
 
 constexpr const char* lost_in_rehearsal = "; this is a rehearsal, and the archive's cluster may have deleted "
@@ -83,9 +84,9 @@ std::string why_stuck(const actors::archive_report& report, const std::string& t
   return joined(
       "uploads have stopped, because ", lack,
       has_intact
-          ? ": put the objects back, or copy the earlier records and then delete all evicted ones with '"
-          : ": put the objects back, or delete these records with '",
-      give_up_command(topic, partition), "'");
+          ? ": put the objects back, or copy the earlier records and then delete all evicted ones with "
+          : ": put the objects back, or delete these records with ",
+      give_up_command(topic, partition));
 }
 
 std::string describe_damage(const error& damage, const actors::archive_report& report,
@@ -99,8 +100,8 @@ std::string describe_damage(const error& damage, const actors::archive_report& r
                             : std::string{};
   return joined(store_text(damage.message), on_disks,
                 ": put the object back, wait for retention, or copy the readable records and then delete all "
-                "up to its end with '",
-                give_up_command(topic, partition), " --before OFFSET'");
+                "up to its end with ",
+                give_up_command(topic, partition, "--before OFFSET"));
 }
 
 std::string why_local_only(const actors::topic_route& topic) {
@@ -125,8 +126,8 @@ std::string describe_kept(const actors::kept_records& kept, const std::string& t
       ", because it does not find them in the bucket: ", store_text(kept.why.message),
       kept.is_damage ? joined(
           "; its disk may have their last copy: check that the node sees the same bucket as the others, put "
-          "the object back, or delete all records up to its end with '",
-          give_up_command(topic, partition), " --before OFFSET'")
+          "the object back, or delete all records up to its end with ",
+          give_up_command(topic, partition, "--before OFFSET"))
                      : std::string{});
 }
 

@@ -1,9 +1,8 @@
 // The runtime outside of tests: the system's sockets, clock and threads.
 #include "client/runtime.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/seams/io_loop.hpp"
 #include "schema/seams/seams_posix.hpp"
-
-#include <cstdio>
 
 namespace pessoa::client {
 
@@ -42,9 +41,7 @@ public:
   std::unique_ptr<spawned_thread> spawn(std::function<void()> body) override {
     return std::make_unique<posix_thread>(std::move(body));
   }
-  void log_warning(const std::string& message) override {
-    static_cast<void>(std::fputs(("pessoa: warning: " + message + "\n").c_str(), stderr));
-  }
+  void log_warning(const std::string& message) override { print_to_stderr("pessoa: warning: " + message); }
 
 private:
   std::unique_ptr<clock> clock_ = make_system_clock();

@@ -1,5 +1,7 @@
 #include "node/log_stderr.hpp"
 
+#include "schema/base/printable.hpp"
+
 #include <spdlog/logger.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
@@ -59,7 +61,7 @@ public:
   void write(log_level level, std::string_view component, std::string_view text) override {
     auto as = to_spdlog(level);
     if (!printer_.should_log(as)) return;
-    line next{spdlog::log_clock::now(), as, std::string{component} + ": " + std::string{text}};
+    line next{spdlog::log_clock::now(), as, std::string{component} + ": " + printable(text)};
     {
       std::lock_guard lock{mutex_};
       if (!make_room(as)) return;

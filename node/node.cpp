@@ -6,6 +6,8 @@
 #include "node/wiring.hpp"
 #include "persistence/bucket/open_store.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/seams/process_posix.hpp"
 #include "schema/seams/seams_posix.hpp"
 
@@ -78,9 +80,10 @@ std::string ownership_hint(const std::string& data) {
   if (::faccessat(AT_FDCWD, path.c_str(), needed, AT_EACCESS) == 0 || errno != EACCES) return {};
   return joined(
       path.string(), " belongs to user ", found.st_uid, ", and this node runs as user ", ::geteuid(),
-      ", which may not write it; as root, create the data directory if it is missing, and run 'chown -R ",
-      ::geteuid(), ':', ::getegid(), ' ', data,
-      "'; for a container, do that to the mounted folder, or add :U (owner, with podman) and :Z (SELinux) to "
+      ", which may not write it; as root, create the data directory if it is missing, and run ",
+      cited(joined("chown -R ", ::geteuid(), ':', ::getegid(), data.starts_with('-') ? " -- " : " ",
+                   shell_word(data))),
+      "; for a container, do that to the mounted folder, or add :U (owner, with podman) and :Z (SELinux) to "
       "the mount");
 }
 
@@ -89,7 +92,7 @@ ec fail(const error& why, const std::string& data) {
   auto text = why.code == ec::invalid_argument ? why.message + "\n  try: pessoa start --help" : explain(why);
   if (const auto hint = why.code == ec::storage_failed ? ownership_hint(data) : ""; !hint.empty())
     text = why.message + "\n  try: " + hint;
-  std::fprintf(stderr, "pessoa start: %s\n", text.c_str());
+  print_to_stderr("pessoa start: " + text);
   if (why.code == ec::address_in_use && std::getenv(supervised_variable) != nullptr)
     (void)std::fputs(address_in_use_line, stderr);
   // `systemctl status` leaves out the log while systemd waits to start the node again.
@@ -150,14 +153,13 @@ ec run_node(const node_settings& settings) {
   seams.direct_delivery = true;
   seams.fatal = [](const std::string& what) {
     // Not through the log, whose thread may not write it before the process ends.
-    std::fprintf(stderr,
-                 "pessoa start: %s; the process exits and recovers from disk when it is started again\n",
-                 what.c_str());
+    print_to_stderr("pessoa start: " + what
+                    + "; the process exits and recovers from disk when it is started again");
     std::fflush(stderr);
     std::abort();
   };
   seams.halt = [](const error& why) {
-    std::fprintf(stderr, "pessoa start: %s\n", why.message.c_str());
+    print_to_stderr("pessoa start: " + why.message);
     tell_service_manager(("STATUS=" + why.message).c_str());
     std::fflush(stderr);
     std::_Exit(1);

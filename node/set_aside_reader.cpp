@@ -6,6 +6,7 @@
 #include "persistence/log/log_directory.hpp"
 #include "persistence/log/set_aside.hpp"
 #include "protocol/archive/object_format.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/batch/marker.hpp"
 
 #include <algorithm>
@@ -218,8 +219,9 @@ result<set_aside_summary> read_set_aside(const std::string& data, std::string fi
                    folder.string() + " is not in " + data + "/topics: give --data the directory that has it"};
     return read_partition(*disk, data, *key, visit);
   }
-  return error{ec::not_found, "nothing is set aside as " + pessoa::quoted(name)
-                                  + ": 'pessoa set-aside --data " + data + "' lists the names, and " + data
+  return error{ec::not_found, "nothing is set aside as " + pessoa::quoted(name) + ": "
+                                  + cited("pessoa set-aside --data " + shell_word(data))
+                                  + " lists the names, and " + data
                                   + "/topics has the folders of the partitions"};
 }
 

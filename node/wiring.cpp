@@ -29,6 +29,7 @@
 #include "persistence/index/index_store.hpp"
 #include "persistence/lost_journal.hpp"
 #include "protocol/metadata/node_rules.hpp"
+#include "schema/base/shell_word.hpp"
 
 #include <caf/send.hpp>
 
@@ -151,11 +152,11 @@ result<void> running_node::lock_directory() {
   using persistence::directory_kind;
   PESSOA_TRY(auto kind, data_directory::inspect(*seams_.disk, settings_.data));
   if (kind != directory_kind::known && !settings_.begin_new && settings_.join.empty())
-    return error{ec::invalid_argument, "the data directory " + settings_.data
-                                           + " is empty: create a cluster with 'pessoa start --data "
-                                           + settings_.data
-                                           + " --new', or join one with 'pessoa start --data "
-                                           + settings_.data + " --join HOST:PORT'"};
+    return error{ec::invalid_argument,
+                 "the data directory " + settings_.data + " is empty: create a cluster with "
+                     + cited("pessoa start --data " + shell_word(settings_.data) + " --new")
+                     + ", or join one with "
+                     + cited("pessoa start --data " + shell_word(settings_.data) + " --join HOST:PORT")};
 
   persistence::data_directory_options options;
   options.reserve_bytes = settings_.disk_reserve_bytes;

@@ -8,6 +8,7 @@ pessoa_library(pessoa_schema
     access/subject_name.cpp
     base/assert.cpp
     base/crypto.cpp
+    base/printable.cpp
     base/prometheus_text.cpp
     base/signature.cpp
     base/text.cpp

@@ -3,6 +3,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/base/text.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/limits.hpp"
@@ -17,8 +18,9 @@ inline error index_is_missing(std::string_view topic, std::string_view setting) 
   const auto* retention =
       setting == index_keys_setting ? ", with -c retention.ms=-1 unless it is compacted" : "";
   return {ec::invalid_config,
-          joined("topic ", pessoa::quoted(topic), " lacks the setting ", setting,
-                 ": run 'pessoa topic alter ", topic, " -c ", setting, "=true'", retention),
+          joined("topic ", pessoa::quoted(topic), " lacks the setting ", setting, ": run ",
+                 cited(command_for("topic alter", topic, joined("-c ", setting, "=true").c_str())),
+                 retention),
           error_reason::index_missing};
 }
 

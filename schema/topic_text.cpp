@@ -1,4 +1,5 @@
 // Text from clients: valid topic names, quoting for messages and logs, and suggestions for misspelt names.
+#include "schema/base/utf8.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
 
@@ -45,35 +46,9 @@ result<void> check_topic_name(std::string_view text) {
   if (text == "." || text == "..") return refuse("is reserved");
   auto bad = std::find_if_not(text.begin(), text.end(), letter_of_a_name);
   if (bad != text.end())
-    return refuse("has " + pessoa::quoted({&*bad, 1}) + " at position "
+    return refuse("has " + pessoa::quoted(first_characters({bad, text.end()}, 1)) + " at position "
                   + std::to_string(bad - text.begin() + 1));
   return {};
-}
-
-std::string quoted(std::string_view text, size_t bytes_max) {
-  constexpr std::string_view ellipsis = "...";
-  constexpr size_t escape_size = 4;
-  PESSOA_ASSERT(bytes_max >= 2 + escape_size + ellipsis.size(), bytes_max);
-  constexpr char digits[] = "0123456789abcdef";
-  const size_t room = bytes_max - 2; // between the quotes
-  std::string out = "'";
-  size_t cut_here = 1; // the last place after which the ellipsis would still fit
-  for (char c : text) {
-    bool plain = c >= 0x20 && c < 0x7f && c != '\'' && c != '\\';
-    size_t size = plain ? 1 : escape_size;
-    if (out.size() - 1 + size > room) {
-      out.resize(cut_here);
-      return out.append("'").append(ellipsis);
-    }
-    if (plain) {
-      out.push_back(c);
-    } else {
-      auto byte = static_cast<uint8_t>(c);
-      out.append("\\x").append(1, digits[byte >> 4]).append(1, digits[byte & 15]);
-    }
-    if (out.size() - 1 + ellipsis.size() <= room) cut_here = out.size();
-  }
-  return out.append("'");
 }
 
 std::string nearest(std::string_view word, const std::vector<std::string_view>& candidates) {

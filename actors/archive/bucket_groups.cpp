@@ -3,6 +3,7 @@
 #include "actors/route_handles.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/internal_topics.hpp"
 
 namespace pessoa::actors {
@@ -74,12 +75,11 @@ std::optional<error> group_saver::delay() const {
   if (topic == nullptr) return std::nullopt; // the next round no longer waits for it
   return error{
       ec::timed_out,
-      joined(
-          "the offsets of groups are not saved, because they wait for the uploads of ", topic->name, "/",
-          blocker->partition.index.value(), ", which may have their results: 'pessoa bucket --topic ",
-          topic->name,
-          "' shows whether it lacks a leader, fails, or has an open transaction, and 'pessoa topic describe ",
-          topic->name, "' whether it has too few in-sync replicas")};
+      joined("the offsets of groups are not saved, because they wait for the uploads of ", topic->name, "/",
+             blocker->partition.index.value(),
+             ", which may have their results: ", cited("pessoa bucket --topic " + shell_word(topic->name)),
+             " shows whether it lacks a leader, fails, or has an open transaction, and ",
+             cited(command_for("topic describe", topic->name)), " whether it has too few in-sync replicas")};
 }
 
 void group_saver::read_page(std::string from) {

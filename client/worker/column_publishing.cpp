@@ -1,6 +1,7 @@
 #include "client/worker/column_publishing.hpp"
 
 #include "client/rpc/column_calls.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
 
 namespace pessoa::client {
@@ -16,8 +17,8 @@ result<std::string> warning_of_offer(const result<bool>& published, const std::s
     return "the columns of topic " + topic
            + " are not described, so its readers guess their types: " + why.message;
   return why.message + ", so readers do not get those of " + publisher
-         + "; if that description is outdated, run `pessoa topic columns " + topic
-         + " --remove`, and start this again";
+         + "; if that description is outdated, run " + cited(command_for("topic columns", topic, "--remove"))
+         + ", and start this again";
 }
 
 kj::Promise<result<std::string>> offer_on_loop(engine& core, const std::string& topic,

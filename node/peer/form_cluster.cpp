@@ -3,6 +3,7 @@
 #include "node/peer/handshake.hpp"
 #include "node/peer/link_room.hpp"
 #include "protocol/forming/founding.hpp"
+#include "schema/base/shell_word.hpp"
 
 namespace pessoa::node {
 
@@ -105,7 +106,7 @@ private:
             "the node at " + member
                 + " expects a member of its cluster at this address, and --new would "
                   "create a second cluster. To take the member's place: pessoa start --join "
-                + member};
+                + shell_word(member)};
   }
 
   // From here on no caller hears "empty".

@@ -1,5 +1,6 @@
 #include "node/stream/foreign_protocol.hpp"
 
+#include "schema/base/printable.hpp"
 #include "schema/limits.hpp"
 
 #include <algorithm>
@@ -75,18 +76,8 @@ std::string http_refusal(std::string_view what, std::string_view hint) {
 }
 
 std::string quoted(byte_view data, size_t count) {
-  static const char digits[] = "0123456789abcdef";
-  std::string out = "'";
-  for (auto byte : data.first(std::min(data.size(), count))) {
-    if (byte >= 0x20 && byte < 0x7f && byte != '\'' && byte != '\\') {
-      out += static_cast<char>(byte);
-    } else {
-      out += "\\x";
-      out += digits[byte >> 4];
-      out += digits[byte & 15];
-    }
-  }
-  return out + (data.size() > count ? "...'" : "'");
+  const auto shown = data.first(std::min(data.size(), count));
+  return pessoa::quoted(as_text(shown), std::string::npos) + (data.size() > count ? "..." : "");
 }
 
 } // namespace pessoa::node

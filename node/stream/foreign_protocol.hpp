@@ -21,7 +21,7 @@ foreign_protocol recognise(byte_view first);
 
 const char* name_of(foreign_protocol protocol); // "HTTP"
 
-// At most `count` bytes for a log line: quoted, what is not printable as \xNN.
+// At most `count` bytes, for a log line.
 std::string quoted(byte_view data, size_t count = 16);
 
 } // namespace pessoa::node

@@ -16,10 +16,8 @@ constexpr size_t shown_bytes_max = 260;
 
 // Without escapes where possible, because people copy these names into their next command.
 std::string shown(std::string_view name) {
-  const bool is_printable =
-      name.size() <= shown_bytes_max && is_utf8(name)
-      && std::ranges::none_of(name, [](unsigned char c) { return c < 0x20 || c == 0x7f; });
-  return is_printable ? joined('\'', name, '\'') : pessoa::quoted(name, shown_bytes_max);
+  const bool is_plain = name.size() <= shown_bytes_max && is_printable_line(name);
+  return is_plain ? joined('\'', name, '\'') : pessoa::quoted(name, shown_bytes_max);
 }
 
 bool contains_any(std::string_view text, std::string_view characters) {

@@ -1,45 +1,37 @@
-// Tells the characters that a terminal shows from those that it obeys.
+// The one place that escapes text for people. Each byte of a control character, of a character that reorders or hides text, and
+// each byte that is not UTF-8 becomes \xNN. All letters stay.
+//
+// The three printable functions leave backslashes as they are, so a second pass changes nothing. Programs call them where text
+// leaves: in the console, in tables and in the log.
 #pragma once
 
-#include "schema/base/text.hpp"
-
-#include <algorithm>
-#include <array>
-#include <cstddef>
+#include <string>
 #include <string_view>
-#include <utility>
 
 namespace pessoa {
 
-// The bytes of the first character; 0 if it must be escaped. Tabs and line feeds are printable. Requires: `rest` is not empty.
-inline size_t printable_length(std::string_view rest) {
-  // Inclusive, in UTF-8, whose byte order is that of the code points: C1 controls, marks of direction, and separators of lines.
-  static constexpr std::array<std::pair<std::string_view, std::string_view>, 5> unprintable_ranges{{
-      // NOLINTBEGIN(misc-misleading-bidirectional)
-      {"\xc2\x80", "\xc2\x9f"},
-      {"\xd8\x9c", "\xd8\x9c"},
-      {"\xe2\x80\x8e", "\xe2\x80\x8f"},
-      {"\xe2\x80\xa8", "\xe2\x80\xae"},
-      {"\xe2\x81\xa6", "\xe2\x81\xa9"},
-      // NOLINTEND(misc-misleading-bidirectional)
-  }};
-  const auto first = static_cast<unsigned char>(rest.front());
-  if (first < 0x80) return (first >= 0x20 && first != 0x7f) || first == '\n' || first == '\t' ? 1 : 0;
-  const auto character = rest.substr(0, 2U + (first >= 0xe0 ? 1U : 0U) + (first >= 0xf0 ? 1U : 0U));
-  const bool is_unprintable =
-      std::any_of(unprintable_ranges.begin(), unprintable_ranges.end(), [character](const auto& range) {
-        return character >= range.first && character <= range.second;
-      });
-  return is_utf8(character) && !is_unprintable ? character.size() : 0;
-}
+// One line.
+std::string printable(std::string_view text);
+inline bool is_printable_line(std::string_view text) { return printable(text) == text; }
 
-inline bool is_printable_line(std::string_view text) {
-  while (!text.empty()) {
-    const auto length = printable_length(text);
-    if (length == 0 || text.front() == '\t' || text.front() == '\n') return false;
-    text.remove_prefix(length);
-  }
-  return true;
-}
+// A message may go on in indented lines, so a line feed stays if two spaces follow it.
+std::string printable_message(std::string_view text);
+
+// Each line of `text` as such a line.
+std::string indented(std::string_view text);
+
+// For code without a console: a message and a newline, in one write.
+void print_to_stderr(std::string_view message);
+
+// A document, such as a schema or a job's output: tabs, line feeds and characters without width stay. Results are stored, and
+// decide which names are valid.
+std::string printable_text(std::string_view text);
+
+// A name or value within a message: in single quotes, with escapes also for quotes and backslashes. At most `bytes_max` bytes,
+// which end with "..." if the text was cut. Requires: bytes_max >= 9.
+std::string quoted(std::string_view text, size_t bytes_max = 80);
+
+// With escapes also for the ASCII characters in `special`.
+std::string escape_with(std::string_view text, std::string_view special);
 
 } // namespace pessoa

@@ -38,6 +38,14 @@ inline std::string_view whole_characters(std::string_view text, size_t bytes_max
   return text.substr(0, size);
 }
 
+// The longest end of `text` within `bytes_max` that begins with a whole character.
+inline std::string_view last_characters(std::string_view text, size_t bytes_max) {
+  text.remove_prefix(text.size() - std::min(text.size(), bytes_max));
+  while (!text.empty() && !begins_character(text.front()))
+    text.remove_prefix(1);
+  return text;
+}
+
 // With "..." in place of the rest, if there is one.
 inline std::string abbreviated(std::string_view text, size_t bytes_max) {
   return std::string{whole_characters(text, bytes_max)} + (text.size() > bytes_max ? "..." : "");

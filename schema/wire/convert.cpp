@@ -1,6 +1,7 @@
 #include "schema/wire/convert.hpp"
 
 #include "schema/base/endian.hpp"
+#include "schema/base/utf8.hpp"
 #include "schema/reason_names.hpp"
 
 namespace pessoa::wire {
@@ -22,7 +23,7 @@ void write_error(const error& e, Error::Builder out, size_t bytes_max) {
   out.setName(kj::StringPtr{info.name.data(), info.name.size()});
   out.setKafka(info.kafka_number);
   out.setCategory(static_cast<Error::Category>(info.category));
-  auto message = e.message.substr(0, bytes_max);
+  const std::string message{whole_characters(e.message, bytes_max)};
   out.setMessage(kj::StringPtr{message.c_str(), message.size()});
   out.setHint(kj::StringPtr{info.hint.data(), info.hint.size()});
   const auto reason = pessoa::name_of(e.reason);

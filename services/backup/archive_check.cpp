@@ -2,6 +2,7 @@
 
 #include "pessoa/bucket_admin.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/backup/backup_directory.hpp"
 #include "services/program/values.hpp"
@@ -228,8 +229,8 @@ archive_findings findings_of(const std::vector<checked_partition>& partitions) {
       out.problems.push_back(joined(checked_name(partition.at), ": ",
                                     describe_gap(gap, partition.local_start.value_or(gap.end))));
     if (const auto end = end_to_give_up(partition); end > partition.origin.start)
-      out.give_ups.push_back(joined("'pessoa bucket give-up ", partition.at.topic, " -p ",
-                                    partition.at.partition, " --before ", end, "'"));
+      out.give_ups.push_back(cited(
+          command_for("bucket give-up", partition.at.topic, "-p", partition.at.partition, "--before", end)));
   }
   return out;
 }

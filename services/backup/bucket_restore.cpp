@@ -5,6 +5,8 @@
 #include "pessoa/bucket_admin.hpp"
 #include "schema/apply_topic.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
+#include "schema/base/text.hpp"
 #include "schema/bucket_address.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/backup/archive_check.hpp"
@@ -189,7 +191,7 @@ private:
     constexpr int attempts_max = 150;
     for (int attempt = 0; attempt < attempts_max; ++attempt) {
       auto listed = archives_.archives();
-      const auto hint = "start all nodes with --bucket " + bucket;
+      const auto hint = "start all nodes with --bucket " + shell_word(bucket);
       if (!listed)
         return listed.error().code == ec::not_found ? with_hint(listed.error(), hint)
                                                     : with_bucket_hint(listed.error());
@@ -280,8 +282,8 @@ private:
     }
     auto lines = text.text();
     lines.pop_back();
-    term_.end_progress();
-    term_.say(lines);
+    for (const auto& line : split_at(lines, '\n'))
+      term_.say(line);
   }
 
   // Only the controller writes the catalog, so other leaders may have uploaded partitions that it lacks.

@@ -1,6 +1,7 @@
 #include "services/backup/queue_restore.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/backup/backup_directory.hpp"
 
@@ -217,7 +218,8 @@ void queue_restore::note_missing_topics(const planned_queue& queue, const topics
     report_.note(joined(subject, " lacks its dead-letter topic ", name, ", so failed records stay dying: ",
                         backup_.topics.contains(name)
                             ? "restore it with --topic " + name
-                            : "create it with 'pessoa topic create " + name + " -p 1 -c retention.ms=-1'"));
+                            : "create it with "
+                                  + cited(command_for("topic create", name, "-p 1 -c retention.ms=-1"))));
   else if (!queue.topics.empty() && !is_restored_from(letters->second, backup_))
     report_.note(
         joined(subject, " has the dead-letter topic ", name,

@@ -61,14 +61,14 @@ int transfer_report::end(const client::result<void>& outcome, const std::string&
   term_.end_progress();
   if (!outcome) return program::fail(term_, outcome.error());
   if (as_json)
-    term_.line(program::print({{"topics", topics_},
-                               {"partitions", partitions_},
-                               {"groups", groups_.size()},
-                               {"queues", queues_},
-                               {"bytes", bytes_},
-                               {"bytesCopied", copied_},
-                               {"cut", cut_.empty() ? program::json{} : program::json(cut_)},
-                               {"notes", notes_}}));
+    term_.data_line(program::print({{"topics", topics_},
+                                    {"partitions", partitions_},
+                                    {"groups", groups_.size()},
+                                    {"queues", queues_},
+                                    {"bytes", bytes_},
+                                    {"bytesCopied", copied_},
+                                    {"cut", cut_.empty() ? program::json{} : program::json(cut_)},
+                                    {"notes", notes_}}));
   else
     term_.line(joined(verb, " ", counted(topics_, "topic"), " with ", counted(partitions_, "partition"),
                       " and the offsets of ", counted(groups_.size(), "group"),

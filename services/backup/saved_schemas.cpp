@@ -1,6 +1,7 @@
 #include "services/backup/saved_schemas.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/backup/partition_restore.hpp"
 #include "services/registry/store/provenance_notes.hpp"
@@ -159,8 +160,8 @@ client::result<void> update_restored_guards(const client::cluster& cluster,
       if (!updated || !has_saved_schemas)
         report.note(joined("topic ", topic->name, " keeps its saved ", part.setting(),
                            ", although the cluster lacks the saved subject ", part.subject(),
-                           ": register that, or run 'pessoa schema require ", topic->name,
-                           keys ? " --keys" : "", " --off'"));
+                           ": register that, or run ",
+                           cited(command_for("schema require", topic->name, keys ? "--keys" : "", "--off"))));
     }
   return {};
 }

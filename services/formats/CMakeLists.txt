@@ -21,7 +21,6 @@ pessoa_library(pessoa_formats
     record_input.cpp
     record_json.cpp
     text_encoding.cpp
-    printable_text.cpp
     value_output.cpp
   LINK pessoa_program_words
   PRIVATE_LINK pessoa_wire)

@@ -53,7 +53,7 @@ private:
   std::string currency_; // of the first amount that had one; the others must have the same
 };
 
-// For a message. Unlike quoted(), it leaves printable characters beyond ASCII as they are.
+// For a message. Unlike quoted(), it leaves the quotes and backslashes of a printable cell, as in 1'234.
 std::string quote_cell(std::string_view text);
 
 // The index of that name, or else of the only one that differs from it just in the case of its letters.

@@ -130,14 +130,18 @@ result<connect::config_file> make_sink(const program::console& term, lake_option
   given["topics"].value = o.topics;
 
   connect::config_file config;
-  auto arguments = "--name " + o.common.name;
+  std::string topics, flags;
   for (const auto& word : o.topics)
-    arguments += ' ' + shell_word(word);
+    topics += ' ' + shell_word(word);
   for (const auto* key : {"to", "catalog"})
-    if (given.contains(key)) arguments += joined(" --", key, ' ', shell_word(text_of(given, key)));
-  for (const auto* verb : {"reset", "acknowledge"})
-    config.commands[joined("pessoa connect ", verb, " FILE ", o.common.name)] =
-        joined("pessoa lake ", verb, ' ', arguments);
+    if (given.contains(key)) flags += joined(" --", key, ' ', shell_word(text_of(given, key)));
+  const auto own = [&](const char* verb, const char* last_flag) {
+    return command_for("lake", verb, "--name", o.common.name)
+           + (topics.find(" -") == topics.npos ? topics + flags + last_flag
+                                               : flags + last_flag + " --" + topics);
+  };
+  config.commands[command_for("connect reset FILE", o.common.name, "--yes")] = own("reset", " --yes");
+  config.commands[command_for("connect acknowledge FILE", o.common.name)] = own("acknowledge", "");
   config.commands["with skip_gaps = true"] = "with -c skip_gaps=true";
   config.commands["with rewrite_limit = "] = "with -c rewrite_limit=";
   config.commands["use their settings, or"] = "use their settings, give this sink another --name, or";
@@ -180,7 +184,10 @@ void add_lake_verbs(program::command root, program::invocation& inv, const conne
       inv.run = [&term = inv.term, &types, &read_extensions, o, action] {
         auto config =
             o->file ? read_sinks(*o, types, read_extensions) : make_sink(term, *o, types, read_extensions);
-        if (!config) return term.refuse(program::exit_usage, config.error().message, config.error().hint);
+        if (!config) {
+          term.report_error(config.error().message + "\n  try: " + config.error().hint);
+          return static_cast<int>(program::exit_usage);
+        }
         config->memory_bytes = std::max<size_t>(o->memory_bytes.value_or(config->memory_bytes), 1 << 20);
         if (o->common.name.empty()) o->common.name = config->connectors.front()->name;
         for (const auto& warning : config->warnings)

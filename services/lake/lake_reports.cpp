@@ -2,6 +2,7 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "services/connect/runtime/setup.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
 #include "services/lake/iceberg_sink.hpp"
@@ -77,7 +78,7 @@ std::string comparison_as_text(const std::string& topic, const comparison& found
     if (tally->count > 0)
       out += joined("  ", word, ": ", rows(tally->count),
                     tally->count > tally->examples.size() ? ", such as " : ", at ",
-                    program::join(tally->examples, "; "), '\n');
+                    printable(program::join(tally->examples, "; ")), '\n');
   if (found.lost_offsets > 0)
     out += joined("  lost: offsets that the topic has removed before the table got them: ",
                   program::format_count(found.lost_offsets), '\n');
@@ -91,7 +92,7 @@ std::string comparison_as_text(const std::string& topic, const comparison& found
                   '\n');
   if (!found.converted_columns.empty())
     out += joined("  not compared: columns whose older values were converted: ",
-                  program::join(found.converted_columns, ", "), '\n');
+                  printable(program::join(found.converted_columns, ", ")), '\n');
   return out;
 }
 
@@ -151,7 +152,7 @@ int verify_tables(program::console& term, const connect::command_options& o,
     }
   }
   if (o.as_json)
-    term.line(json_io::print(json{{"tables", reports}}, {.indent = 2, .replaces_invalid_utf8 = true}));
+    term.data_line(json_io::print(json{{"tables", reports}}, {.indent = 2, .replaces_invalid_utf8 = true}));
   return status;
 }
 

@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/formats/json_members.hpp"
 #include "services/lake/file_rewriter.hpp"
@@ -126,8 +127,8 @@ result<void> table_writer::choose_partitioning() {
           joined("the table of topic ", topic_, " cannot be partitioned by ", name, ", which ",
                  source == nullptr ? "is none of its columns" : "has the type " + type_name(*source)),
           joined("name a column with timestamps in partition_by, such as _timestamp; or give it that type "
-                 "with: pessoa topic columns ",
-                 topic_, " --set FILE"));
+                 "with: ",
+                 command_for("topic columns", topic_, "--set FILE")));
     wanted.source_id = source->id;
     wanted.field_id = table_->metadata().document.at("last-partition-id").get<int32_t>() + 1;
     wanted.name = joined(wanted.by == unit::day ? "_day_of_" : "_hour_of_", source->id);

@@ -75,7 +75,7 @@ void print_promotion(program::console& term, const promote_options& o, promotion
     program::json out{
         {"topics", done.topics}, {"groups", done.groups}, {"forced", o.is_forced}, {"notes", done.notes}};
     out.update(reports::mirror_status_as_json(done.last));
-    return term.line(program::print(out));
+    return term.data_line(program::print(out));
   }
   term.line("before the promotion:");
   print_mirror_status(term, done.last, false);

@@ -32,7 +32,7 @@ std::vector<std::string> problem_lines(const reports::mirror_status& status) {
 }
 
 void print_mirror_status(program::console& term, const reports::mirror_status& status, bool as_json) {
-  if (as_json) return term.line(program::print(reports::mirror_status_as_json(status)));
+  if (as_json) return term.data_line(program::print(reports::mirror_status_as_json(status)));
   program::table out{
       {"topic", ">partition", "source", "state", ">position", ">source end", ">lag", ">seconds"}};
   for (const auto& one : status.partitions) {

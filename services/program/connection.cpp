@@ -117,7 +117,7 @@ int fail(console& term, const client::error& e) {
   if (e.code == ec::invalid_argument && e.hint == describe(e.code).hint && e.last_causes.empty())
     return term.fail({e.code, e.message, e.reason});
   term.flush();
-  term.say(term.paint(colour::red, "error:") + " " + client::explain(e));
+  term.report_error(client::explain(e));
   return status_of(e.code);
 }
 

@@ -1,5 +1,6 @@
 #include "services/program/console.hpp"
 
+#include "schema/base/printable.hpp"
 #include "services/program/status.hpp"
 
 #include <cerrno>
@@ -71,10 +72,12 @@ bool console::flush() {
   return false;
 }
 
-void console::line(std::string_view text) {
-  write(text);
+void console::data_line(std::string_view data) {
+  write(data);
   write("\n");
 }
+
+void console::line(std::string_view text) { data_line(printable(text)); }
 
 bool console::reader_gone() {
   if (!closed_) {
@@ -85,21 +88,17 @@ bool console::reader_gone() {
   return closed_;
 }
 
-void console::say(std::string_view text) {
-  end_progress();
-  // One write, so that lines of several processes on one terminal do not interleave.
-  std::string line{text};
-  line.push_back('\n');
-  (void)write_all(err_, line);
-}
+void console::say(std::string_view text) { log(printable(text)); }
 
-void console::warn(std::string_view text) {
-  say(paint(colour::yellow, "warning:") + " " + std::string{text});
-}
+void console::log(std::string_view message) { print_message("", "", message); }
+
+void console::warn(std::string_view message) { print_message("warning:", "\x1b[33m", message); }
+
+void console::report_error(std::string_view message) { print_message("error:", "\x1b[31m", message); }
 
 void console::progress(std::string_view text) {
   if (!err_terminal_) return;
-  (void)write_all(err_, "\r\x1b[K" + std::string{text});
+  (void)write_all(err_, "\r\x1b[K" + printable(text));
   progress_shown_ = true;
 }
 
@@ -112,7 +111,7 @@ void console::end_progress() {
 int console::fail(const error& e) {
   flush();
   // The message of a wrong argument has the remedy; the code's hint is too general to add anything.
-  say(paint(colour::red, "error:") + " " + (e.code == ec::invalid_argument ? e.message : explain(e)));
+  report_error(e.code == ec::invalid_argument ? e.message : explain(e));
   return status_of(e.code);
 }
 
@@ -122,14 +121,15 @@ int console::usage(std::string_view message, std::string_view command) {
 
 int console::refuse(int status, std::string_view what, std::string_view remedy) {
   flush();
-  say(paint(colour::red, "error:") + " " + std::string{what} + "\n  try: " + std::string{remedy});
+  report_error(printable(what) + "\n  try: " + printable(remedy));
   return status;
 }
 
-std::string console::paint(colour c, std::string_view text) const {
-  if (!coloured_) return std::string{text};
-  static constexpr const char* codes[] = {"\x1b[31m", "\x1b[32m", "\x1b[33m", "\x1b[1m"};
-  return codes[static_cast<size_t>(c)] + std::string{text} + "\x1b[0m";
+void console::print_message(std::string label, const char* colour, std::string_view message) {
+  end_progress();
+  if (!label.empty()) label = (coloured_ ? colour + label + "\x1b[0m" : label) + ' ';
+  // One write, so that lines of several processes on one terminal do not interleave.
+  (void)write_all(err_, label + printable_message(message) + '\n');
 }
 
 } // namespace pessoa::program

@@ -16,8 +16,6 @@ namespace pessoa::program {
 using environment = std::map<std::string, std::string>;
 environment process_environment();
 
-enum class colour { red, green, yellow, bold };
-
 class console {
 public:
   console(int in, int out, int err, environment env);
@@ -29,8 +27,8 @@ public:
   // False once stdout is closed or broken; what is written after that is dropped.
   bool write(std::string_view data);
   bool flush();
-  // A whole line of output; a newline is added.
-  void line(std::string_view text);
+  // JSON or a record, and a newline.
+  void data_line(std::string_view data);
   // The reader of stdout went away: the command ends, with 0. Looks at the descriptor, so that an idle
   // command notices.
   bool reader_gone();
@@ -41,8 +39,13 @@ public:
   bool settle() { return !broken_ && (buffer_.size() < buffer_bytes_max || flush()); }
 
   // -- people ---
-  void say(std::string_view text);      // a line on stderr
-  void warn(std::string_view text);     // "warning: ...", in yellow on a terminal
+  void line(std::string_view text); // on stdout
+  void say(std::string_view text);  // a line on stderr
+  // These three take messages, which may go on in indented lines.
+  void log(std::string_view message);
+  void warn(std::string_view message);         // "warning: ...", in yellow on a terminal
+  void report_error(std::string_view message); // "error: ...", in red
+
   void progress(std::string_view text); // replaces the current line; only on a terminal, else nothing
   void end_progress();
   // Cause and remedy on stderr; returns the exit status.
@@ -50,7 +53,6 @@ public:
   int usage(std::string_view message, std::string_view command);
   // The same for a problem without an error code; returns `status`.
   int refuse(int status, std::string_view what, std::string_view remedy);
-  [[nodiscard]] std::string paint(colour c, std::string_view text) const; // for stderr
   [[nodiscard]] bool error_is_terminal() const { return err_terminal_; }
   [[nodiscard]] bool input_is_terminal() const;
 
@@ -62,6 +64,8 @@ public:
 
 private:
   static constexpr size_t buffer_bytes_max = 256 << 10;
+
+  void print_message(std::string label, const char* colour, std::string_view message);
 
   int in_;
   int out_;

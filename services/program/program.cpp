@@ -37,7 +37,7 @@ int run_program(std::string name, std::string about, const std::function<void(co
   int status = inv.run ? inv.run() : term.usage("there is nothing to do", line.command);
   term.flush();
   if (status == exit_ok && !term.output_error().empty()) {
-    term.say(term.paint(colour::red, "error:") + " " + term.output_error());
+    term.report_error(term.output_error());
     return exit_failed;
   }
   return status;

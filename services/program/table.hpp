@@ -1,10 +1,14 @@
-// A table for people: columns as wide as their widest cell, two spaces between, numbers to the right.
+// A table for people: columns as wide as their widest cell, two spaces between, numbers to the right. Cells are escaped.
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace pessoa::program {
+
+// The columns that it takes on a terminal. Requires: is_printable_line(text).
+size_t display_width(std::string_view text);
 
 class table {
 public:

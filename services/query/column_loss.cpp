@@ -1,6 +1,7 @@
 #include "services/query/column_loss.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/sql/execution/memory_budget.hpp"
 
@@ -27,9 +28,9 @@ std::string advise_on_loss(const sql::plan& of, const sql::source_plan& source, 
                     source.is_table ? "its new name" : "coalesce(NEW_NAME, " + column + ")",
                     " in the statement; if it was dropped, take it out");
   if (!of.grouping && !of.stream_join) return out;
-  return joined(
-      out, ". If the new statement does not fit the stored state, start over with: pessoa streams reset ",
-      application, " --yes; pessoa topic delete ", target, " --yes");
+  return joined(out, ". If the new statement does not fit the stored state, start over with: ",
+                command_for("streams reset", application, "--yes"), "; ",
+                command_for("topic delete", target, "--yes"));
 }
 
 } // namespace

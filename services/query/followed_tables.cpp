@@ -2,6 +2,7 @@
 
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/row_headers.hpp"
 #include "services/program/values.hpp"
 #include "services/query/part_decoder.hpp"
@@ -65,10 +66,9 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
     if (given.reports_changes) {
       rows->report_changes([self, i](const std::string& key) { self->note_change(i, key); });
       if (has_retention(topics[i]))
-        self->note_warning(
-            joined("retention can delete rows of the joined table ", topics[i].name,
-                   ", and a running query does not notice that; to keep them: pessoa topic alter ",
-                   topics[i].name, " -c cleanup.policy=compact"));
+        self->note_warning(joined("retention can delete rows of the joined table ", topics[i].name,
+                                  ", and a running query does not notice that; to keep them: ",
+                                  command_for("topic alter", topics[i].name, "-c cleanup.policy=compact")));
     }
     self->tables_.push_back({.reader = std::move(reader),
                              .rows = std::move(rows),

@@ -10,6 +10,7 @@
 #include "services/registry/store/topic_guards.hpp"
 
 #include "pessoa/threads.hpp"
+#include "schema/base/shell_word.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -93,9 +94,9 @@ std::string describe_record(const schema_name& name, int32_t partition, int64_t 
 }
 
 std::string readers_remedy(const schema_name& name, remedy_wording wording) {
-  return joined("name the registry of the record's writer ",
-                remedy_text(remedy_code::other_registry, wording),
-                "; if the topic's ids are those of this cluster, run 'pessoa schema trust ", name.topic, "'");
+  return joined(
+      "name the registry of the record's writer ", remedy_text(remedy_code::other_registry, wording),
+      "; if the topic's ids are those of this cluster, run ", cited(command_for("schema trust", name.topic)));
 }
 
 auto make_foreign_check(const schema_name& name, const record_prefix& foreign, remedy_wording wording) {
@@ -169,8 +170,8 @@ public:
                                joined("name that registry ",
                                       remedy_text(remedy_code::other_registry, wording_),
                                       ", or write to another topic; if all the topic's ids are those of this "
-                                      "cluster, run 'pessoa schema trust ",
-                                      topic, "'"));
+                                      "cluster, run ",
+                                      cited(command_for("schema trust", topic))));
   }
 
 private:
@@ -232,8 +233,8 @@ public:
     const auto noted =
         add_provenance(*own_, {{meaning.topic_id.empty() ? topic : meaning.topic_id, {{}, {id}, {}}}});
     if (!noted)
-      warn(joined("readers without this registry could misread topic ", topic,
-                  " until somebody runs 'pessoa schema trust ", topic, " --off': ", noted.error().message));
+      warn(joined("readers without this registry could misread topic ", topic, " until somebody runs ",
+                  cited(command_for("schema trust", topic, "--off")), ": ", noted.error().message));
     return {};
   }
 
@@ -247,8 +248,8 @@ private:
                                joined(place, "the cluster has a schema ", name.id, " of its own for topic ",
                                       name.topic, ", and the other registry's differs from it"),
                                joined(remedy_text(remedy_code::name_no_other_registry, wording),
-                                      "; if the topic's ids are that registry's, run 'pessoa schema trust ",
-                                      name.topic, " --off'"));
+                                      "; if the topic's ids are that registry's, run ",
+                                      cited(command_for("schema trust", name.topic, "--off"))));
   }
 
   // The users of another registry need no right on the cluster's store.

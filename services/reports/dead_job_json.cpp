@@ -1,6 +1,6 @@
 #include "services/reports/dead_job_json.hpp"
 
-#include "services/formats/printable_text.hpp"
+#include "schema/base/printable.hpp"
 
 #include <utility>
 
@@ -8,7 +8,7 @@ namespace pessoa::reports {
 
 program::json dead_jobs_as_json(const client::dead_job_page& page) {
   const auto excerpt = [](const std::optional<std::string>& bytes) {
-    return bytes ? program::json(formats::printable_text(*bytes)) : program::json(nullptr);
+    return bytes ? program::json(printable_text(*bytes)) : program::json(nullptr);
   };
   auto jobs = program::json::array();
   for (const auto& job : page.jobs)
@@ -18,7 +18,7 @@ program::json dead_jobs_as_json(const client::dead_job_page& page) {
                     {"offset", job.offset},
                     {"deliveries", job.deliveries},
                     {"diedMs", job.died_ms},
-                    {"reason", formats::printable_text(job.reason)},
+                    {"reason", printable_text(job.reason)},
                     {"keyStart", excerpt(job.key_start)},
                     {"valueStart", excerpt(job.value_start)}});
   return {{"letterTopic", page.letter_topic},

@@ -1,7 +1,7 @@
 #include "services/schemas/column_report.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/formats/printable_text.hpp"
+#include "schema/base/printable.hpp"
 #include "services/program/table.hpp"
 
 namespace pessoa::schemas {
@@ -18,14 +18,6 @@ program::json one_description_as_json(const topic_columns& found) {
     // JavaScript would round a large number.
     if (column.default_json) shown["default_text"] = *column.default_json;
   }
-  return out;
-}
-
-// A name with a line break must not pass for a further row.
-std::string printable_cell(std::string_view text) {
-  std::string out;
-  for (const char byte : formats::printable_text(text))
-    out += byte == '\n' ? "\\x0a" : byte == '\t' ? "\\x09" : std::string{byte};
   return out;
 }
 
@@ -47,12 +39,11 @@ std::string one_description_as_text(const topic_columns& found) {
   const auto& described = found.description;
   program::table rows{{"column", "type", "null", ""}};
   for (const auto& column : described.columns)
-    rows.row({printable_cell(column.name), printable_cell(types::to_string(column.type)),
-              column.is_nullable ? "yes" : "no",
-              column.default_json ? "default " + printable_cell(*column.default_json) : ""});
-  auto out = "described by " + printable_cell(found.publisher) + "\n" + rows.text();
+    rows.row({column.name, to_string(column.type), column.is_nullable ? "yes" : "no",
+              column.default_json ? "default " + *column.default_json : ""});
+  auto out = "described by " + printable(found.publisher) + "\n" + rows.text();
   if (described.is_open) out += "records may have further columns\n";
-  if (described.key) out += "key: " + printable_cell(key_as_text(*described.key)) + "\n";
+  if (described.key) out += "key: " + printable(key_as_text(*described.key)) + "\n";
   return out;
 }
 

@@ -2,7 +2,8 @@
 
 #include "pessoa/admin.hpp"
 #include "schema/base/joined.hpp"
-#include "services/formats/printable_text.hpp"
+#include "schema/base/printable.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/registry/formats/schema_columns.hpp"
 
 namespace pessoa::schemas {
@@ -14,11 +15,12 @@ client::result<std::optional<topic_columns>> find_published_columns(const client
                                                                     const registry::warning_handler& warn) {
   PESSOA_TRY(const auto published, client::admin{cluster}.columns(topic));
   if (!published) return std::optional<topic_columns>{};
-  auto publisher = formats::printable_text(published->publisher);
+  auto publisher = printable_text(published->publisher);
   auto decoded = types::decode_description(published->json);
   if (decoded) return std::optional{topic_columns{std::move(*decoded), std::move(publisher)}};
-  warn(joined("topic ", topic, " is read without the columns that ", publisher, " has published: ",
-              decoded.error().message, "; `pessoa topic columns ", topic, " --remove` removes it"));
+  warn(joined("topic ", topic, " is read without the columns that ", publisher,
+              " has published: ", decoded.error().message, "; ",
+              cited(command_for("topic columns", topic, "--remove")), " removes it"));
   return std::optional<topic_columns>{};
 }
 

@@ -3,6 +3,7 @@
 
 #include "client/cluster_state.hpp"
 #include "pessoa/streams/topology.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/settings_check.hpp"
@@ -11,7 +12,6 @@
 #include "services/streams/worker/worker.hpp"
 
 #include <cstdlib>
-#include <iostream>
 
 namespace pessoa::streams {
 
@@ -40,7 +40,7 @@ result<worker_options> complete_options(const topology& app, const client::clust
   if (!given.log)
     out.given.log = [name = of->application(), simulated](const std::string& line) {
       if (simulated != nullptr) return simulated->log(line);
-      std::cerr << name + ": " + line + '\n';
+      print_to_stderr(name + ": " + line);
     };
   // Readers of the output wait so long for the transaction of a dead worker that nobody replaces.
   if (!cluster.settings().changed().contains("transaction.timeout.ms")) out.client.transaction_timeout = 10s;

@@ -37,13 +37,7 @@ void add_findings(status_report& report, status_severity severity, status_part p
 
 } // namespace
 
-TEST_CASE("status: a word is quoted so that no shell acts on it") {
-  CHECK(shell_word("orders.v1_a-b") == "orders.v1_a-b");
-  CHECK(shell_word("") == "''");
-  CHECK(shell_word("$(id) `id` ~ !! é") == "'$(id) `id` ~ !! é'");
-  CHECK(shell_word("=ls") == "'=ls'");
-  CHECK(shell_word(R"(a\'b)") == R"('a'\\''\''b')");
-  CHECK(shell_word("a\n'\\\x1b\xff") == R"($'a\x0a\x27\x5c\x1b\xff')");
+TEST_CASE("status: no name is taken for a flag") {
   CHECK(pessoa_command({"group", "describe"}, "--help", {"-b", "h:1"})
         == "pessoa group describe -b h:1 -- --help");
 }

@@ -51,6 +51,11 @@ class Check(SinkWorld):
     def test_statements_of_one_round_let_the_sink_create_them(self):
         self.assertNotIn('CREATE TABLE "', statements_in(self.mend_in_one_round(create=True)))
 
+    def test_a_tables_name_is_escaped(self):
+        name = '"ö\x1b[2J\nFORGED"'
+        self.sql(f"CREATE UNLOGGED TABLE {name} (id int PRIMARY KEY)")
+        self.check_finds(self.source(tables=[name], topic="shop.all"), re.escape(r'"ö\x1b[2J\x0aFORGED" is a view, or'))
+
     def test_problems_of_all_connectors_are_listed(self):
         other = {"sink.other": self.sink(topics=["x", "y"], table="{topic}", replicas=3)["sink.copy"]}
         said = self.check({**self.sink(), **other})

@@ -88,7 +88,7 @@ class Select(CaptureWorld):
         self.assertEqual(self.copied(), ["1|5"])
 
     def test_statements_that_do_not_fit_a_connector_are_refused_with_a_remedy(self):
-        query = ".*\nlet a continuous query"
+        query = ".*\n  let a continuous query"
         for select, pattern in (("count(*) AS n", "(?s)cannot aggregate" + query),
                                 ("SELECT a.id FROM shop.t a JOIN u ON u.id = a.id", "(?s)cannot join" + query),
                                 ("DISTINCT id", "(?s)DISTINCT" + query),

@@ -157,7 +157,7 @@ class SourceColumns(DescribingWorld):
         self.sql("INSERT INTO t VALUES (1, 1)")
         worker = self.worker(self.config(self.source()))
         self.until(self.ids, "the row is written")
-        self.assertRegex(worker.log(), "warning: .*described by .command.*`pessoa topic columns shop.t --remove`")
+        self.assertRegex(worker.log(), "warning: .*described by .command.*'pessoa topic columns shop.t --remove'")
         self.assertEqual(self.columns(), other)
         self.ok("topic", "columns", "shop.t", "--remove")
         self.until(lambda: self.columns() == [ID, V], "the source has published its own")

@@ -58,6 +58,12 @@ class Records(LakeWorld, SinkHistory):
                           '{"n":12,"who":{"name":[1]}}'])
         self.assertEqual(self.verify("t")["equal"], 4)
 
+    def test_a_warning_shows_the_letters_of_a_field(self):
+        self.produce("t", [{"größe": 1}])
+        self.fill("t")
+        self.produce("t", [{"größe": "large"}])
+        self.assertIn("field 'größe' in topic t fits no column", self.fill("t"))
+
     def test_no_two_fields_have_one_path(self):
         for value in ({"log": {"level": "y"}, "l": [1], "a.b": 1}, {"Log.level": "x", "l.element": 2, "a": {"b": 2, "c": 3}}):
             self.produce("t", [value])

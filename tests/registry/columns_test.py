@@ -28,7 +28,7 @@ class ColumnsWorld(RecordsWorld):
         return self.ok("produce", "t", "-f", "csv", *flags, stdin=rows, env=env).err.decode()
 
     def follow_remedy(self, said):
-        self.ok(*re.search("`pessoa (.*?)`", said)[1].split())
+        self.ok(*re.search("'pessoa (topic columns .*?)'", said)[1].split())
 
 
 class Open(ColumnsWorld):

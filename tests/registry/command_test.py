@@ -155,7 +155,7 @@ class SchemaCommand(RegistryWorld):
         for arguments in (("show", "--id", "1"), ("list",)):
             status, shown = self.on_terminal(*arguments)
             self.assertEqual(status, 0)
-            self.assertIn(rb"s\u009b", shown)
+            self.assertIn(rb"s\xc2\x9b", shown)
             self.assertNotRegex(shown, b"[\x1b\x9b]")
 
     def test_completion_knows_the_verbs(self):

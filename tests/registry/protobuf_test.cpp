@@ -117,7 +117,7 @@ TEST_CASE("protobuf: invalid schemas are refused with the place", "[protobuf]") 
   CHECK_THAT(refusal("abcd"), Contains("neither Protobuf text nor"));
   CHECK_THAT(refusal("// new\nedition = \"2023\"; message M {}"), Contains("editions are not supported"));
   CHECK_THAT(refusal(to_base64(sized(12, "editions"))), Contains("editions are not supported"));
-  CHECK_THAT(refusal(to_base64(sized(4, sized(1, "a\xff\x1b")))), Contains("a??"));
+  CHECK_THAT(refusal(to_base64(sized(4, sized(1, "a\xff\x1b")))), Contains("a\\xff\\x1b"));
   CHECK(refusal("\xef\xbb\xbfmessage M { optional int32 edition = 1; }") == "accepted");
 }
 

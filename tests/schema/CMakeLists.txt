@@ -12,6 +12,7 @@ pessoa_test(schema
     ids_test.cpp
     queue_progress_test.cpp
     murmur2_test.cpp
+    printable_test.cpp
     process_test.cpp
     producer_table_test.cpp
     record_batch_test.cpp

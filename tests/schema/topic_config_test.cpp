@@ -281,24 +281,6 @@ TEST_CASE("topic name: 1 to 249 of the characters of the alphabet", "[schema][co
   }
 }
 
-TEST_CASE("quoted: foreign text is shown in printable characters and never longer than asked",
-          "[schema][text]") {
-  CHECK(pessoa::quoted("") == "''");
-  CHECK(pessoa::quoted("plain text") == "'plain text'");
-  CHECK(pessoa::quoted({"\0\n\x7f\xff", 4}) == "'\\x00\\x0a\\x7f\\xff'");
-  CHECK(pessoa::quoted("it's \\ fine") == "'it\\x27s \\x5c fine'");
-  CHECK(pessoa::quoted("12345678", 10) == "'12345678'");
-  CHECK(pessoa::quoted("123456789", 10) == "'12345'...");
-  CHECK(pessoa::quoted("1234567\n", 10) == "'12345'...");
-  CHECK(pessoa::quoted("\n\n\n", 9) == "'\\x0a'...");
-  CHECK(pessoa::quoted(std::string(1'000'000, '\x01')).size() <= 80);
-  for (size_t size = 0; size < 30; ++size)
-    for (size_t most = 9; most < 40; ++most) {
-      CHECK(pessoa::quoted(std::string(size, 'x'), most).size() <= most);
-      CHECK(pessoa::quoted(std::string(size, '\n'), most).size() <= most);
-    }
-}
-
 TEST_CASE("nearest: slips of the finger are understood, other words are not", "[schema][text]") {
   const std::vector<std::string_view> commands = {"topic", "produce", "consume", "cluster", "run", "start"};
   CHECK(nearest("tpoic", commands) == "topic");

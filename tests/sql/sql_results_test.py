@@ -161,7 +161,7 @@ class Description(Results):
         self.await_log(second, "and start this again")
         self.end([second])
         self.assertEqual(self.names("totals"), ["total"])
-        self.ok(*shlex.split(re.search(r"run `pessoa (.*?)`", second.log())[1]))
+        self.ok(*shlex.split(re.search(r"run 'pessoa (.*?)'", second.log())[1]))
         self.insert(statement, "--name", "second")
         self.assertEqual(self.await_description("totals")["publisher"], "query second")
 

@@ -142,7 +142,7 @@ class Select(SqlWorld):
     def test_formats(self):
         self.stream("orders", [*ORDERS[:2], {"shop": "=1+1\x1b[0m", "amount": -5, "id": None}])
         self.assertEqual(self.ok("sql", "SELECT shop, amount FROM orders").out.decode().splitlines(),
-                         ["shop           amount", "Porto          121.50", "Évora               9", "=1+1\\u001b[0m      -5"])
+                         ["shop         amount", "Porto        121.50", "Évora             9", "=1+1\\x1b[0m      -5"])
         rows = list(csv.DictReader(io.StringIO(self.ok("sql", "--output", "csv", "SELECT * FROM orders").out.decode())))
         self.assertEqual([(row["shop"], row["amount"], row["items"], row["Time"]) for row in rows],
                          [("Porto", "121.50", '[{"Sku":"a"}]', ""), ("Évora", "9", "", "T"), ("'=1+1\x1b[0m", "-5", "", "")])

@@ -4,7 +4,7 @@ add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
 set(files apply backup_queues bucket_catalogs bucket_command bucket_unsaved
   cluster cold_reads compaction consume csv_types dev events expressions files formats group_lag group_list hints http index kafka kill listeners lost_files machine manual
-  monitoring offsets queue queue_command queue_dead queue_metrics reach records recover rejoin settings_doc settings_files start streams tables topic tutorial)
+  monitoring names offsets queue queue_command queue_dead queue_metrics reach records recover rejoin settings_doc settings_files start streams tables topic tutorial)
 foreach(file ${files})
   add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(system.${file} PROPERTIES
@@ -42,7 +42,7 @@ set_tests_properties(system.nearby system.evicted system.load system.local_start
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 
 set(every_command system.hints system.manual) # they walk through the help
-pessoa_starts(pessoa-streams ${every_command} system.evicted system.expressions system.index system.load system.mirror_promotion system.nearby system.offsets
+pessoa_starts(pessoa-streams ${every_command} system.evicted system.expressions system.index system.load system.mirror_promotion system.names system.nearby system.offsets
   system.mirror_clients system.records system.streams system.tables system.tutorial)
 pessoa_starts(pessoa-connect ${every_command} system.settings_files system.evicted system.expressions system.mirror_clients system.mirror_promotion)
 pessoa_starts(pessoa-console ${every_command})

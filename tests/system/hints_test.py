@@ -17,12 +17,15 @@ HINT = re.compile(r"""(?P<lead>^ *|['`(]|: +)?(?<![\w./=-])pessoa(?P<words>(?: +
 # Texts that begin with the product's name, and are no commands: versions, sentences, and the labels of derived keys and of offsets.
 NO_COMMANDS = re.compile(r"\d|\{|(\w+ )?is |speaks |decoy|certificate|authority|began=")
 
+COMMAND_FOR = re.compile(r'command_for\("([^"]+)"((?:[^()]|\((?:[^()]|\([^()]*\))*\))*)\)')
+
 
 def texts_of(path):
     source = path.read_text(encoding="utf-8")
     if path.suffix not in (".cpp", ".hpp"):
         return re.findall(r"""['"`](pessoa [^'"`\n]*)""", source)
-    return [re.sub(r'"\s*"', "", literal.strip()[1:-1]).replace("\\n", "\n") for literal in CPP_TOKEN.findall(source) if literal]
+    built = [" ".join(("pessoa", verb, "NAME", *re.findall(r'"(-[^"]*)"', flags))) for verb, flags in COMMAND_FOR.findall(source)]
+    return [re.sub(r'"\s*"', "", literal.strip()[1:-1]).replace("\\n", "\n") for literal in CPP_TOKEN.findall(source) if literal] + built
 
 
 def commands_in(text):
@@ -52,10 +55,11 @@ class Commands(World):
         source = Path(self.path("a.cpp"))
         source.write_text(r"""auto a = '"'; // "pessoa no"
             fail("see 'pessoa topic "
-                 "lst', or run: pessoa run --help", "a defect of pessoa is bad; use pessoa txn list --closed");""")
+                 "lst', or run: pessoa run --help", "a defect of pessoa is bad; use pessoa txn list --closed",
+                 command_for("group seek", name(of), "--too", 3));""")
         self.assertEqual([mistake for text in texts_of(source) for words in commands_in(text) for mistake in mistakes_of_command(words)],
                          ["'pessoa topic' has no subcommand lst", "'pessoa' has no subcommand run",
-                          "'pessoa txn list' has no flag --closed"])
+                          "'pessoa txn list' has no flag --closed", "'pessoa group seek' has no flag --too"])
 
     def test_the_hint_of_a_wrong_flag_is_the_help_of_that_command(self):
         for command in list(all_commands())[::5 if is_short_tier else 1]:  # which has run each with --help

@@ -394,7 +394,7 @@ class Management(CommandWorld):
         self.ok("queue", "create", "\x1b[2Jé", "-c", "errors.deadletterqueue.topic.name=")
         for kind in "queue", "group":
             names = [line.split()[0] for line in self.ok(kind, "list").out.splitlines()[1:]]
-            self.assertEqual(names, [b"'\\x1b[2J\\xc3\\xa9'", b"mail"])
+            self.assertEqual(names, ["\\x1b[2Jé".encode(), b"mail"])
         self.assertNotIn(b"\x1b", self.ok("queue", "describe", "mail").out)
 
     def test_the_lag_counts_records_at_the_isolation_level_of_the_queue(self):

@@ -1,5 +1,6 @@
 // pessoa bucket [--topic NAME] | claim | purge ID | give-up TOPIC -p N
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/backup/archive_check.hpp"
 #include "services/program/table.hpp"
@@ -98,8 +99,8 @@ std::vector<std::string> bucket_notes(const client::bucket_status& status) {
   for (const auto& id : status.folders)
     out.push_back(joined("folder ", id,
                          " belongs to no topic of this cluster, but may have the only copy of a former one: "
-                         "'pessoa set-aside FILE' prints a downloaded object, and 'pessoa bucket purge ",
-                         id, "' deletes all"));
+                         "'pessoa set-aside FILE' prints a downloaded object, and ",
+                         cited(command_for("bucket purge", id)), " deletes all"));
   for (const auto& id : status.other_archives)
     out.push_back(joined("archive ", id, " is not this cluster's, and another cluster may use it"));
   if (status.survey_error)
@@ -141,7 +142,7 @@ int show_bucket(program::console& term, const bucket_options& o, const client::c
     reports::keep_bucket_topic(status, o.topic);
   }
   if (o.as_json)
-    term.line(program::print(reports::bucket_as_json(status)));
+    term.data_line(program::print(reports::bucket_as_json(status)));
   else
     print_bucket(term, status, !o.topic.empty());
   return reports::bucket_problems(status).empty() ? program::exit_ok : program::exit_unhealthy;
@@ -258,7 +259,7 @@ int run_with_bucket(program::console& term, const bucket_options& o, bucket_step
   auto status = client::bucket_admin{*cluster}.status(/*survey=*/!o.yes && o.topic.empty());
   if (!status) return program::fail(term, status.error());
   if (!status->bucket.empty()) return step(term, o, *cluster, std::move(*status));
-  if (o.as_json) term.line(program::print(reports::bucket_as_json(*status)));
+  if (o.as_json) term.data_line(program::print(reports::bucket_as_json(*status)));
   return term.refuse(
       program::exit_not_found, "this cluster has no bucket, so all records stay on its disks",
       "start each node with --bucket s3://NAME/PREFIX, or with a directory that all of them share");

@@ -1,4 +1,5 @@
 // pessoa cluster info|health|acknowledge
+#include "schema/base/printable.hpp"
 #include "services/program/connection.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/program/json.hpp"
@@ -34,7 +35,7 @@ int info(program::console& term, const cluster_options& o) {
   }
   bool stale = found->controller < 0;
   if (o.as_json) {
-    term.line(program::print(reports::cluster_as_json(*found)));
+    term.data_line(program::print(reports::cluster_as_json(*found)));
     return program::exit_ok;
   }
   term.line("cluster     " + found->cluster_id);
@@ -51,7 +52,8 @@ std::string as_text(const client::cluster_health& h) {
   auto down = program::join(h.nodes_down, ",");
   std::string out = std::string{"healthy           "} + (h.healthy ? "yes" : "no");
   const auto with_remedy = [&h](const std::string& line) {
-    return h.remedies.contains(line) ? line + "\nremedy            " + h.remedies.at(line) : line;
+    return printable(line)
+           + (h.remedies.contains(line) ? "\nremedy            " + printable(h.remedies.at(line)) : "");
   };
   for (auto& reason : h.reasons)
     out += "\nreason            " + with_remedy(reason);
@@ -123,7 +125,7 @@ int health(program::console& term, const cluster_options& o) {
     bool last = !waits || (o.exit_when_healthy && (now.healthy || clock::now() >= deadline));
     if ((o.watch || last) && text != shown) {
       if (!shown.empty() && !o.as_json) term.line("");
-      term.line(text);
+      term.data_line(text);
       shown = text;
       if (!term.flush()) return program::exit_ok;
     }

@@ -1,5 +1,6 @@
 // pessoa cluster events [-w] [--node ID]
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "services/program/connection.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/program/json.hpp"
@@ -86,8 +87,8 @@ void add_readers(node_readers& readers, const client::admin& admin, const client
 
 void print_events(program::console& term, const std::vector<client::node_event>& events, bool as_json) {
   for (auto& e : events)
-    term.line(!as_json ? program::format_time(timestamp{e.time_ms}) + "  " + e.text
-                       : program::print(reports::event_as_json(e)));
+    term.data_line(!as_json ? program::format_time(timestamp{e.time_ms}) + "  " + printable(e.text)
+                            : program::print(reports::event_as_json(e)));
 }
 
 void watch(program::console& term, client::cluster& cluster, node_readers& readers,

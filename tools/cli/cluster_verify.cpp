@@ -1,5 +1,6 @@
 // pessoa cluster verify [TOPIC] [--bucket]
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/backup/archive_check.hpp"
 #include "services/program/connection.hpp"
 #include "services/program/json.hpp"
@@ -33,7 +34,7 @@ client::result<std::vector<client::topic_info>> topics_to_verify(const client::a
 
 void print_totals(program::console& term, const totals& sum, bool as_json) {
   if (as_json)
-    return term.line(
+    return term.data_line(
         program::print({{"ok", sum.problems.empty()},
                         {"partitions", sum.partitions},
                         {"replicas", sum.replicas},
@@ -79,8 +80,9 @@ int verify(program::console& term, const verify_options& o) {
   print_totals(term, sum, o.as_json);
   term.flush();
   if (sum.bucket && sum.bucket->objects > 0)
-    term.say("the records inside the objects were not checked; 'pessoa consume " + o.topic.value_or("TOPIC")
-             + " -o start -e > /dev/null' reads and checks those that only the bucket has");
+    term.say("the records inside the objects were not checked; "
+             + cited(command_for("consume", o.topic.value_or("TOPIC"), "-o start -e") + " > /dev/null")
+             + " reads and checks those that only the bucket has");
   if (sum.problems.empty()) return program::exit_ok;
   if (in_bucket > 0) term.say(backup::remedy_for(*sum.bucket));
   if (sum.problems.size() > in_bucket)

@@ -29,7 +29,8 @@ int print_verdict(program::console& term, const client::decision& verdict, const
                   const node_options& o) {
   const bool can = verdict.obstacles.empty();
   if (o.as_json) {
-    term.line(program::print({{"canStop", can}, {"reasons", verdict.obstacles}, {"notes", verdict.notes}}));
+    term.data_line(
+        program::print({{"canStop", can}, {"reasons", verdict.obstacles}, {"notes", verdict.notes}}));
   } else {
     term.line(name_nodes(nodes) + (can ? " can stop" : " cannot stop"));
     for (const auto& obstacle : verdict.obstacles)
@@ -90,8 +91,9 @@ int run_drain(program::console& term, const node_options& o) {
       if (decided) await_hand_over(admin, node, *decided);
       return decided;
     };
-    return run_operation(term, cluster, drain,
-                         joined("node ", node, " is drained, until 'pessoa node undrain ", node, "'"));
+    return run_operation(
+        term, cluster, drain,
+        joined("node ", node, " is drained, until 'pessoa node undrain ", std::to_string(node), "'"));
   });
 }
 

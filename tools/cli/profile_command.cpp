@@ -26,7 +26,7 @@ int list_profiles(program::console& term, bool as_json) {
     text.row({name == selected ? "*" : "", name, program::join(found->bootstrap, ",")});
   }
   if (as_json)
-    term.line(program::print(rows));
+    term.data_line(program::print(rows));
   else if (rows.empty())
     term.say(
         "there are no profiles; 'pessoa dev up' makes one, 'pessoa profile use NAME -b HOST:PORT' another");
@@ -74,7 +74,7 @@ int print_profile(program::console& term, std::string name, bool as_json) {
     program::json out{
         {"name", name}, {"bootstrap", found->bootstrap}, {"clusterId", nullptr}, {"dev", found->dev}};
     if (!found->cluster_id.empty()) out["clusterId"] = found->cluster_id;
-    term.line(program::print(out));
+    term.data_line(program::print(out));
     return program::exit_ok;
   }
   term.line("name       " + name);

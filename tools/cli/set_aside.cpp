@@ -39,7 +39,7 @@ int list(program::console& term, const set_aside_options& o) {
               joined(e.undecided_records)});
   }
   if (o.as_json)
-    term.line(program::print(all));
+    term.data_line(program::print(all));
   else if (entries->empty())
     term.say("nothing is set aside in " + *o.data);
   else

@@ -82,7 +82,7 @@ int show_overall_status(program::console& term, const status_command_options& o)
   const bool is_late =
       may_need_more_time(*report, 2 * (std::chrono::steady_clock::now() - began) >= o.timeout);
   if (o.as_json) {
-    term.line(program::print(status::status_as_json(*report)));
+    term.data_line(program::print(status::status_as_json(*report)));
   } else {
     auto screen = screen_of(term);
     screen.command_for_all = status::pessoa_command({"status", "--all"}, flags);

@@ -12,7 +12,7 @@ void add_version(program::command root, program::invocation& inv) {
   app.callback([&inv, json_output] {
     inv.run = [&term = inv.term, json_output] {
       if (*json_output)
-        term.line(program::print(program::json{{"version", PESSOA_VERSION}}));
+        term.data_line(program::print(program::json{{"version", PESSOA_VERSION}}));
       else
         term.line("pessoa " PESSOA_VERSION);
       return program::exit_ok;

@@ -1,6 +1,7 @@
 // pessoa dev: a development cluster on this machine.
 #include "tools/dev/dev.hpp"
 
+#include "schema/base/shell_word.hpp"
 #include "services/program/connection.hpp"
 #include "services/program/files.hpp"
 #include "services/program/interrupt.hpp"
@@ -60,7 +61,7 @@ void show(program::console& term, const dev_cluster& cluster, bool as_json) {
     if (guarded) out["faults"] = (*guarded)["faults"];
     for (const auto& service : running_dev_services(cluster.directory))
       out[service.name] = service.url;
-    term.line(program::print(out));
+    term.data_line(program::print(out));
     return;
   }
   program::table text{{">node", "state", ">pid", "rpc", "kafka", "http", "data"}};
@@ -143,7 +144,7 @@ void next_steps(program::console& term, const dev_cluster& cluster) {
   if (!cluster.secret_file.empty()) term.say("  pessoa user create app --produce hello --for librdkafka");
   if (cluster.with_faults) term.say("  pessoa dev fault slow_disk \"leader hello/0\" --for 20s");
   if (!cluster.sites.empty())
-    term.say("  pessoa dev fault cut_off \"site " + cluster.sites.front() + "\" --for 20s");
+    term.say("  pessoa dev fault cut_off " + shell_word("site " + cluster.sites.front()) + " --for 20s");
   term.say("  pessoa dev kill 1; pessoa dev start 1; pessoa dev down");
 }
 
@@ -408,8 +409,9 @@ void report_missing_majority(program::console& term, const dev_cluster& cluster,
   for (auto& other : cluster.nodes)
     if (state_of(other.runs) != process_state::up)
       missing.push_back("node " + std::to_string(other.id) + " is " + std::string{state_name(other)});
-  term.say("node " + std::to_string(node.id) + " is running, and waits for a majority of the nodes: "
-           + program::join(missing, ", ") + "\n  'pessoa dev start N' starts one, 'pessoa dev up' all");
+  term.say("node " + std::to_string(node.id)
+           + " is running, and waits for a majority of the nodes: " + program::join(missing, ", "));
+  term.say("  'pessoa dev start N' starts one, 'pessoa dev up' all");
 }
 
 result<void> do_start(program::console& term, dev_cluster& cluster, dev_node& node) {

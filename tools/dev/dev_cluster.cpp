@@ -1,6 +1,7 @@
 #include "tools/dev/dev_cluster.hpp"
 
 #include "node/supervision.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/topic_config.hpp"
 #include "services/program/files.hpp"
 #include "services/program/values.hpp"
@@ -284,7 +285,7 @@ result<void> await_ready(const launched_node& started, dev_node& node, const sta
       return error{code, name + " was not ready yet when this command was interrupted"};
     bool slow = code == ec::timed_out;
     return error{code, name + (slow ? " was not ready within 60 s" : " exited before it was ready")
-                           + "; its log (" + started.log + ") ends with:\n" + line.error().message};
+                           + "; its log (" + started.log + ") ends with:" + indented(line.error().message)};
   }
   PESSOA_TRY(auto ready, parse_ready_line(*line));
   node.folder = node.place();

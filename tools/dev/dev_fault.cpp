@@ -1,4 +1,5 @@
 // pessoa dev fault|heal, and the unlisted verb that runs the guardian of `dev up`.
+#include "schema/base/printable.hpp"
 #include "services/program/values.hpp"
 #include "tools/dev/cluster_lock.hpp"
 #include "tools/dev/dev.hpp"
@@ -38,8 +39,8 @@ int strike_fault(program::console& term, fault_options o) {
   auto answer = send_to_guardian(term, o, "fault");
   if (!answer) return term.fail(answer.error());
   const auto& struck = (*answer)["fault"];
-  term.line(o.as_json ? program::print(struck)
-                      : "fault " + program::print(struck["id"]) + ": " + summary_of(struck));
+  term.data_line(o.as_json ? program::print(struck)
+                           : "fault " + program::print(struck["id"]) + ": " + printable(summary_of(struck)));
   if (const auto kind = read_fault(o.request)->kind; is_signal(kind) && struck["struck"] == false)
     term.warn("no signal was sent: " + scalar_text(struck["who"]) + " is down already");
   return program::exit_ok;
@@ -49,7 +50,7 @@ int heal_faults(program::console& term, const fault_options& o) {
   auto answer = send_to_guardian(term, o, "heal");
   if (!answer) return term.fail(answer.error());
   if (o.as_json) {
-    term.line(program::print(*answer));
+    term.data_line(program::print(*answer));
     return program::exit_ok;
   }
   for (auto& ended : (*answer)["faults"])

@@ -92,11 +92,9 @@ void choose_ports(program::console& term, const dev_cluster& cluster, dev_node& 
     auto wanted = static_cast<uint16_t>(first + ports_per_node * (node.place() - 1));
     auto port = had != 0 && is_free(had) ? had : choose_port(wanted, taken, turn);
     if (port != wanted && port != had)
-      term.say(term.paint(program::colour::yellow,
-                          "port " + std::to_string(had != 0 ? had : wanted) + " is taken: node "
-                              + std::to_string(node.id) + " gets "
-                              + (port == 0 ? std::string{"another"} : std::to_string(port)) + " for "
-                              + std::string{what}));
+      term.warn("port " + std::to_string(had != 0 ? had : wanted) + " is taken: node "
+                + std::to_string(node.id) + " gets "
+                + (port == 0 ? std::string{"another"} : std::to_string(port)) + " for " + std::string{what});
     taken.insert(port);
     address = "127.0.0.1:" + std::to_string(port);
   };

@@ -1,4 +1,5 @@
 // pessoa dev run -- CMD: a temporary cluster for one command, whose status this process passes on.
+#include "schema/base/printable.hpp"
 #include "services/program/values.hpp"
 #include "tools/dev/dev.hpp"
 #include "tools/dev/dev_bucket.hpp"
@@ -61,7 +62,7 @@ int run_child(program::console& term, const std::vector<std::string>& command,
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
     ::execvpe(command[0].c_str(), arguments.data(), assigned.data());
     const int number = errno;
-    auto why = "error: cannot run " + command[0] + ": " + std::strerror(number) + "\n";
+    auto why = "error: cannot run " + printable(command[0]) + ": " + std::strerror(number) + "\n";
     (void)program::write_all(STDERR_FILENO, why);
     ::_exit(number == ENOENT ? 127 : 126);
   }

@@ -53,7 +53,7 @@ int dev_serve(program::console& term, const serve_options& o) {
   const program::interrupts signals;
   if (const auto started = running.start(plan, signals.descriptor()); !started)
     return term.fail(started.error());
-  term.line(program::print(addresses_as_json(running)));
+  term.data_line(program::print(addresses_as_json(running)));
   // A parent that had ended before getppid() shows only here, by its closed pipe.
   if (!term.flush())
     return term.refuse(program::exit_failed,

@@ -1,6 +1,7 @@
 #include "tools/kubernetes/release.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "tools/kubernetes/rules.hpp"
 
 namespace pessoa::kubernetes {
@@ -83,7 +84,7 @@ std::string trouble_of_pod(const program::json& pod) {
           field_at(container, {reason == "CrashLoopBackOff" ? "lastState" : "state", "terminated"});
       if (const auto status = number_at(end, {"exitCode"}); status != 0)
         return joined(": its container ", name, " ended with status ", status, " ('kubectl logs ",
-                      name_of(pod), " -c ", name, "' says why)\n", text_at(end, {"message"}));
+                      name_of(pod), " -c ", name, "' says why)", indented(text_at(end, {"message"})));
       if (!reason.empty())
         return joined(": ", reason, ' ', text_at(container, {"state", "waiting", "message"}));
     }

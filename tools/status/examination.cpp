@@ -1,9 +1,9 @@
 #include "tools/status/examination.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/base/units.hpp"
 #include "schema/base/utf8.hpp"
-#include "services/formats/printable_text.hpp"
 #include "services/program/status.hpp"
 #include "services/program/values.hpp"
 #include "tools/status/next_command.hpp"
@@ -90,11 +90,11 @@ bool is_denial(const client::error& why) { return program::status_of(why.code) =
 
 std::string as_one_line(std::string_view text) {
   std::string out;
-  for (const char c : formats::printable_text(text)) {
+  for (const char c : text) {
     const bool is_space = c == ' ' || c == '\t' || c == '\n';
     if (!is_space || !out.ends_with(' ')) out += is_space ? ' ' : c;
   }
-  return out;
+  return printable(out);
 }
 
 std::string counted_things(int64_t count, std::string_view thing) {

@@ -1,22 +1,27 @@
 #include "tools/status/next_command.hpp"
 
+#include "schema/base/shell_word.hpp"
+
 namespace pessoa::status {
 
-std::string pessoa_command(const std::vector<std::string>& words, const std::vector<std::string>& flags) {
-  std::string out = "pessoa";
-  for (const auto* list : {&words, &flags})
-    for (const auto& word : *list)
-      out += " " + shell_word(word);
+namespace {
+
+std::string shell_words(const std::vector<std::string>& words) {
+  std::string out;
+  for (const auto& word : words)
+    out += (out.empty() ? "" : " ") + shell_word(word);
   return out;
+}
+
+} // namespace
+
+std::string pessoa_command(const std::vector<std::string>& words, const std::vector<std::string>& flags) {
+  return "pessoa " + shell_words(words) + (flags.empty() ? "" : " ") + shell_words(flags);
 }
 
 std::string pessoa_command(const std::vector<std::string>& words, const std::string& name,
                            const std::vector<std::string>& flags) {
-  if (name.starts_with('-') || name.starts_with('+'))
-    return pessoa_command(words, flags) + " -- " + shell_word(name);
-  auto named = words;
-  named.push_back(name);
-  return pessoa_command(named, flags);
+  return command_for(shell_words(words), name, shell_words(flags).c_str());
 }
 
 } // namespace pessoa::status

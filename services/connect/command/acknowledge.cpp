@@ -1,6 +1,7 @@
 // pessoa connect acknowledge FILE NAME
 #include "pessoa/producer.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
@@ -53,7 +54,8 @@ int acknowledge_former_rows(program::console& term, const client::cluster& clust
   if (accepted->empty())
     return term.refuse(program::exit_failed,
                        "no topic of sink " + of.name + " was replaced, so there is nothing to acknowledge",
-                       "if a topic is missing, create it first; see: pessoa connect status " + of.name);
+                       "if a topic is missing, create it first; see: "
+                           + command_for("connect status", of.name));
   for (const auto& topic : *accepted)
     term.say(of.name + " goes on with topic " + topic
              + ", and its destination keeps the rows of the former one");

@@ -2,6 +2,7 @@
 #include "client/scan.hpp"
 #include "client/worker/topic_access.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/base/result.hpp"
 #include "schema/schema_guard.hpp"
 #include "services/connect/command/description.hpp"
@@ -28,8 +29,8 @@ void print_report(program::console& term, const check_report& report, const conf
   std::set<std::string> printed;
   for (const auto& problem : report.problems) {
     if (!printed.insert(problem.message).second) continue;
-    term.line("  problem: " + problem.message);
-    if (!problem.hint.empty()) term.line("    " + config.with_path(problem.hint));
+    term.data_line("  problem: " + printable_message(problem.message));
+    if (!problem.hint.empty()) term.data_line("    " + printable_message(config.with_path(problem.hint)));
   }
   for (const auto& note : report.notes)
     if (printed.insert(note).second) term.line("  note: " + config.with_path(note));

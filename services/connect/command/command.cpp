@@ -22,7 +22,10 @@ void add_verbs(program::command root, program::invocation& inv, const registry& 
         verb.callback([&inv, &types, &read_extensions, o, path, action] {
           inv.run = [&term = inv.term, &types, &read_extensions, o, path, action] {
             const auto config = load_config(*path, types, read_extensions);
-            if (!config) return term.refuse(program::exit_usage, config.error().message, config.error().hint);
+            if (!config) {
+              term.report_error(config.error().message + "\n  try: " + config.error().hint);
+              return static_cast<int>(program::exit_usage);
+            }
             for (const auto& warning : config->warnings)
               term.warn(warning);
             return action(term, *o, *config);

@@ -273,9 +273,10 @@ std::string config_file::with_path(std::string text) const {
   if (path.empty()) return text;
   const auto word = shell_word(path);
   for (const auto* verb : {"reset", "snapshot", "acknowledge"}) {
-    const auto command = joined("pessoa connect ", verb, ' '), wanted = joined(command, placeholder, ' ');
+    const auto command = command_for("connect", verb) + ' ', wanted = joined(command, placeholder, ' ');
     for (auto at = text.find(wanted); at != std::string::npos; at = text.find(wanted, at + 1)) {
-      const auto name_at = at + wanted.size();
+      auto name_at = at + wanted.size();
+      if (text[name_at] == '-') name_at = std::min(text.find("-- -", name_at), text.size() - 3) + 3;
       const auto name = text.substr(name_at, text.find_first_of(" ;,'\n", name_at) - name_at);
       if (std::ranges::count(connectors, name, &definition::name) > 0)
         text.replace(at + command.size(), placeholder.size(), word);

@@ -4,6 +4,7 @@
 #include "client/worker/remedy.hpp"
 #include "client/worker/topic_access.hpp"
 #include "pessoa/consumer.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
 
@@ -45,7 +46,7 @@ result<void> follow(const client::cluster& cluster, const std::string& name, fol
   const auto explain = [topic = state_topic_of(name), &name](const error& why) {
     if (why.code != ec::topic_denied) return why;
     return blocked("the cluster's user may not read topic " + topic + ", which has the positions of " + name,
-                   "pessoa acl add USER read --topic " + topic);
+                   "pessoa acl add USER read --topic " + shell_word(topic));
   };
   const auto topic = cluster.topic(state_topic_of(name));
   if (!topic && topic.error().code != ec::unknown_topic) return explain(topic.error());

@@ -1,10 +1,9 @@
 #include "services/connect/command/expressions.hpp"
 
+#include "schema/base/printable.hpp"
 #include "services/expressions/absence_watch.hpp"
 #include "services/expressions/record_query.hpp"
 #include "services/expressions/unmatched_rows.hpp"
-
-#include <cstdio>
 
 namespace pessoa::connect {
 
@@ -21,10 +20,10 @@ struct prepared_expression {
   }
 };
 
-// A transform has no access to the connector's log, which is standard error. One write keeps the line whole.
+// A transform has no access to the connector's log, which is standard error.
 std::function<void(const std::string&)> warning_printer(const settings& given) {
   return [prefix = given.name() + ": warning: "](const std::string& warning) {
-    (void)std::fputs((prefix + warning + "\n").c_str(), stderr);
+    print_to_stderr(prefix + warning);
   };
 }
 

@@ -75,7 +75,7 @@ private:
     const auto with_path = [&config](std::string text) { return config.with_path(std::move(text)); };
     const auto log = [this, with_path, name = of->name](const std::string& line) {
       const std::lock_guard lock{mutex_};
-      term_.say(name + ": " + with_path(line));
+      term_.log(name + ": " + with_path(line));
     };
     call_thread calls;
     worker running{home_.core,

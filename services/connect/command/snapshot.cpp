@@ -1,6 +1,7 @@
 // pessoa connect snapshot FILE NAME [--table TABLE]...
 #include "pessoa/producer.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
@@ -44,8 +45,9 @@ int request_snapshot(program::console& term, const command_options& o, const con
   if (!stored) return program::fail_at_runtime(term, config.with_path(stored.error()));
   term.say("requested a new snapshot of "
            + (o.tables.empty() ? "all tables" : program::join(o.tables, ", ")));
-  term.say(known->group.members.empty() ? "no worker is running: the next one takes it"
-                                        : "the running worker takes it; see pessoa connect status " + o.name);
+  term.say(known->group.members.empty()
+               ? "no worker is running: the next one takes it"
+               : "the running worker takes it; see " + command_for("connect status", o.name));
   return program::exit_ok;
 }
 

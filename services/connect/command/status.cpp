@@ -2,6 +2,7 @@
 #include "services/connect/command/status.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/base/units.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
@@ -98,13 +99,6 @@ std::string age_of(int64_t time_ms) {
                           : joined(seconds / 3600, " h");
 }
 
-// An error may quote a record, or a server's answer.
-std::string without_control_characters(std::string text) {
-  std::ranges::replace_if(
-      text, [](unsigned char c) { return std::iscntrl(c) != 0; }, ' ');
-  return text;
-}
-
 std::string rows_as_text(const std::vector<task_row>& rows) {
   program::table tasks{{"task", "state", ">lag", "owner", "host"}};
   std::string details;
@@ -116,11 +110,10 @@ std::string rows_as_text(const std::vector<task_row>& rows) {
                                               : "-",
                owner != nullptr ? owner->id : "-", owner != nullptr ? owner->host : "-"});
     for (const auto& [name, value] : status.gauges)
-      if (name != "lag_bytes") details += joined(task, ": ", name, ' ', value, '\n');
+      if (name != "lag_bytes") details += printable(joined(task, ": ", name, ' ', value)) + '\n';
     if (!status.error.empty())
-      details += without_control_characters(joined(task, ": last error, ", age_of(status.error_ms),
-                                                   " ago: ", status.error, status.remedy.empty() ? "" : "; ",
-                                                   status.remedy))
+      details += printable(joined(task, ": last error, ", age_of(status.error_ms), " ago: ", status.error,
+                                  status.remedy.empty() ? "" : "; ", status.remedy))
                  + '\n';
   }
   const bool has_bound =
@@ -173,18 +166,17 @@ result<std::vector<connector_status>> read_statuses(const client::cluster& clust
     status.fields = {
         {"name", name}, {"type", found->state.type}, {"workers", workers}, {"tasks", json::array()}};
     std::ranges::transform(rows, std::back_inserter(status.fields["tasks"]), row_as_json);
-    status.text = joined(name, " (", found->state.type, "): ", workers,
+    status.text = joined(name, " (", printable(found->state.type), "): ", workers,
                          workers == 1 ? " worker\n" : " workers\n", rows_as_text(rows));
     status.list_row = {name, found->state.type, std::to_string(workers), count_states(rows)};
     status.fields["missingTopics"] = tasks.missing_topics;
     status.fields["warnings"] = found->state.warnings();
     for (const auto& warning : found->state.warnings())
-      status.text += without_control_characters("warning: " + warning) + '\n';
+      status.text += printable("warning: " + warning) + '\n';
     for (const auto& topic : tasks.missing_topics)
-      status.text +=
-          without_control_characters(
-              joined("its topic ", topic, " does not exist; create it, or take it out of the sink's topics"))
-          + '\n';
+      status.text += printable(joined("its topic ", topic,
+                                      " does not exist; create it, or take it out of the sink's topics"))
+                     + '\n';
     if (workers == 0 && (rows.empty() || rows.front().task != setup_task))
       status.text += joined("no worker runs it; start one with 'pessoa connect run FILE', where FILE has [",
                             found->source_tasks > 0 ? "source." : "sink.", name,
@@ -212,7 +204,7 @@ result<void> print_statuses(program::console& term, const command_options& o,
   PESSOA_TRY(const auto cluster, program::connect(o.connection, term));
   if (o.as_json) {
     PESSOA_TRY(const auto all, connectors_as_json(cluster, o.name));
-    term.line(program::print(all));
+    term.data_line(program::print(all));
     return {};
   }
   PESSOA_TRY(const auto all, read_statuses(cluster, o.name));

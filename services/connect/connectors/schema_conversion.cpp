@@ -1,6 +1,7 @@
 #include "services/connect/connectors/schema_conversion.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/connectors/http/http_client.hpp"
 #include "services/formats/json_members.hpp"
@@ -132,7 +133,7 @@ private:
   // A conversion has no access to the connector's log, which is standard error.
   [[nodiscard]] pessoa::registry::warning_handler warning_printer() const {
     return [name = of_.connector](const std::string& text) {
-      (void)std::fputs(joined(name, ": warning: ", text, '\n').c_str(), stderr);
+      print_to_stderr(joined(name, ": warning: ", text));
     };
   }
 

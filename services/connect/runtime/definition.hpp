@@ -1,6 +1,7 @@
 // One connector as the runtime sees it, however it was configured.
 #pragma once
 
+#include "schema/base/shell_word.hpp"
 #include "services/connect/runtime/record_selection.hpp"
 
 namespace pessoa::connect {
@@ -46,7 +47,7 @@ inline std::string dead_letter_topic_of(const std::string& connector) {
   return state_topic_of(connector) + ".dead";
 }
 inline std::string reset_command(const std::string& connector) {
-  return "pessoa connect reset FILE " + connector + " --yes";
+  return command_for("connect reset FILE", connector, "--yes");
 }
 
 } // namespace pessoa::connect

@@ -2,6 +2,7 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/connect/runtime/keyed_sink.hpp"
 
 #include <functional>
@@ -16,8 +17,8 @@ error kept_keys(const std::string& connector, const client::missed_deletions& mi
   auto remedy =
       joined("for an exact copy, stop the sink, ", emptying, ", and run: ", reset_command(connector));
   if (missed.is_certain)
-    remedy += joined("; to go on with those keys instead: pessoa group seek ", state_topic_of(connector),
-                     " --accept-missed-deletions",
+    remedy += joined("; to go on with those keys instead: ",
+                     command_for("group seek", state_topic_of(connector), "--accept-missed-deletions"),
                      "; keep the topic's delete.retention.ms above the sink's longest outage");
   return blocked(to_string(missed) + ", so the destination may keep deleted keys", remedy);
 }
@@ -67,8 +68,9 @@ result<void> check_lost_input(const std::string& connector, const client::positi
   if (verdict.is == truncated)
     return blocked(describe_truncation(at, verdict, true),
                    joined("stop the sink, set a destination that stores offsets back to offset ",
-                          verdict.from, " or before, and run: pessoa group seek ", state_topic_of(connector),
-                          " --topic ", at.topic, " --partition ", at.partition, " --to ", verdict.from));
+                          verdict.from, " or before, and run: ",
+                          command_for("group seek", state_topic_of(connector), "--topic", at.topic,
+                                      "--partition", at.partition, "--to", verdict.from)));
   if (verdict.is != deletions_missed || destination == nullptr) return {};
   PESSOA_TRY(const auto rows, find_rows_of_topic(*destination, partition, partition.topic.id));
   if (rows.emptying_all.empty()) return {};

@@ -2,6 +2,7 @@
 
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/connect/runtime/keyed_sink.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/setup.hpp"
@@ -37,11 +38,10 @@ result<std::optional<stale_copy>> find_stale_copy(const std::string& connector, 
   const auto exact = blocks && !rows.is_shared ? rows.emptying + ", and the sink goes on by itself"
                                                : joined("stop the sink, ", rows.emptying_all,
                                                         ", and run: ", reset_command(connector));
-  return std::optional{stale_copy{
-      blocked(message,
-              joined("for an exact copy, ", exact,
-                     "; to go on with those rows instead: pessoa connect acknowledge FILE ", connector)),
-      blocks}};
+  return std::optional{
+      stale_copy{blocked(message, joined("for an exact copy, ", exact, "; to go on with those rows instead: ",
+                                         command_for("connect acknowledge FILE", connector))),
+                 blocks}};
 }
 
 // Earlier releases have stored only their marks for missed deletions, which name a compacted topic by its id. If the topic

@@ -4,6 +4,7 @@
 #include "client/rpc/place_questions.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/row_headers.hpp"
 #include "services/connect/runtime/key_digest.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
@@ -114,9 +115,9 @@ std::optional<key_change> find_key_change(const stored_state& stored, const defi
             joined("connector ", of.name, " has written topic ", topic,
                    " with another expression for the key; if the keys differ, the next snapshot deletes the "
                    "former ones, and a sink can lose all its rows"),
-            joined("go back to the former key; or stop the workers, delete the source's topics, as in "
-                   "'pessoa topic delete ",
-                   topic, " --yes', empty and reset their sinks, and run: ", reset_command(of.name))),
+            joined("go back to the former key; or stop the workers, delete the source's topics, as in ",
+                   cited(command_for("topic delete", topic, "--yes")),
+                   ", empty and reset their sinks, and run: ", reset_command(of.name))),
         blocks};
   }
   return std::nullopt;
@@ -141,7 +142,7 @@ result<void> check_state_topic(const client::topic_info& topic, const stored_sta
       policy != topic.config.end() && policy->second != "compact")
     return blocked("topic " + topic.name + " has cleanup.policy=" + policy->second
                        + ", and would lose positions",
-                   "pessoa topic alter " + topic.name + " -c cleanup.policy=compact");
+                   command_for("topic alter", topic.name, "-c cleanup.policy=compact"));
   if (const auto change = find_key_change(stored, of); change && change->blocks) return change->why;
   return {};
 }
@@ -151,7 +152,7 @@ error missing_input(const std::string& topic) {
     return client::with_remedy(ec::unknown_topic, "no topic matches " + topic,
                                "pessoa topic list shows the topics");
   return client::with_remedy(ec::unknown_topic, "topic " + topic + " does not exist",
-                             "check its name, or create it: pessoa topic create " + topic);
+                             "check its name, or create it: " + command_for("topic create", topic));
 }
 
 routine<stored_state> read_state(context& shared) { return read_state_in(shared, shared.state_topic); }

@@ -3,6 +3,7 @@
 #include "client/rpc/place_questions.hpp"
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/row_headers.hpp"
 #include "services/connect/runtime/appending_sink.hpp"
 #include "services/connect/runtime/comparing_sink.hpp"
@@ -323,17 +324,20 @@ routine<void> sink_runner::check_position(session& at, bool is_stored) {
   const auto verdict = client::check_position(at.position(), {.epoch_end = epoch_end});
   if (verdict.is != client::position_fate::truncated) co_return result<void>{};
   const auto first = verdict.from;
-  const auto seek = joined("stop the sink and run: pessoa group seek ", context_.cluster.config().group,
-                           " --topic ", at_.topic, " --partition ", at_.partition, " --to ");
+  const auto seek = [this](const auto& to) {
+    return "stop the sink and run: "
+           + command_for("group seek", context_.cluster.config().group, "--topic", at_.topic, "--partition",
+                         at_.partition, "--to", to);
+  };
   const auto message = describe_truncation(at_, verdict, has_epoch);
-  if (!is_stored) co_return blocked(message, joined("to write those too, ", seek, first));
+  if (!is_stored) co_return blocked(message, joined("to write those too, ", seek(first)));
   co_return blocked(message,
                     joined("set the destination back to offset ", first,
                            " or before (move the later objects away, or lower next_offset), or wait until "
                            "the partition has offset ",
-                           at.from - 1,
-                           " and make sure that the destination has all those records ('pessoa consume ",
-                           at_.topic, " -p ", at_.partition, " -o ", first, "'); then ", seek, "start"));
+                           at.from - 1, " and make sure that the destination has all those records (",
+                           cited(command_for("consume", at_.topic, "-p", at_.partition, "-o", first)),
+                           "); then ", seek("start")));
 }
 
 routine<std::optional<int64_t>> sink_runner::find_truncation(int64_t position, int32_t epoch) {

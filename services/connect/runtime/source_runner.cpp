@@ -2,6 +2,7 @@
 
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/id_headers.hpp"
 #include "services/connect/runtime/description_publisher.hpp"
 #include "services/connect/runtime/key_sweep.hpp"
@@ -279,7 +280,7 @@ routine<void> source_runner::handle_losses(session& at, stored_state& stored) {
   if (!snapshot)
     co_return blocked(
         losses.front().describe(),
-        joined("to go on without them: pessoa connect acknowledge FILE ", name,
+        joined("to go on without them: ", command_for("connect acknowledge FILE", name),
                "; or, to send all records again, stop the workers and run: ", reset_command(name)));
   for (const auto& each : losses) {
     context_.options.log("warning: " + each.describe() + "; a snapshot sends what it lacks");
@@ -450,8 +451,8 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
       context_.options.log(joined(
           "warning: topic ", name,
           " has rows from before the reset, so the snapshot's rows get the header again or maybe-again; "
-          "the topic keeps the rows that were deleted meanwhile until you run: pessoa connect snapshot FILE ",
-          context_.of().name));
+          "the topic keeps the rows that were deleted meanwhile until you run: ",
+          command_for("connect snapshot FILE", context_.of().name)));
     }
   }
   const bool is_refilled = at.tables && info.restore_source == 0 && !at.written_ids[name].empty()
@@ -471,7 +472,7 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   if (partitions < static_cast<size_t>(needed))
     co_return blocked(
         joined("topic ", name, " has fewer partitions than the source: ", partitions, " of ", needed),
-        joined("pessoa topic alter ", name, " --partitions ", needed));
+        command_for("topic alter", name, "--partitions", needed));
   if (is_compacted(found.topic.info)) at.compacted_topics.insert(name);
   at.topics.insert(name);
   co_return result<void>{};

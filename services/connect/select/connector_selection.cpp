@@ -2,14 +2,13 @@
 
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/base/utf8.hpp"
 #include "services/connect/select/topic_selection.hpp"
-#include "services/formats/printable_text.hpp"
 #include "services/schemas/topic_columns.hpp"
 #include "services/sql/planner/read_columns.hpp"
 
 #include <algorithm>
-#include <cstdio>
 
 namespace pessoa::connect {
 
@@ -22,9 +21,7 @@ constexpr size_t previewed_records_max = 1000, shown_results_max = 3, shown_char
 std::string shown_part(const std::optional<std::string>& bytes) {
   if (!bytes) return "null";
   const auto start = first_characters(*bytes, shown_characters_max);
-  auto text = formats::printable_text(start);
-  std::ranges::replace(text, '\n', ' ');
-  return start.size() < bytes->size() ? text + "..." : text;
+  return std::string{start} + (start.size() < bytes->size() ? "..." : "");
 }
 
 using schema_names = std::set<pessoa::registry::schema_name>;
@@ -166,19 +163,17 @@ private:
     void add(const client::received& record, const result<std::optional<key_and_value>>& outcome) {
       ++records;
       const auto origin = joined("partition ", record.partition, ", offset ", record.offset);
-      if (!outcome && ++bad == 1)
-        lines.push_back(origin + " is a bad record: " + formats::printable_text(outcome.error().message));
+      if (!outcome && ++bad == 1) lines.push_back(origin + " is a bad record: " + outcome.error().message);
       if (outcome && *outcome && ++passed <= shown_results_max)
         lines.push_back(joined(origin, " gives the key ", shown_part((*outcome)->key), " and the value ",
                                shown_part((*outcome)->value)));
     }
   };
 
-  // The connector's log is standard error. One write keeps the line whole.
+  // The connector's log is standard error.
   void warn(const notes& warnings) {
     for (const auto& each : warnings)
-      if (warned_.insert(each).second)
-        (void)std::fputs(joined(rules_.connector, ": warning: ", each, '\n').c_str(), stderr);
+      if (warned_.insert(each).second) print_to_stderr(joined(rules_.connector, ": warning: ", each));
   }
 
   result<open_topic*> open(const std::string& name, const std::string& id, bool is_compacted) {

@@ -20,7 +20,7 @@ std::vector<select_statement> compile_all(settings& given, const types::time_zon
     auto compiled = compile_select(text, zone, "the topic");
     if (!compiled) {
       given.refuse(select_key,
-                   "is refused at its " + compiled.error().message + "\n" + compiled.error().hint);
+                   "is refused at its " + compiled.error().message + "\n  " + compiled.error().hint);
       return {};
     }
     out.push_back(std::move(*compiled));

@@ -1,5 +1,7 @@
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
+#include "schema/base/utf8.hpp"
 #include "services/registry/formats/parsers.hpp"
 #include "services/registry/formats/schema_columns.hpp"
 #include "services/registry/protobuf/columns.hpp"
@@ -23,11 +25,8 @@ namespace {
 constexpr size_t listed_messages_max = 20, error_bytes_max = 500;
 
 // The library quotes its input, which in a descriptor can be any bytes.
-error printable(std::string message) {
-  if (message.size() > error_bytes_max) message.replace(error_bytes_max, std::string::npos, "...");
-  std::replace_if(
-      message.begin(), message.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
-  return {ec::invalid_argument, std::move(message)};
+error invalid_schema(std::string_view message) {
+  return {ec::invalid_argument, abbreviated(printable(message), error_bytes_max)};
 }
 
 void list_messages(const pb::Descriptor& message, std::vector<std::string>& names) {
@@ -97,7 +96,7 @@ public:
     for (const auto& name : names)
       list.append(list.empty() ? "" : ", ").append(name);
     return error{ec::invalid_argument,
-                 joined("the schema has no message \"", printable(std::string{message}).message,
+                 joined("the schema has no message \"", abbreviated(printable(message), error_bytes_max),
                         "\": name one of ", list)};
   }
 
@@ -143,10 +142,10 @@ private:
 result<schema_ptr> parse(std::string_view text, const std::vector<dependency>& dependencies) {
   auto pool = std::make_unique<pb::DescriptorPool>();
   const auto file = link(text, dependencies, *pool);
-  if (!file) return printable(file.error().message);
+  if (!file) return invalid_schema(file.error().message);
   auto descriptor = to_descriptor(**file);
   if (!descriptor)
-    return printable(
+    return invalid_schema(
         joined("an option's value is malformed, or nested more than ", nesting_max, " levels deep"));
   return schema_ptr{std::make_shared<protobuf_schema>(std::move(pool), **file, std::move(*descriptor), text)};
 }
@@ -161,7 +160,7 @@ result<schema_ptr> parse_protobuf(std::string_view text, const std::vector<depen
   try {
     return protobuf::parse(text, dependencies);
   } catch (const google::protobuf::FatalException& failure) {
-    return protobuf::printable("the schema is invalid: " + failure.message());
+    return protobuf::invalid_schema("the schema is invalid: " + failure.message());
   }
 }
 

@@ -6,6 +6,7 @@
 #include "services/registry/store/topic_guards.hpp"
 
 #include "pessoa/threads.hpp"
+#include "schema/base/shell_word.hpp"
 
 #include <utility>
 
@@ -32,8 +33,9 @@ void back_off() { sleep_for(client::current_runtime().random().below(10'000) * 1
 
 refusal stored_but(const std::string& done, const std::string& subject, refusal why) {
   const auto part = guarded_part::of_subject(subject).value();
-  why.message = joined(done, ", but ", why.message, "; 'pessoa schema require ", part.topic,
-                       part.keys ? " --keys" : "", "' completes it");
+  why.message =
+      joined(done, ", but ", why.message, "; ",
+             cited(command_for("schema require", part.topic, part.keys ? "--keys" : "")), " completes it");
   return why;
 }
 

@@ -5,6 +5,7 @@
 #include "services/registry/store/topic_guards.hpp"
 
 #include "pessoa/threads.hpp"
+#include "schema/base/shell_word.hpp"
 
 #include <algorithm>
 #include <set>
@@ -46,8 +47,9 @@ outcome<std::optional<schema_guard>> store::find_guard(const guarded_part& part)
     return std::optional<schema_guard>{};
   auto why = guard_failure(part, present.error());
   if (code == ec::topic_denied)
-    why.message += joined("; if the topic is deleted, run 'pessoa schema require ", part.topic,
-                          part.keys ? " --keys" : "", " --off'");
+    why.message +=
+        joined("; if the topic is deleted, run ",
+               cited(command_for("schema require", part.topic, part.keys ? "--keys" : "", "--off")));
   return why;
 }
 
@@ -108,8 +110,8 @@ outcome<std::vector<int32_t>> store::require(const std::string& topic, bool keys
     if (view.state.find_version(part.subject(), latest_version)) return {};
     return refusal{refusal_code::subject_not_found,
                    joined("subject ", part.subject(),
-                          " has no schema, so the topic would refuse every record: run 'pessoa schema add ",
-                          part.subject(), " FILE' first")};
+                          " has no schema, so the topic would refuse every record: run ",
+                          cited(command_for("schema add", part.subject()) + " FILE"), " first")};
   }));
   PESSOA_CHECK(mark_guarded(part.subject(), true));
   return set_guard(part, false, std::nullopt);

@@ -1,6 +1,7 @@
 #include "services/sql/execution/row_reader.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/base/text.hpp"
 #include "schema/remedies.hpp"
 #include "schema/row_headers.hpp"
@@ -99,10 +100,7 @@ std::string suggest_record_column(std::string_view name) {
 std::string spell_member(field::origin part, member_path path) {
   if (part == field::origin::key_member) path.insert(path.begin(), path_step{"_key"});
   const auto text = to_sql(path);
-  const bool is_printable = is_utf8(text) && std::ranges::none_of(text, [](unsigned char c) {
-                              return c < ' ' || c == 0x7f || c == 0xc2;
-                            });
-  return is_printable ? text : describe(value{text});
+  return is_printable_line(text) ? text : describe(value{text});
 }
 
 } // namespace
@@ -226,8 +224,8 @@ void row_reader::warn_of_former_columns(std::vector<std::string>& out) {
     out.push_back(joined(
         name, " is no column of topic ", source_.topic,
         ", and only some of its records have it, so it is NULL in the others; if it was renamed, write ",
-        source_.is_table ? new_name : joined("coalesce(", new_name, ", ", name, ")"),
-        " (pessoa topic columns ", source_.topic, " lists them)"));
+        source_.is_table ? new_name : joined("coalesce(", new_name, ", ", name, ")"), " (",
+        command_for("topic columns", source_.topic), " lists them)"));
     return true;
   });
 }

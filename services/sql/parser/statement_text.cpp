@@ -1,6 +1,7 @@
 #include "services/sql/parser/statement_text.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/base/text.hpp"
 #include "schema/base/utf8.hpp"
 
@@ -49,14 +50,17 @@ client::error explain(const refusal& why, const statement& refused) {
   const auto line = std::ranges::count(before, '\n') + 1;
   before.remove_prefix(before.rfind('\n') + 1);
   after = after.substr(0, after.find_first_of("\r\n"));
-  const auto column = count_characters(before), indent = std::min(column, shown_characters_max);
-  auto shown =
-      joined(skip_characters(before, column - indent), first_characters(after, shown_characters_max));
-  std::ranges::replace_if(
-      shown, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
+  const auto column = count_characters(before);
+  const auto shown = [](std::string_view part) {
+    std::string out{part};
+    std::ranges::replace(out, '\t', ' ');
+    return printable(out);
+  };
+  const auto left = shown(skip_characters(before, column - std::min(column, shown_characters_max)));
+  const auto excerpt = left + shown(first_characters(after, shown_characters_max));
   client::error out{ec::invalid_argument, joined("line ", line, ", column ", column + 1, ": ", why.message)};
-  if (is_utf8(shown) && !shown.empty())
-    out.message += joined("\n    ", shown, "\n    ", std::string(indent, ' '), '^');
+  if (!excerpt.empty())
+    out.message += joined("\n    ", excerpt, "\n    ", std::string(count_characters(left), ' '), '^');
   out.hint = why.remedy;
   if (!why.suits_duckdb) return out;
   if (!refused.duckdb_command.empty())

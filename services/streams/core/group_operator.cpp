@@ -1,6 +1,7 @@
 #include "services/streams/core/group_operator.hpp"
 
 #include "pessoa/streams/erasure.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/streams/core/row_format.hpp"
 
 #include <algorithm>
@@ -46,8 +47,8 @@ void group_operator::push(const element& change, size_t) {
   if (items < 0)
     throw task_failure{with_remedy(
         ec::invalid_record, context_.describe(context_.present) + ": it retracts a row that its group lacks",
-        "let only the application write to its internal topics, and start over with: pessoa streams reset "
-            + context_.options.of->application() + " --yes")};
+        "let only the application write to its internal topics, and start over with: "
+            + command_for("streams reset", context_.options.of->application(), "--yes"))};
   const auto time = group->time = std::max(group->time, change.time);
 
   const bool exists = items > 0 || node_.keeps_empty_group;
@@ -65,7 +66,7 @@ void group_operator::push(const element& change, size_t) {
     state_.put(withdrawn_count_key)->extra = withdrawn_ += is_withdrawn ? 1 : -1;
     if (is_withdrawn) {
       ++context_.counts.withdrawn_results;
-      context_.counts.last_withdrawal = printable(*result_.withdrawn);
+      context_.counts.last_withdrawal = shown_reason(*result_.withdrawn);
       context_.warnings["withdrawn result"] =
           "a result cannot be computed, and is withdrawn until its group changes: "
           + context_.counts.last_withdrawal;

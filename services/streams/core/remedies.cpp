@@ -1,5 +1,6 @@
 #include "services/streams/core/remedies.hpp"
 
+#include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/remedies.hpp"
 
@@ -13,7 +14,7 @@ client::error with_standard_remedy(remedy_wording wording, client::error why,
                                    const std::string& application) {
   const auto text = [wording](remedy_code code) { return remedy_text(code, wording); };
   const auto or_tolerate = ", or " + text(remedy_code::tolerate_bad_records);
-  const auto start_over = "start over with: pessoa streams reset " + application + " --yes";
+  const auto start_over = "start over with: " + command_for("streams reset", application, "--yes");
   const std::pair<error_reason, std::string> hints[] = {
       {error_reason::record_not_decodable, text(remedy_code::accept_record) + or_tolerate},
       {error_reason::record_time_out_of_range,

@@ -1,5 +1,6 @@
 #include "services/streams/core/row_operator.hpp"
 
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/streams/core/key_sample.hpp"
 #include "services/streams/core/remedies.hpp"
@@ -38,7 +39,7 @@ bool row_operator::read(const client::received& record) {
   } catch (const std::exception& e) {
     made_.bad = e.what();
   }
-  if (!has_row_) columns_ = made_.bad ? printable(*made_.bad) + '\n' : std::string{};
+  if (!has_row_) columns_ = made_.bad ? shown_reason(*made_.bad) + '\n' : std::string{};
   if (has_row_ && is_first_read_) contribute({*record.key, columns_, record.partition, record.offset, true});
   if (made_.bad && is_first_read_)
     reject_row(*made_.bad);
@@ -61,9 +62,10 @@ void row_operator::reject_row(const std::string& reason) {
 
 // The reread that follows a seek judges only the latest version of each row.
 std::string row_operator::pass_version() const {
-  return joined("pass this version with: pessoa group seek ", context_.options.of->application(), " --topic ",
-                context_.stage().inputs.front().topic, " --partition ", context_.options.partition, " --to ",
-                context_.present.offset + 1);
+  return "pass this version with: "
+         + command_for("group seek", context_.options.of->application(), "--topic",
+                       context_.stage().inputs.front().topic, "--partition", context_.options.partition,
+                       "--to", context_.present.offset + 1);
 }
 
 std::string row_operator::describe_long_key(std::string_view key) const {
@@ -166,7 +168,7 @@ void row_operator::set_bad(store::slot at, bool is_bad, bool was_judged) {
   state_.changed(at);
   if (!is_bad || was_judged) return;
   ++context_.counts.bad_rows;
-  context_.counts.last_bad_row = context_.describe(context_.present) + ": " + printable(*made_.bad);
+  context_.counts.last_bad_row = context_.describe(context_.present) + ": " + shown_reason(*made_.bad);
   context_.warnings["bad row"] =
       "a stored row has turned bad, and is left out until it or a joined row is corrected: "
       + context_.counts.last_bad_row;
@@ -209,9 +211,9 @@ void row_operator::sample_key(std::string_view key) {
   const auto other = options.keys ? options.keys->add(options.stage, key, options.partition) : std::nullopt;
   if (!other) return;
   context_.warnings["split key"] =
-      joined("warning: the key ", pessoa::quoted(printable(std::string{key})), " of topic ",
-             context_.stage().inputs.front().topic, " has rows in partitions ",
-             std::min(*other, options.partition), " and ", std::max(*other, options.partition),
+      joined("warning: the key ", pessoa::quoted(key), " of topic ", context_.stage().inputs.front().topic,
+             " has rows in partitions ", std::min(*other, options.partition), " and ",
+             std::max(*other, options.partition),
              ", so it counts as two rows; write a tombstone to its old partition, and then the row again to "
              "its new one");
 }

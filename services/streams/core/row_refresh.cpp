@@ -18,7 +18,7 @@ std::optional<std::unique_lock<std::mutex>> row_operator::begin_work() {
 void row_operator::count_bad_joined_rows() {
   const auto before = std::exchange(bad_joined_rows_, node_.joins->missing_rows());
   if (bad_joined_rows_ != before) needs_commit_ = true;
-  if (bad_joined_rows_ > before) context_.counts.last_bad_row = printable(node_.joins->missing_cause());
+  if (bad_joined_rows_ > before) context_.counts.last_bad_row = shown_reason(node_.joins->missing_cause());
 }
 
 bool row_operator::refresh_next(timestamp) {

@@ -1,6 +1,8 @@
 #include "services/streams/core/task_context.hpp"
 
 #include "schema/base/murmur2.hpp"
+#include "schema/base/printable.hpp"
+#include "schema/base/utf8.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
 #include "services/streams/core/remedies.hpp"
@@ -18,12 +20,7 @@ constexpr size_t reason_bytes_max = 300;
 
 } // namespace
 
-std::string printable(std::string text) {
-  if (text.size() > reason_bytes_max) text.replace(reason_bytes_max, text.npos, "...");
-  std::ranges::replace_if(
-      text, [](unsigned char c) { return c < ' ' || c > '~'; }, '?');
-  return text;
-}
+std::string shown_reason(std::string_view text) { return abbreviated(printable(text), reason_bytes_max); }
 
 namespace {
 
@@ -69,7 +66,7 @@ std::string task_context::describe(origin record) const {
 }
 
 void task_context::reject(ec code, std::string reason, error_reason cause) {
-  reason = printable(std::move(reason));
+  reason = shown_reason(reason);
   if (options.on_bad_record == bad_record_policy::stop || original == nullptr)
     throw task_failure{application_error(code, describe(present) + ": " + reason, cause)};
   // Several operators may refuse one record.
@@ -102,7 +99,7 @@ void task_context::note_late(bool is_handled) {
 std::string task_context::describe_late(const record_counts& of) const {
   const auto& input = stage().inputs[of.late.last.input];
   if (!input.written_by) return describe(of.late.last);
-  if (!of.last_late_place.empty()) return printable(of.last_late_place);
+  if (!of.last_late_place.empty()) return shown_reason(of.last_late_place);
   std::set<std::string> topics;
   add_source_topics(*options.of, input, topics);
   std::string text;
@@ -137,7 +134,7 @@ void task_context::check_key_partition() {
   has_misplaced_key_ = true;
   warnings["misplaced key"] =
       joined("warning: ", describe(present), ": the default partitioner of Pessoa and Java puts the key ",
-             pessoa::quoted(printable(std::string{*original->key})), " into partition ", expected,
+             pessoa::quoted(*original->key), " into partition ", expected,
              ". Unless all producers of the inputs agree on another partitioner, a key can have two results "
              "or miss its matches; ",
              options.of->graph.tags.contains(statement_tag) ? "--key key" : "key_by()",

@@ -29,8 +29,8 @@ struct task_options {
   std::shared_ptr<key_sample> keys = {}; // of all tasks of the worker; may be null
 };
 
-// For messages. A decoder's message may quote the record.
-std::string printable(std::string text);
+// A short line, for reports and headers. A decoder's message may quote the record.
+std::string shown_reason(std::string_view text);
 
 // The records of one commit, by what became of them.
 struct record_counts {

@@ -1,6 +1,7 @@
 #include "services/streams/worker/table_topics.hpp"
 
 #include "client/rpc/admin_calls.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 
 #include <chrono>
@@ -24,8 +25,8 @@ void warn_of_retention(const client::topic_info& table, const settings& options)
     options.log(joined(
         "warning: retention deletes old rows of topic ", table.name,
         " without a tombstone, so the results may keep rows that it no longer has, and lose them when it is "
-        "read again, as after a change of the statement; to keep the rows: pessoa topic alter ",
-        table.name, " -c cleanup.policy=compact"));
+        "read again, as after a change of the statement; to keep the rows: ",
+        command_for("topic alter", table.name, "-c cleanup.policy=compact")));
 }
 
 routine<client::known_topic> grow_changelog(cluster_access& cluster, const stage& of, int32_t partitions,

@@ -1,4 +1,5 @@
 // Decides how a task goes on when compaction has removed tombstones of an input that it has not read.
+#include "schema/base/shell_word.hpp"
 #include "services/streams/worker/task_runner.hpp"
 
 #include <utility>
@@ -18,8 +19,9 @@ result<void> task_runner::on_missed_deletions(const session& at, size_t input,
   }
   const auto& application = worker_.of->application();
   const auto message = to_string(missed) + ", so the state and the results may keep deleted keys";
-  const auto remedy = joined("for exact results, stop all workers, run 'pessoa streams reset ", application,
-                             " --yes', and delete the output topics or write to new ones");
+  const auto remedy = joined("for exact results, stop all workers, run ",
+                             cited(command_for("streams reset", application, "--yes")),
+                             ", and delete the output topics or write to new ones");
   if (!missed.is_certain) {
     worker_.log_sparingly(subject, message + "; " + remedy);
     return {};
@@ -30,8 +32,8 @@ result<void> task_runner::on_missed_deletions(const session& at, size_t input,
     return error{ec::offset_out_of_range, to_string(missed)};
   return fatal(
       with_remedy(ec::offset_out_of_range, message,
-                  joined(remedy, "; to go on with those keys instead: pessoa group seek ", application,
-                         " --accept-missed-deletions",
+                  joined(remedy, "; to go on with those keys instead: ",
+                         command_for("group seek", application, "--accept-missed-deletions"),
                          "; keep the topic's delete.retention.ms above the application's longest outage")));
 }
 

@@ -1,4 +1,5 @@
 // Takes a task over: fencing, offsets and state, in that order.
+#include "schema/base/shell_word.hpp"
 #include "services/streams/worker/task_runner.hpp"
 
 #include <algorithm>
@@ -162,8 +163,8 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
                        joined("topic ", stage_.inputs.front().topic, ", partition ", partition_,
                               " has state but no committed offset: "
                               "the offsets have expired or were deleted, or the topic is new"),
-                       "say where to go on with pessoa group seek " + application
-                           + ", or start over with: pessoa streams reset " + application + " --yes");
+                       "say where to go on with " + command_for("group seek", application)
+                           + ", or start over with: " + command_for("streams reset", application, "--yes"));
   return {};
 }
 

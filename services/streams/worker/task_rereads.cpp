@@ -1,5 +1,6 @@
 // The worker's part of a row task's rereads: where its reader begins, and the comparison with the output topic.
 #include "client/rpc/place_questions.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/streams/worker/table_topics.hpp"
 #include "services/streams/worker/task_runner.hpp"
 
@@ -117,9 +118,9 @@ routine<void> task_runner::compare_with_output(session& at) {
                is_trusted
                    ? joined("results that cannot be compared stay as they are, even if joined rows have "
                             "changed since; to "
-                            "write all results again, stop the workers and run: pessoa group seek ",
-                            worker_.of->application(), " --topic ", stage_.inputs.front().topic,
-                            " --to start")
+                            "write all results again, stop the workers and run: ",
+                            command_for("group seek", worker_.of->application(), "--topic",
+                                        stage_.inputs.front().topic, "--to start"))
                    : std::string{
                        "it writes all results again; with the right to read it, only those that differ"}));
   at.readers.front().pause(false);

@@ -1,6 +1,7 @@
 #include "services/streams/worker/task_runner.hpp"
 
 #include "client/rpc/admin_calls.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/streams/core/backlog_note.hpp"
 #include "services/streams/worker/table_topics.hpp"
 
@@ -74,7 +75,7 @@ routine<void> task_runner::check_topics_exist() {
         ec::unknown_topic_id,
         joined("topic ", name, ", partition ", partition_, " was deleted while the application ran"),
         is_output ? "start the worker again; it creates the topic, without the earlier results"
-                  : "start over with: pessoa streams reset " + worker_.of->application() + " --yes");
+                  : "start over with: " + command_for("streams reset", worker_.of->application(), "--yes"));
   }
   co_return result<void>{};
 }
@@ -169,20 +170,23 @@ result<void> task_runner::on_read_error(session& at, size_t input, const error& 
   const auto& application = worker_.of->application();
   if (why.code != ec::offset_out_of_range || std::exchange(out_of_range_at_, place) != place) return why;
   if (at.core->groups_of(input) != nullptr)
-    return fatal(with_remedy(
-        why.code, "the groups no longer fit the rows, because changes were lost: " + why.message,
-        "delete the output topics, and start over with: pessoa streams reset " + application + " --yes",
-        why.reason));
-  if (const auto first = at.readers[input].truncated_at())
-    return fatal(with_remedy(why.code, why.message,
-                             joined("to process those too: pessoa group seek ", application, " --topic ",
-                                    stage_.inputs[input].topic, " --partition ", partition_, " --to ", *first,
-                                    "; the results of the lost records stay"),
+    return fatal(with_remedy(why.code,
+                             "the groups no longer fit the rows, because changes were lost: " + why.message,
+                             "delete the output topics, and start over with: "
+                                 + command_for("streams reset", application, "--yes"),
                              why.reason));
+  if (const auto first = at.readers[input].truncated_at())
+    return fatal(
+        with_remedy(why.code, why.message,
+                    joined("to process those too: ",
+                           command_for("group seek", application, "--topic", stage_.inputs[input].topic,
+                                       "--partition", partition_, "--to", *first),
+                           "; the results of the lost records stay"),
+                    why.reason));
   return fatal(with_remedy(why.code, where + " is gone, and was never processed: " + why.message,
-                           "to go on without the lost records: pessoa group seek " + application + " --topic "
-                               + stage_.inputs[input].topic + " --partition " + std::to_string(partition_)
-                               + " --to start",
+                           "to go on without the lost records: "
+                               + command_for("group seek", application, "--topic", stage_.inputs[input].topic,
+                                             "--partition", partition_, "--to start"),
                            why.reason));
 }
 

@@ -6,6 +6,7 @@
 #include "client/rpc/transaction_calls.hpp"
 #include "client/scan.hpp"
 #include "client/worker/record_writer.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/streams/core/statement_tag.hpp"
 #include "services/streams/worker/table_topics.hpp"
 #include "services/streams/worker/topology_record.hpp"
@@ -110,14 +111,14 @@ private:
           co_return found.error();
         } else if (!input.written_by) {
           co_return with_remedy(ec::unknown_topic, "the input topic " + input.topic + " does not exist",
-                                "check its name, or create it: pessoa topic create " + input.topic);
+                                "check its name, or create it: " + command_for("topic create", input.topic));
         }
       }
     co_return partitions;
   }
 
   [[nodiscard]] std::string start_over() const {
-    return "start over with: pessoa streams reset " + plan_.application() + " --yes";
+    return "start over with: " + command_for("streams reset", plan_.application(), "--yes");
   }
 
   [[nodiscard]] client::error misfit(const std::string& topic) const {
@@ -315,7 +316,8 @@ private:
       co_return with_remedy(
           ec::invalid_config,
           "topic " + name + " has cleanup.policy=" + policy->second + ", and would lose data",
-          joined("pessoa topic alter ", name, " -c cleanup.policy=", compacted ? "compact" : "delete"));
+          command_for("topic alter", name,
+                      compacted ? "-c cleanup.policy=compact" : "-c cleanup.policy=delete"));
     layout_.topics[name] = found.topic;
     co_return result<void>{};
   }
@@ -370,12 +372,11 @@ private:
     const auto before = found == recorded_.table_outputs.end() ? recorded_output{} : found->second;
     if (before.id != output.id && output.restore_source == 0) return {};
     if (before.id != output.id && !fits_rows(rows, output, before.id))
-      return with_remedy(
-          ec::invalid_config,
-          "the output topic " + output.name + " was not restored together with "
-              + rows.stores.front().changelog + ", so it may have outdated results",
-          "delete the output topic and start again, which writes all results: pessoa topic delete "
-              + output.name + " --yes");
+      return with_remedy(ec::invalid_config,
+                         "the output topic " + output.name + " was not restored together with "
+                             + rows.stores.front().changelog + ", so it may have outdated results",
+                         "delete the output topic and start again, which writes all results: "
+                             + command_for("topic delete", output.name, "--yes"));
     if (before.partitions > 0) wanted.partitions = before.partitions;
     return check_output_partitions(rows, output, wanted.partitions, options_);
   }

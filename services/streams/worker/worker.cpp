@@ -1,5 +1,6 @@
 #include "services/streams/worker/worker.hpp"
 
+#include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/worker/table_topics.hpp"
@@ -209,7 +210,7 @@ routine<void> worker::watch_unassigned_inputs() {
         if (deleted)
           co_return with_remedy(
               ec::unknown_topic_id, "topic " + input.topic + " was deleted while the application ran",
-              "start over with: pessoa streams reset " + context_.of->application() + " --yes");
+              "start over with: " + command_for("streams reset", context_.of->application(), "--yes"));
       }
   }
 }

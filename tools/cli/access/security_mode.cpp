@@ -71,7 +71,7 @@ int show_security_status(program::console& term, const mode_options& o,
   const auto nodes = recent_status(o, control);
   if (!nodes) return program::fail(term, nodes.error());
   if (o.as_json) {
-    term.line(program::print(status_as_json(*nodes)));
+    term.data_line(program::print(status_as_json(*nodes)));
     return program::exit_ok;
   }
   program::table modes{{"node", "mode"}};

@@ -1,7 +1,7 @@
 #include "tools/cli/apply/apply.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/formats/printable_text.hpp"
+#include "schema/base/printable.hpp"
 #include "services/program/connection.hpp"
 #include "services/program/values.hpp"
 #include "tools/cli/apply/execution.hpp"
@@ -59,7 +59,7 @@ public:
     if (!prepared->planned.mistakes.empty()) return refuse(prepared->planned.mistakes);
     size_t done = 0;
     const int status = show_and_carry_out(*cluster, *prepared, done);
-    if (o_.as_json) term_.line(program::print(plan_as_json(prepared->planned, done, o_.dry_run)));
+    if (o_.as_json) term_.data_line(program::print(plan_as_json(prepared->planned, done, o_.dry_run)));
     return status;
   }
 
@@ -68,7 +68,7 @@ private:
 
   int refuse(const mistake_list& mistakes) {
     for (const auto& text : mistakes_as_text(file_name(), mistakes))
-      term_.say(term_.paint(program::colour::red, "error:") + ' ' + text);
+      term_.report_error(printable(text));
     term_.say("nothing was changed");
     return program::exit_usage;
   }
@@ -114,7 +114,7 @@ private:
   int show_and_carry_out(const client::cluster& cluster, prepared_plan& prepared, size_t& done) {
     const auto& changes = prepared.planned.changes;
     for (const auto& note : prepared.planned.notes)
-      term_.warn(formats::printable_text(note));
+      term_.warn(note);
     for (const auto& next : changes)
       if (!o_.as_json) term_.line(change_as_text(next));
     term_.flush();

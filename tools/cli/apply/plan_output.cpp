@@ -1,7 +1,6 @@
 #include "tools/cli/apply/plan_output.hpp"
 
 #include "schema/base/joined.hpp"
-#include "services/formats/printable_text.hpp"
 #include "services/program/values.hpp"
 
 #include <algorithm>
@@ -20,7 +19,7 @@ std::string change_as_text(const change& next) {
   auto out = joined(word_for(next.action), ' ', next.what.text());
   if (!next.details.empty()) out += ": " + program::join(next.details, ", ");
   if (!next.risks.empty()) out += " (destructive: " + program::join(next.risks, "; ") + ')';
-  return formats::printable_text(out);
+  return out;
 }
 
 program::json plan_as_json(const plan& planned, size_t done, bool is_dry_run) {
@@ -42,8 +41,7 @@ std::vector<std::string> mistakes_as_text(const std::string& file, mistake_list 
   std::ranges::stable_sort(mistakes, {}, &mistake::line);
   std::vector<std::string> out;
   for (const auto& each : mistakes) {
-    auto text = formats::printable_text(
-        joined(file, each.line > 0 ? joined(" line ", each.line) : "", ": ", each.text));
+    auto text = joined(file, each.line > 0 ? joined(" line ", each.line) : "", ": ", each.text);
     if (out.empty() || out.back() != text) out.push_back(std::move(text));
   }
   return out;

@@ -1,6 +1,7 @@
 // Plans queues, and checks that all queues still have usable topics after the plan.
 #include "client/queue_setup.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/records/queue_progress.hpp"
 #include "services/program/values.hpp"
 #include "tools/cli/apply/planner.hpp"
@@ -59,9 +60,9 @@ void plan_present_queue(planner& p, const client::queue_description& present, co
   for (const auto& topic : topics)
     if (!queue.topics.empty() && std::ranges::count(queue.topics, topic) == 0
         && !p.pruned_topics.contains(topic))
-      p.note(joined("queue ", present.name, " keeps topic ", topic,
-                    ", which the file does not give it; 'pessoa queue delete ", present.name, " --topic ",
-                    topic, " --yes' forgets its progress there"));
+      p.note(joined("queue ", present.name, " keeps topic ", topic, ", which the file does not give it; ",
+                    cited(command_for("queue delete", present.name, "--topic", topic, "--yes")),
+                    " forgets its progress there"));
   auto keys = names_in(queue.config);
   keys.merge(names_in(present.chosen_config));
   for (const auto& key : keys) {

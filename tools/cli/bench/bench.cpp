@@ -208,11 +208,11 @@ int bench_reporter::conclude(const bench_outcome& outcome) {
   auto& h = outcome.latency;
   if (auto e = progress_.error()) return program::fail(term_, *e);
   if (o_.as_json) {
-    term_.line(program::print({{"records", records},
-                               {"seconds", outcome.seconds},
-                               {"recordsPerSecond", per_second},
-                               {"megabytesPerSecond", megabytes},
-                               {"latencyMs", latency_json(h)}}));
+    term_.data_line(program::print({{"records", records},
+                                    {"seconds", outcome.seconds},
+                                    {"recordsPerSecond", per_second},
+                                    {"megabytesPerSecond", megabytes},
+                                    {"latencyMs", latency_json(h)}}));
     return program::exit_ok;
   }
   term_.line(fmt::format("{} records in {:.3f} s: {:.0f} records/s, {:.1f} MB/s",

@@ -1,5 +1,6 @@
 // pessoa group list | describe GROUP | members GROUP | seek GROUP --to PLACE | delete GROUP [--topic T] --yes
 #include "tools/cli/group/group.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/program/table.hpp"
 #include "tools/cli/command/command.hpp"
 #include "tools/cli/records/consume.hpp"
@@ -22,7 +23,7 @@ int members(program::console& term, const group_options& o) {
   auto group = client::admin{*cluster}.describe_group(o.id);
   if (!group) return program::fail(term, group.error());
   if (o.as_json) {
-    term.line(program::print(reports::members_as_json(*group)));
+    term.data_line(program::print(reports::members_as_json(*group)));
     return program::exit_ok;
   }
   if (group->members.empty()) term.say("consumer group " + o.id + " has no members now");
@@ -70,7 +71,8 @@ int remove(program::console& term, const group_options& o) {
 
 int refuse_change(program::console& term, const group_options& o, const client::error& why) {
   if (why.code != ec::invalid_argument) return program::fail(term, why);
-  return term.refuse(program::exit_failed, why.message, "'pessoa group members " + o.id + "' names them");
+  return term.refuse(program::exit_failed, why.message,
+                     "list them with: " + command_for("group members", o.id));
 }
 
 void add_group(program::command root, program::invocation& inv) {

@@ -1,5 +1,7 @@
 // pessoa group describe GROUP: its members, offsets and lag. With -w as it changes.
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/program/table.hpp"
 #include "services/reports/group_progress.hpp"
@@ -21,8 +23,8 @@ std::string or_unknown(const std::optional<int64_t>& number) {
 
 std::string as_text(const client::group_description& group,
                     const std::vector<reports::partition_progress>& offsets) {
-  std::string out = "id     " + without_control_characters(group.group.id) + "\nstate  " + group.group.state
-                    + "\nepoch  " + std::to_string(group.epoch) + "\n";
+  std::string out = "id     " + printable(group.group.id) + "\nstate  " + group.group.state + "\nepoch  "
+                    + std::to_string(group.epoch) + "\n";
   std::map<client::topic_partition, std::string> owners;
   for (auto& member : group.members)
     for (auto& part : member.assignment)
@@ -52,7 +54,7 @@ client::result<std::string> look(const client::cluster& cluster, const group_opt
   auto group = client::admin{cluster}.describe_group(o.id);
   if (!group) return group.error();
   if (group->group.protocol_type == "share")
-    warn(o.id + " is a queue (a share group): 'pessoa queue describe " + o.id + "' shows its lag");
+    warn(o.id + " is a queue (a share group); see its lag with: " + command_for("queue describe", o.id));
   if (const auto& unread = group->unassigned; !unread.empty())
     warn(joined("no member reads ", client::to_string(unread.front()),
                 unread.size() > 1 ? joined(" and ", unread.size() - 1, " more") : "",

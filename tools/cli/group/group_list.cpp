@@ -16,8 +16,7 @@ namespace {
 std::string groups_as_text(const reports::group_list& list) {
   program::table text{{"id", "state", "protocol", ">members", ">lag"}};
   for (const auto& row : list.rows)
-    text.row({without_control_characters(row.group.id), row.group.state,
-              without_control_characters(row.group.protocol_type), members_text(row), lag_text(row)});
+    text.row({row.group.id, row.group.state, row.group.protocol_type, members_text(row), lag_text(row)});
   return text.text();
 }
 
@@ -27,7 +26,7 @@ int show_rows(program::console& term, const reports::group_list& list, const lis
     auto rows = program::json::array();
     for (const auto& row : list.rows)
       rows.push_back(form.row_as_json(row));
-    term.line(program::print(rows));
+    term.data_line(program::print(rows));
   } else if (!list.rows.empty()) {
     term.write(form.as_text(list));
     term.flush();

@@ -51,7 +51,7 @@ void show_seek_plan(program::console& term, const reports::seek_plan& all, bool 
     text.row({at.topic, std::to_string(at.partition), moved.before ? std::to_string(*moved.before) : "-",
               std::to_string(moved.after), moved.before ? std::to_string(moved.after - *moved.before) : "-"});
   }
-  as_json ? static_cast<void>(term.line(program::print(reports::seek_plan_as_json(all))))
+  as_json ? static_cast<void>(term.data_line(program::print(reports::seek_plan_as_json(all))))
           : static_cast<void>(term.write(text.text()));
 }
 

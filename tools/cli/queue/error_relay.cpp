@@ -1,8 +1,9 @@
 #include "tools/cli/queue/error_relay.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
+#include "schema/base/utf8.hpp"
 #include "schema/records/queue_progress.hpp"
-#include "services/formats/printable_text.hpp"
 #include "services/program/console.hpp"
 
 #include <array>
@@ -49,10 +50,9 @@ std::string job_errors::tail(size_t bytes_max) {
   constexpr std::string_view omission = "...";
   pass_on();
   const std::lock_guard lock{mutex_};
-  auto text =
-      formats::printable_text(std::string_view{last_}.substr(0, last_.find_last_not_of(" \t\r\n") + 1));
+  auto text = printable_text(std::string_view{last_}.substr(0, last_.find_last_not_of(" \t\r\n") + 1));
   if (text.size() <= bytes_max) return text;
-  return joined(omission, formats::last_characters(text, bytes_max - omission.size()));
+  return joined(omission, last_characters(text, bytes_max - omission.size()));
 }
 
 result<std::unique_ptr<error_relay>> error_relay::create() {

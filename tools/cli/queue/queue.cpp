@@ -69,7 +69,7 @@ int create_queue(program::console& term, const queue_options& o) {
   if (!o.as_json) return program::exit_ok;
   const auto report = reports::measure_queue(*cluster, name);
   if (!report) return fail_for_queue(term, report.error());
-  term.line(program::print(reports::queue_as_json(*report)));
+  term.data_line(program::print(reports::queue_as_json(*report)));
   return program::exit_ok;
 }
 
@@ -79,9 +79,9 @@ std::string queues_as_text(const reports::group_list& list) {
     const auto count = [&row](int64_t client::queue_counts::*field) -> std::string {
       return row.counts ? std::to_string((*row.counts).*field) : "?";
     };
-    text.row({without_control_characters(row.group.id), members_text(row), lag_text(row),
-              count(&client::queue_counts::held), count(&client::queue_counts::delayed),
-              count(&client::queue_counts::dead), row.topics.empty() ? "-" : program::join(row.topics, ",")});
+    text.row({row.group.id, members_text(row), lag_text(row), count(&client::queue_counts::held),
+              count(&client::queue_counts::delayed), count(&client::queue_counts::dead),
+              row.topics.empty() ? "-" : program::join(row.topics, ",")});
   }
   return text.text();
 }
@@ -172,17 +172,6 @@ int fail_for_queue(program::console& term, const client::error& why) {
 
 std::string number_of(int64_t count, std::string_view thing) {
   return joined(count, " ", thing, count == 1 ? "" : "s");
-}
-
-std::string without_control_characters(const std::string& text) {
-  constexpr size_t escaped_bytes_max = 4096;
-  const auto is_control = [](unsigned char first, unsigned char second) {
-    return first < 0x20 || first == 0x7f || (first == 0xc2 && second < 0xa0);
-  };
-  bool is_plain = is_utf8(text);
-  for (size_t i = 0; is_plain && i < text.size(); ++i)
-    is_plain = !is_control(static_cast<unsigned char>(text[i]), static_cast<unsigned char>(text[i + 1]));
-  return is_plain ? text : pessoa::quoted(text, escaped_bytes_max);
 }
 
 void add_queue(program::command root, program::invocation& inv) {

@@ -28,7 +28,5 @@ void add_queue_letters(program::command app, std::set<int64_t>& target, std::str
 int fail_for_queue(program::console& term, const client::error& why);
 // "1 job", "2 jobs"
 std::string number_of(int64_t count, std::string_view thing);
-// For the names and settings that others have chosen: quoted and escaped, if a terminal would obey a part of the text.
-std::string without_control_characters(const std::string& text);
 
 } // namespace pessoa::cli

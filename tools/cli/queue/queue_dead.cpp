@@ -1,7 +1,7 @@
 // pessoa queue dead NAME: the jobs that are dead now, and why.
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/base/text.hpp"
-#include "services/formats/printable_text.hpp"
 #include "services/program/values.hpp"
 #include "services/reports/dead_job_json.hpp"
 #include "tools/cli/queue/queue.hpp"
@@ -25,7 +25,7 @@ std::string labelled_lines(std::string_view label, const std::string& bytes) {
   constexpr size_t label_width = 10;
   auto margin = joined("  ", label);
   std::string out;
-  for (const auto& line : split_at(formats::printable_text(bytes), '\n')) {
+  for (const auto& line : split_at(printable_text(bytes), '\n')) {
     margin.resize(label_width, ' ');
     out += std::exchange(margin, {}) + line + "\n";
   }
@@ -46,7 +46,7 @@ int show_dead_jobs(program::console& term, const queue_dead_options& o) {
   const auto page = client::list_dead_jobs(*cluster, o.name, o.first, static_cast<size_t>(o.limit));
   if (!page) return fail_for_queue(term, page.error());
   if (o.as_json)
-    term.line(program::print(reports::dead_jobs_as_json(*page)));
+    term.data_line(program::print(reports::dead_jobs_as_json(*page)));
   else
     for (const auto& job : page->jobs)
       term.write(dead_job_as_text(job));

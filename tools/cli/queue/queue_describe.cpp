@@ -1,4 +1,5 @@
 // pessoa queue describe NAME: its lag, workers and settings. With -w as it changes.
+#include "schema/base/printable.hpp"
 #include "services/program/table.hpp"
 #include "services/program/values.hpp"
 #include "services/reports/queue_report.hpp"
@@ -43,17 +44,16 @@ std::string queue_partitions_text(const reports::queue_report& report) {
 std::string queue_as_text(const reports::queue_report& report) {
   const auto& queue = report.queue;
   const auto n = queue.counts();
-  auto out =
-      fmt::format("name     {}\ntopics   {}\nworkers  {}\nlag      {}\nready    {}\ndelayed  {}\n"
-                  "held     {}\ndying    {}\ndead     {}\nexpired  {}\n",
-                  without_control_characters(queue.name),
-                  queue.partitions.empty() ? "-" : program::join(queue.topics(), ", "), queue.workers,
-                  queue_lag_text(report.lag()), n.ready, n.delayed, n.held, n.dying, n.dead, n.expired);
+  auto out = fmt::format(
+      "name     {}\ntopics   {}\nworkers  {}\nlag      {}\nready    {}\ndelayed  {}\n"
+      "held     {}\ndying    {}\ndead     {}\nexpired  {}\n",
+      printable(queue.name), queue.partitions.empty() ? "-" : program::join(queue.topics(), ", "),
+      queue.workers, queue_lag_text(report.lag()), n.ready, n.delayed, n.held, n.dying, n.dead, n.expired);
   if (const auto due = queue.next_due_ms())
     out += fmt::format("scheduled {}, the next for {}\n", n.scheduled, program::format_time(timestamp{*due}));
   program::table settings{{"setting", "value"}};
   for (const auto& [key, value] : queue.config)
-    settings.row({key, value.empty() ? "-" : without_control_characters(value)});
+    settings.row({key, value.empty() ? "-" : value});
   out += "\n" + settings.text();
   return queue.partitions.empty() ? out : out + "\n" + queue_partitions_text(report);
 }

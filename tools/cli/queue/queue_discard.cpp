@@ -32,7 +32,7 @@ int discard_jobs(program::console& term, const queue_discard_options& o) {
       o.all ? admin.discard(o.name, options)
             : client::discard_dead_jobs(*cluster, o.name, {o.letters.begin(), o.letters.end()}, options);
   if (!report) return fail_for_queue(term, report.error());
-  if (o.as_json) term.line(program::print(reports::discard_as_json(*report)));
+  if (o.as_json) term.data_line(program::print(reports::discard_as_json(*report)));
   term.flush();
   term.say(joined("discarded ", number_of(report->discarded, "dead job"), "; the letters stay in ",
                   report->letter_topic));

@@ -1,6 +1,7 @@
 // pessoa queue retry NAME: delivers the records of its dead letters again.
 #include "pessoa/dead_jobs.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/base/text.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/program/table.hpp"
@@ -24,7 +25,7 @@ struct queue_retry_options {
 
 void show_retry(program::console& term, const client::retry_report& report, bool as_json) {
   if (as_json) {
-    term.line(program::print(reports::retry_as_json(report)));
+    term.data_line(program::print(reports::retry_as_json(report)));
   } else if (!report.expired.empty()) {
     program::table text{{">letter", "topic", ">partition", ">offset"}};
     for (const auto& each : report.expired)
@@ -49,8 +50,9 @@ int refuse_expired_letters(program::console& term, const client::retry_report& r
       "cannot put back " + number_of(std::ssize(report.expired), "letter")
           + ": retention or compaction has removed the records. A later retry does not list them again",
       joined("write a letter's copy of its record to the topic again, where all its readers see it: ",
-             "pessoa consume ", report.letter_topic, " -p 0 -o ", first.letter, ":", first.letter + 1,
-             " -f json | pessoa produce ", first.at.topic, " -p ", first.at.partition, " -f json"));
+             command_for("consume", report.letter_topic, "-p 0 -o",
+                         joined(first.letter, ":", first.letter + 1), "-f json"),
+             " | ", command_for("produce", first.at.topic, "-p", first.at.partition, "-f json")));
 }
 
 void warn_of_lost_letters(program::console& term, const std::string& letter_topic, int64_t count) {

@@ -290,8 +290,7 @@ int consume_in_group(program::console& term, const consume_options& o) {
   if (!ended && !signals.raised()) return program::fail(term, ended.error());
   if (!left) return program::fail(term, left.error());
   if (run.output_error() == 0) return program::exit_ok;
-  term.say(term.paint(program::colour::red, "error:")
-           + " cannot write to standard output: " + std::strerror(run.output_error()));
+  term.report_error(std::string{"cannot write to standard output: "} + std::strerror(run.output_error()));
   return program::exit_failed;
 }
 

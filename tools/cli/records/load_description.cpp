@@ -2,6 +2,7 @@
 
 #include "pessoa/admin.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
 #include "services/types/alternatives.hpp"
@@ -72,11 +73,10 @@ void load_description::add_file(const std::vector<std::string>& names) {
   const auto& why = done.error();
   term_.warn(joined("the columns of this load are not published, so readers of topic ", topic_.name,
                     " do not get their types: ",
-                    why.reason == error_reason::described_by_another ? joined(
-                        why.message,
-                        "; if that description does not fit the loaded rows, run `pessoa topic columns ",
-                        topic_.name, " --remove`")
-                                                                     : client::to_string(why)));
+                    why.reason == error_reason::described_by_another
+                        ? joined(why.message, "; if that description does not fit the loaded rows, run ",
+                                 cited(command_for("topic columns", topic_.name, "--remove")))
+                        : client::to_string(why)));
 }
 
 client::result<void> load_description::publish(const types::record_description& file) {
@@ -124,9 +124,8 @@ void load_description::warn_of_undeclared(const types::record_description& file)
   is_given_up_ = true;
   term_.warn(
       joined("this load declares no types, and differs in ", names,
-             " from the description that an earlier load has published; give that load's flags, or run "
-             "`pessoa topic columns ",
-             topic_.name, " --remove`"));
+             " from the description that an earlier load has published; give that load's flags, or run ",
+             cited(command_for("topic columns", topic_.name, "--remove"))));
 }
 
 } // namespace pessoa::cli

@@ -325,7 +325,7 @@ int conclude(program::console& term, const produce_options& o, const summary& s,
     out["error"] = e ? program::json(client::to_string(*e)) : program::json{};
     out["errorReason"] = e ? program::json(e->reason_name()) : program::json{};
     if (o.condition.is_given()) out["offset"] = s.key_offset ? program::json(*s.key_offset) : program::json{};
-    term.line(program::print(out));
+    term.data_line(program::print(out));
     term.flush();
   }
   if (e) {

@@ -19,27 +19,11 @@ program::option add_subject_name(program::command verb, std::string& target, std
 int fail(program::console& term, const registry::refusal& why) {
   using enum registry::refusal_code;
   auto e = why.to_error();
-  e.message = for_terminal(e.message);
   if (why.code == incompatible) e.hint = "change the schema, or set that level";
   if (why.code == invalid_schema || why.code == schema_too_large)
     e.hint = "check the file, its --type and its --reference flags";
   if (why.code == not_permitted) e.hint = "'pessoa schema mode --help' shows how to see and set the mode";
   return why.cause ? program::fail_at_runtime(term, e) : program::fail(term, e);
-}
-
-std::string for_terminal(std::string_view text) {
-  const auto byte = [&](size_t at) { return at < text.size() ? static_cast<unsigned char>(text[at]) : 0; };
-  std::string out;
-  for (size_t at = 0; at < text.size(); ++at) {
-    const bool is_c1 = byte(at) == 0xc2 && byte(at + 1) >= 0x80 && byte(at + 1) < 0xa0;
-    const bool is_layout = text[at] == '\n' || text[at] == '\t' || text.substr(at, 2) == "\r\n";
-    if (is_c1) ++at;
-    if (is_c1 || byte(at) == 0x7f || (byte(at) < ' ' && !is_layout))
-      out += "\\u00" + to_hex(text.substr(at, 1));
-    else
-      out += text[at];
-  }
-  return out;
 }
 
 void add_schema(program::command root, program::invocation& inv) {

@@ -38,7 +38,5 @@ program::option add_subject_name(program::command verb, std::string& target,
 
 // Cause and remedy on stderr; returns the exit status.
 int fail(program::console& term, const registry::refusal& why);
-// Schemas and their names are written by others. This escapes control characters other than tabs and line ends.
-std::string for_terminal(std::string_view text);
 
 } // namespace pessoa::cli

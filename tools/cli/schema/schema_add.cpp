@@ -67,7 +67,7 @@ std::vector<std::string> find_schema_doubts(const registry::store_view& view, co
 
 void warn_of_schema_doubts(program::console& term, const std::vector<std::string>& doubts) {
   for (const auto& each : doubts)
-    term.warn("the compatibility rules do not cover " + for_terminal(each));
+    term.warn("the compatibility rules do not cover " + each);
 }
 
 // While the user can still choose another schema.
@@ -108,13 +108,13 @@ int register_schema(program::console& term, const registration_options& o) {
       return true;
     });
   if (o.as_json)
-    term.line(program::print({{"subject", o.subject},
-                              {"version", added->version},
-                              {"id", added->id},
-                              {"created", added->is_new}}));
+    term.data_line(program::print({{"subject", o.subject},
+                                   {"version", added->version},
+                                   {"id", added->id},
+                                   {"created", added->is_new}}));
   else
     term.line(joined("the schema is ", added->is_new ? "" : "already ", "version ", added->version, " of ",
-                     for_terminal(o.subject), ", with id ", added->id));
+                     o.subject, ", with id ", added->id));
   return program::exit_ok;
 }
 
@@ -140,18 +140,17 @@ int check_schema(program::console& term, const registration_options& o) {
   if (!found) return fail_for_file(term, o, found.error());
   const bool is_compatible = found->reasons.empty();
   if (is_compatible) warn_of_schema_doubts(term, found->doubts);
-  if (!found->has_versions)
-    term.warn("subject " + for_terminal(o.subject) + " has no version to compare with");
+  if (!found->has_versions) term.warn("subject " + o.subject + " has no version to compare with");
   if (o.as_json) {
-    term.line(program::print({{"subject", o.subject},
-                              {"compatible", is_compatible},
-                              {"compatibility", found->level},
-                              {"reasons", found->reasons}}));
+    term.data_line(program::print({{"subject", o.subject},
+                                   {"compatible", is_compatible},
+                                   {"compatibility", found->level},
+                                   {"reasons", found->reasons}}));
   } else {
-    term.line(joined("the schema is ", is_compatible ? "" : "not ", "compatible with ",
-                     for_terminal(o.subject), ", whose level is ", found->level));
+    term.line(joined("the schema is ", is_compatible ? "" : "not ", "compatible with ", o.subject,
+                     ", whose level is ", found->level));
     for (const auto& reason : found->reasons)
-      term.line("  " + for_terminal(reason));
+      term.line("  " + reason);
   }
   return is_compatible ? program::exit_ok : program::exit_failed;
 }

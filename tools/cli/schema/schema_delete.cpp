@@ -47,7 +47,7 @@ int fail_to_delete(program::console& term, const registry::refusal& why, const s
 }
 
 int delete_versions(program::console& term, const deletion_options& o) {
-  const auto subject = "subject " + for_terminal(o.subject);
+  const auto subject = "subject " + o.subject;
   const auto target = !o.version ? subject
                       : o.version == registry::latest_version
                           ? "the latest version of " + subject
@@ -67,7 +67,8 @@ int delete_versions(program::console& term, const deletion_options& o) {
       store.write([&](const registry::store_view& view) { return decide(view.state, o); }, o.subject);
   if (!deleted) return fail_to_delete(term, deleted.error(), target);
   if (o.as_json)
-    term.line(program::print({{"subject", o.subject}, {"versions", *deleted}, {"permanent", o.permanent}}));
+    term.data_line(
+        program::print({{"subject", o.subject}, {"versions", *deleted}, {"permanent", o.permanent}}));
   else
     term.say(joined("deleted ", o.permanent ? "permanently " : "", "from ", subject, ": version",
                     deleted->size() == 1 ? " " : "s ", program::join(*deleted, ", ")));

@@ -3,6 +3,7 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "services/program/json.hpp"
 #include "services/registry/import/import_plan.hpp"
 #include "services/registry/store/provenance_notes.hpp"
@@ -83,7 +84,7 @@ std::string as_list(const std::vector<std::string>& lines) {
   constexpr size_t shown_max = 20;
   std::string text;
   for (size_t at = 0; at < std::min(lines.size(), shown_max); ++at)
-    text += "\n  " + for_terminal(lines[at]);
+    text += "\n  " + printable(lines[at]);
   return lines.size() > shown_max ? joined(text, "\n  and ", lines.size() - shown_max, " more") : text;
 }
 
@@ -149,14 +150,14 @@ outcome<> carry_out(registry::store& store, const registry::import_source& sourc
 void print_summary(program::console& term, const import_options& o, const import_summary& done,
                    size_t skipped, bool is_complete) {
   if (o.as_json)
-    return term.line(program::print({{"schemas", done.schemas},
-                                     {"versions", done.versions},
-                                     {"removedVersions", done.removed_versions},
-                                     {"levels", done.levels},
-                                     {"skippedRecords", skipped},
-                                     {"complete", is_complete},
-                                     {"dryRun", o.dry_run},
-                                     {"warnings", done.warnings}}));
+    return term.data_line(program::print({{"schemas", done.schemas},
+                                          {"versions", done.versions},
+                                          {"removedVersions", done.removed_versions},
+                                          {"levels", done.levels},
+                                          {"skippedRecords", skipped},
+                                          {"complete", is_complete},
+                                          {"dryRun", o.dry_run},
+                                          {"warnings", done.warnings}}));
   term.line(joined(o.dry_run ? "would import " : "imported ", number_of(done.schemas, "new schema"), ", ",
                    number_of(done.versions, "new or changed version"), ", ",
                    number_of(done.removed_versions, "permanent deletion"), " and ",
@@ -173,9 +174,12 @@ int import_schemas(program::console& term, const import_options& o) {
   const auto invalid = folded.invalid_records();
   const auto invalid_text = joined("topic ", o.topic, " has ",
                                    number_of(std::ssize(invalid), "invalid record"), ":", as_list(invalid));
+  const auto refuse = [&term](const std::string& list, const char* remedy) {
+    term.report_error(list + "\n  try: nothing was imported; " + remedy);
+    return program::exit_failed;
+  };
   if (!invalid.empty() && !o.skip_invalid)
-    return term.refuse(program::exit_failed, invalid_text,
-                       "nothing was imported; --skip-invalid imports the other records");
+    return refuse(invalid_text, "--skip-invalid imports the other records");
   if (!invalid.empty()) term.warn(invalid_text);
 
   const auto topic = cluster->topic(o.topic);
@@ -185,8 +189,7 @@ int import_schemas(program::console& term, const import_options& o) {
   registry::store store{*cluster};
   const auto summary = store.read([&](const store_view& view) { return summarize(source, view); });
   if (!summary && summary.error().code == registry::refusal_code::id_mismatch)
-    return term.refuse(program::exit_failed, summary.error().message,
-                       "nothing was imported; resolve them, and repeat this");
+    return refuse(summary.error().message, "resolve them, and repeat this");
   if (!summary) return fail(term, summary.error());
   if (!summary->warnings.empty())
     term.warn("not all can be taken over as it is:" + as_list(summary->warnings));

@@ -3,6 +3,8 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
+#include "schema/base/text.hpp"
 #include "services/program/json.hpp"
 #include "services/program/table.hpp"
 #include "services/program/values.hpp"
@@ -60,7 +62,7 @@ std::string subject_table(const program::json& subjects, bool with_deleted) {
   program::table out{columns};
   for (const auto& each : subjects) {
     const auto text = [&](const char* name) {
-      return each.at(name).is_null() ? "-" : for_terminal(each.at(name).get<std::string>());
+      return each.at(name).is_null() ? "-" : each.at(name).get<std::string>();
     };
     const auto ranges = [&](const char* name) {
       return as_ranges(each.at(name).get<std::vector<int64_t>>());
@@ -104,7 +106,7 @@ int list_subjects(program::console& term, const listing_options& o) {
     if (const auto checked = forget_lapsed_guard(*cluster, each); !checked)
       return program::fail(term, checked.error());
   if (o.as_json)
-    term.line(program::print({{"subjects", subjects}}));
+    term.data_line(program::print({{"subjects", subjects}}));
   else if (subjects.empty())
     term.say("there is no subject; 'pessoa schema add SUBJECT FILE' registers a schema");
   else
@@ -156,13 +158,16 @@ program::json to_json(const shown_schema& shown) {
 void print_schema(program::console& term, const shown_schema& shown) {
   term.say(joined("id ", shown.id, ", type ", to_string(shown.source.format)));
   for (const auto& each : shown.versions)
-    term.say(joined("version ", each.version, " of ", for_terminal(each.subject),
-                    each.deleted ? " (deleted)" : ""));
+    term.say(joined("version ", each.version, " of ", each.subject, each.deleted ? " (deleted)" : ""));
   for (const auto& each : shown.source.references)
-    term.say(for_terminal(joined("reference ", each.name, "=", each.subject, ":", each.version)));
+    term.say(joined("reference ", each.name, "=", each.subject, ":", each.version));
   const auto& text = shown.source.text;
   // Files and pipes get the exact text.
-  term.write(::isatty(term.output()) == 0 ? text : for_terminal(text) + (text.ends_with('\n') ? "" : "\n"));
+  if (::isatty(term.output()) == 0) return static_cast<void>(term.write(text));
+  for (auto line : split_at(text.substr(0, text.size() - (text.ends_with('\n') ? 1 : 0)), '\n')) {
+    if (line.ends_with('\r')) line.pop_back();
+    term.data_line(printable_text(line));
+  }
 }
 
 int show_schema(program::console& term, const listing_options& o) {
@@ -174,7 +179,7 @@ int show_schema(program::console& term, const listing_options& o) {
       registry::store{*cluster}.read([&](const registry::store_view& view) { return find_schema(view, o); });
   if (!shown) return fail(term, shown.error());
   if (o.as_json)
-    term.line(program::print(to_json(*shown)));
+    term.data_line(program::print(to_json(*shown)));
   else
     print_schema(term, *shown);
   return program::exit_ok;

@@ -2,6 +2,7 @@
 #include "tools/cli/schema/schema.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "services/program/json.hpp"
@@ -75,7 +76,7 @@ int run_setting(program::console& term, const setting_options& o) {
   const bool is_mode = o.which == subject_setting::mode, is_scales = o.which == subject_setting::scales;
   const std::string name = is_scales ? "scales" : is_mode ? "mode" : "compatibility";
   const bool sets = o.level || o.mode || o.has_fixed_scales.has_value();
-  if (sets && o.unset) return term.usage("give either --set or --unset", "pessoa schema " + name);
+  if (sets && o.unset) return term.usage("give either --set or --unset", command_for("schema", name));
   // Otherwise `pessoa schema compatibility FULL` would seem to succeed.
   const bool names_value = is_scales ? parse_fixed_scales(o.subject).has_value()
                            : is_mode ? registry::parse_write_mode(o.subject).has_value()
@@ -92,13 +93,15 @@ int run_setting(program::console& term, const setting_options& o) {
       [&](const store_view& view) -> outcome<setting_in_force> { return find_setting(view.state, o); });
   if (!found) return fail(term, found.error());
   if (found->is_unused && names_value && found->source != "subject")
-    return term.usage("there is no subject " + o.subject + "; to change the setting, give --set " + o.subject,
-                      "pessoa schema " + name);
-  if (found->is_unused) term.warn("subject " + for_terminal(o.subject) + " has no version");
+    return term.usage("there is no subject " + o.subject + "; to change the setting, give --set "
+                          + shell_word(o.subject),
+                      command_for("schema", name));
+  if (found->is_unused) term.warn("subject " + o.subject + " has no version");
   if (o.as_json)
-    term.line(program::print({{"subject", o.subject.empty() ? program::json() : program::json(o.subject)},
-                              {name, found->value},
-                              {"source", found->source}}));
+    term.data_line(
+        program::print({{"subject", o.subject.empty() ? program::json() : program::json(o.subject)},
+                        {name, found->value},
+                        {"source", found->source}}));
   else
     term.line(found->value);
   return program::exit_ok;
@@ -137,7 +140,7 @@ int require_schemas(program::console& term, const requirement_options& o) {
   if (!ids) return fail(term, ids.error());
   const auto* part = keys ? "keys" : "values";
   if (o.as_json)
-    term.line(program::print(
+    term.data_line(program::print(
         {{"topic", topic}, {"subject", o.part.subject()}, {"required", !o.off}, {"ids", *ids}}));
   else if (o.off)
     term.say(joined("topic ", topic, " takes any ", part));

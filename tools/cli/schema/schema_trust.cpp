@@ -28,7 +28,7 @@ int trust_topic(program::console& term, const trust_options& o) {
   });
   if (!stored) return fail(term, stored.error());
   if (o.as_json)
-    term.line(program::print({{"topic", o.topic}, {"trusted", !o.off}}));
+    term.data_line(program::print({{"topic", o.topic}, {"trusted", !o.off}}));
   else
     term.say("topic " + o.topic + " is decoded "
              + (o.off ? "only with another registry" : "by this cluster's schemas"));

@@ -1,6 +1,7 @@
 #include "tools/cli/sql/continuous.hpp"
 
 #include "client/scan.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
 #include "services/query/column_loss.hpp"
@@ -86,8 +87,8 @@ client::result<bool> stores_rows(const client::cluster& cluster, const sql::plan
     term.warn(
         "the changed statement applies only to later records, because topic " + table
         + " loses old rows, whose results must stay; to apply it to the rows that are left, stop the query "
-          "and run: pessoa group seek "
-        + application + " --to start");
+          "and run: "
+        + command_for("group seek", application, "--to start"));
   return !keeps_results;
 }
 
@@ -221,7 +222,7 @@ private:
                             .prints_keys = plan_.writes_table(),
                             .tombstone_text = "null",
                             .decoding = schemas_.of_results()};
-    options.settings.log = [this](const std::string& line) { term_.say(line); };
+    options.settings.log = [this](const std::string& line) { term_.log(line); };
     for (size_t i = 0; i < (plan_.stream_join ? 2 : 1); ++i)
       options.from.push_back(plan_.sources[i].topic);
     sql::memory_budget memory{memory_bytes_, "or raise --memory"};
@@ -322,7 +323,7 @@ plan_after_change(const client::cluster& cluster, const std::string& target, con
     if (is_known) take_earlier_runs(earlier ? *earlier : streams::topology_record{}, options);
     auto planned = is_known ? plan(options) : client::result<query::planned_query>{earlier.error()};
     if (planned || !query::is_temporary(planned.error()) || signals.raised()) return planned;
-    if (!has_said) term.say("waiting: " + client::to_string(planned.error()));
+    if (!has_said) term.log("waiting: " + client::to_string(planned.error()));
     if (!signals.wait_for(planning_interval_min)) return planned;
   }
 }
@@ -393,9 +394,9 @@ std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, con
     if (!group) return group.error().code != ec::not_found;
     return std::ranges::any_of(group->offsets, [](const auto& each) { return each.committed > 0; });
   };
-  return sql::earlier_run{
-      std::move(*types), options.has_changed, has_committed,
-      joined("pessoa streams reset ", application, " --yes; pessoa topic delete ", target, " --yes")};
+  return sql::earlier_run{std::move(*types), options.has_changed, has_committed,
+                          joined(command_for("streams reset", application, "--yes"), "; ",
+                                 command_for("topic delete", target, "--yes"))};
 }
 
 client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,

@@ -2,6 +2,7 @@
 
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/formats/json_members.hpp"
 #include "services/query/topic_reader.hpp"
@@ -69,7 +70,7 @@ client::result<void> check_earlier_results(const client::cluster& cluster, const
                                           earlier_results_fetch_bytes,
                                           [&term](const std::string& text) { term.say(text); });
   if (!reader || !reader->note_ends() || reader->is_at_ends()) return {};
-  const auto deletion = joined("pessoa topic delete ", target, " --yes");
+  const auto deletion = command_for("topic delete", target, "--yes");
   if (const auto names = never_empty_keys(*plan.grouping); !names.empty())
     if (const auto keys = find_empty_keys(*reader, names, schemas); keys && !keys->empty())
       return sql::query_failure{

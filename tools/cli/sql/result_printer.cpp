@@ -1,11 +1,10 @@
 #include "tools/cli/sql/result_printer.hpp"
 
-#include "schema/base/utf8.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/topic_config.hpp"
+#include "services/program/table.hpp"
 #include "services/program/values.hpp"
 #include "services/sql/execution/result_row.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -16,21 +15,6 @@ namespace {
 // A longer cell does not widen all other rows.
 constexpr size_t padded_width_max = 120;
 
-// Control characters would break the table, or command the terminal.
-std::string visible(std::string_view text) {
-  std::string out;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(text[i]);
-    if (byte == 0xc2 && i + 1 < text.size() && static_cast<unsigned char>(text[i + 1]) < 0xa0)
-      out += fmt::format("\\u{:04x}", static_cast<unsigned char>(text[++i]));
-    else if (byte >= ' ' && byte != 0x7f)
-      out += text[i];
-    else
-      out += byte == '\n' ? "\\n" : byte == '\t' ? "\\t" : fmt::format("\\u{:04x}", byte);
-  }
-  return out;
-}
-
 struct table_column {
   size_t width = 0;
   bool has_only_numbers = true;
@@ -40,7 +24,7 @@ std::vector<std::string> table_cells(const sql::values& row) {
   std::vector<std::string> out;
   out.reserve(row.size());
   for (const auto& each : row)
-    out.push_back(sql::is_null(each) ? "NULL" : visible(sql::to_text(each)));
+    out.push_back(sql::is_null(each) ? "NULL" : printable(sql::to_text(each)));
   return out;
 }
 
@@ -48,7 +32,7 @@ std::string table_line(const std::vector<std::string>& cells, const std::vector<
   std::string line;
   for (size_t i = 0; i < cells.size(); ++i) {
     const auto [width, is_right] = columns[i];
-    const auto padding = width - std::min(width, count_characters(cells[i]));
+    const auto padding = width - std::min(width, program::display_width(cells[i]));
     line.append(i > 0 ? 2 : 0, ' ').append(is_right ? padding : 0, ' ').append(cells[i]);
     if (!is_right && i + 1 < cells.size()) line.append(padding, ' ');
   }
@@ -71,7 +55,8 @@ result_printer::result_printer(const sql::plan& of, result_format format, format
       grid_(of, memory, "add LIMIT, give --output jsonl") {}
 
 void result_printer::add(sql::values result) {
-  if (format_ == result_format::json_lines) return term_.line(sql::to_json_object(plan_, std::move(result)));
+  if (format_ == result_format::json_lines)
+    return term_.data_line(sql::to_json_object(plan_, std::move(result)));
   if (format_ == result_format::table || has_star_) return grid_.add(std::move(result));
   print_csv_header();
   result.resize(plan_.columns.size());
@@ -100,7 +85,7 @@ void result_printer::print_csv_row(const sql::values& cells) {
     if (!sql::is_null(cells[i])) formats::append_csv_cell(line, sql::to_text(cells[i]), cells_);
   }
   // Readers of CSV skip an empty line.
-  term_.line(line.empty() ? "\"\"" : line);
+  term_.data_line(line.empty() ? "\"\"" : line);
 }
 
 void result_printer::print_table() {
@@ -108,9 +93,10 @@ void result_printer::print_table() {
   std::vector<table_column> columns(names.size());
   auto widen = [&columns](const std::vector<std::string>& cells) {
     for (size_t i = 0; i < cells.size(); ++i)
-      columns[i].width = std::max(columns[i].width, std::min(count_characters(cells[i]), padded_width_max));
+      columns[i].width =
+          std::max(columns[i].width, std::min(program::display_width(cells[i]), padded_width_max));
   };
-  std::ranges::transform(names, names.begin(), visible);
+  std::ranges::transform(names, names.begin(), printable);
   widen(names);
   for (size_t row = 0; row < grid_.size(); ++row) {
     const auto values = grid_.row_at(row);
@@ -119,9 +105,9 @@ void result_printer::print_table() {
     for (size_t i = 0; i < cells.size(); ++i)
       if (!sql::is_null(values[i]) && !types::split_number(cells[i])) columns[i].has_only_numbers = false;
   }
-  if (!names.empty()) term_.line(table_line(names, columns));
+  if (!names.empty()) term_.data_line(table_line(names, columns));
   for (size_t row = 0; row < grid_.size(); ++row)
-    term_.line(table_line(table_cells(grid_.row_at(row)), columns));
+    term_.data_line(table_line(table_cells(grid_.row_at(row)), columns));
   term_.flush();
   term_.say(program::format_count(grid_.size()) + (grid_.size() == 1 ? " row" : " rows"));
 }

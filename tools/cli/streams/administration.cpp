@@ -82,7 +82,7 @@ int list_applications(program::console& term, const application_options& o) {
   const auto all = reports::find_applications(*cluster, names);
   if (!all) return program::fail(term, all.error());
   if (o.as_json)
-    term.line(program::print(reports::applications_as_json(*all)));
+    term.data_line(program::print(reports::applications_as_json(*all)));
   else if (all->empty())
     term.say("no stream application has run on this cluster; 'pessoa streams run' starts one");
   else

@@ -36,7 +36,7 @@ std::string as_duration_word(std::chrono::milliseconds span, bool in_days) {
 std::string pipeline_as_command(const pipeline_options& options, const std::string& to) {
   constexpr const char* aggregate_flags[] = {"--count", "--sum", "--min", "--max", "--mean"};
   constexpr const char* time_units[] = {"s", "ms", "us", "ns"};
-  auto out = "pessoa streams run " + as_shell_word(options.application);
+  std::string out;
   const auto add = [&out](const char* flag, const std::optional<std::string>& value) {
     if (value) out += joined(' ', flag, ' ', as_shell_word(*value));
   };
@@ -65,7 +65,7 @@ std::string pipeline_as_command(const pipeline_options& options, const std::stri
                                                              ? column.name
                                                              : joined(column.name, '=', column.expression));
   add("--emit", options.emit);
-  return out;
+  return command_for("streams run", options.application, out.erase(0, 1).c_str());
 }
 
 } // namespace pessoa::cli

@@ -95,7 +95,7 @@ public:
       const auto decoded = decoding_.to_text(stored);
       const auto& shown = decoded ? *decoded : stored;
       if (options_.prints_keys) term_.write(std::string{shown.key.value_or("")} + "\t");
-      term_.line(shown.value.value_or(options_.tombstone_text));
+      term_.data_line(shown.value.value_or(options_.tombstone_text));
     }
     term_.flush();
   }

@@ -1,6 +1,6 @@
 #include "tools/cli/streams/status_text.hpp"
 
-#include "services/formats/printable_text.hpp"
+#include "schema/base/printable.hpp"
 #include "services/program/values.hpp"
 #include "services/reports/application_conditions.hpp"
 
@@ -16,7 +16,7 @@ constexpr size_t label_width = 12;
 
 std::string labelled_lines(std::string label, std::string_view text) {
   label.resize(label_width, ' ');
-  for (const char c : formats::printable_text(text.substr(0, text.find_last_not_of(" \r\n") + 1)))
+  for (const char c : printable_text(text.substr(0, text.find_last_not_of(" \r\n") + 1)))
     label += c == '\n' ? '\n' + std::string(label_width, ' ') : std::string(1, c);
   return label + '\n';
 }
@@ -79,7 +79,7 @@ std::string status_as_text(const streams::application_status& status) {
 std::string summarize_error(const std::string& application, const streams::application_status& status) {
   if (!status.last_error || status.last_error->is_past) return {};
   const std::string_view message = status.last_error->message;
-  return application + ": " + formats::printable_text(message.substr(0, message.find('\n'))) + '\n';
+  return application + ": " + printable(message.substr(0, message.find('\n'))) + '\n';
 }
 
 } // namespace pessoa::cli

@@ -71,7 +71,7 @@ client::result<void> run_worker(const streams::topology& app, const client::clus
   }
   streams::metrics last;
   auto settings = flags.settings;
-  settings.log = [&term](const std::string& line) { term.say(line); };
+  settings.log = [&term](const std::string& line) { term.log(line); };
   settings.on_metrics = [&](const streams::metrics& now) {
     last = now;
     if (flags.settings.on_metrics) flags.settings.on_metrics(now);

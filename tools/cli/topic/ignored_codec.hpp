@@ -1,6 +1,7 @@
 // A topic may name a codec in compression.type, but only producers compress.
 #pragma once
 
+#include "schema/base/shell_word.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "services/program/console.hpp"
 
@@ -13,7 +14,7 @@ inline void warn_of_ignored_codec(program::console& term, const std::map<std::st
   term.warn("compression.type=" + codec
             + " is stored, but batches keep their producer's codec: set compression.type in the "
               "producers, or use 'pessoa produce -z "
-            + (codec == "uncompressed" ? "none" : codec) + "'");
+            + shell_word(codec == "uncompressed" ? "none" : codec) + "'");
 }
 
 } // namespace pessoa::cli

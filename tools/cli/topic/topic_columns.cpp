@@ -38,7 +38,7 @@ int show_columns(program::console& term, const columns_options& o, const client:
     term.warn(schemas::describe_schema_error(*report));
   }
   if (o.as_json)
-    term.line(program::print(schemas::columns_as_json(*report)));
+    term.data_line(program::print(schemas::columns_as_json(*report)));
   else if (report->empty())
     term.say("topic " + o.name + " has no description of its columns");
   else

@@ -37,7 +37,7 @@ int create(program::console& term, const create_options& o) {
     created = cluster->topic(o.name);
   }
   if (!created) return program::fail(term, created.error());
-  if (o.as_json) term.line(program::print(reports::topic_summary_as_json(*created)));
+  if (o.as_json) term.data_line(program::print(reports::topic_summary_as_json(*created)));
   return program::exit_ok;
 }
 

@@ -106,7 +106,7 @@ int show_topic(program::console& term, const describe_options& o, const client::
   if (o.as_json) {
     auto out = reports::topic_as_json(*found);
     if (!columns.empty()) out["description"] = schemas::columns_as_json(columns);
-    term.line(program::print(out));
+    term.data_line(program::print(out));
   } else {
     print_table(term, *found);
     if (!columns.empty()) term.write("\n" + schemas::columns_as_text(columns));

@@ -1,5 +1,6 @@
 // pessoa topic elect NAME [-p N] [--unclean | --from-bucket [--node N] --yes]
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/index_errors.hpp"
 #include "services/backup/archive_check.hpp"
 #include "services/backup/backup_directory.hpp"
@@ -63,8 +64,8 @@ int run_unclean_election(program::console& term, const elect_options& o) {
                      "partition do not work afterwards: ",
                      copy_remedy));
         if (done && o.from_bucket && o.yes)
-          done->notes.push_back("'pessoa cluster verify --bucket " + o.name
-                                + "' checks that no object is missing");
+          done->notes.push_back(cited(command_for("cluster verify --bucket", o.name))
+                                + " checks that no object is missing");
         return done;
       },
       o.yes ? "the partition has a leader; health reports a loss until 'pessoa cluster acknowledge'"

@@ -29,7 +29,7 @@ int show_topics(program::console& term, const list_options& o, const client::clu
               topic.id + (reports::is_unpromoted_mirror(topic) ? "  mirror" : "")});
   }
   if (o.as_json)
-    term.line(program::print(rows));
+    term.data_line(program::print(rows));
   else if (topics->empty())
     term.say("there are no topics; 'pessoa topic create NAME' makes one");
   else

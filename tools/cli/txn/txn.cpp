@@ -39,7 +39,7 @@ int list_txn(program::console& term, const txn_options& o, const client::admin& 
     program::json rows = program::json::array();
     for (const auto& each : *all)
       rows.push_back(reports::transaction_as_json(each));
-    term.line(program::print(rows));
+    term.data_line(program::print(rows));
   } else if (all->empty()) {
     term.say(o.only_open ? "no transaction that you may describe is open"
                          : "there are no transactional ids that you may describe; a producer with a "
@@ -61,7 +61,7 @@ int describe_txn(program::console& term, const txn_options& o, const client::adm
     partitions.row({at.topic, std::to_string(at.partition)});
   }
   if (o.as_json)
-    term.line(program::print(out));
+    term.data_line(program::print(out));
   else
     term.write(transaction_table_text({*found})
                + (found->partitions.empty() ? "" : "\n" + partitions.text()));

@@ -3,6 +3,7 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/json_string.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/sql/execution/result_grid.hpp"
 #include "services/sql/parser/parser.hpp"
 
@@ -23,12 +24,9 @@ constexpr const char* fewer_cells = "select fewer columns, add LIMIT";
 constexpr std::string_view waiting = "waiting ";
 
 client::error refuse_insert(const std::string& statement) {
-  std::string command = statement.starts_with('-') ? "pessoa sql -- '" : "pessoa sql '";
-  for (const char c : statement)
-    command += c == '\'' ? "'\\''" : std::string(1, c);
   return client::with_remedy(ec::invalid_argument,
                              "an INSERT runs until it is stopped, and the console runs only queries that end",
-                             "run it in a terminal: " + command + '\'');
+                             "run it in a terminal: " + command_for("sql", statement));
 }
 
 client::error timeout_error(std::chrono::seconds time_max, double share,

@@ -1,11 +1,9 @@
 // subjects and compatibility: the versions of a subject, and whether a schema could be the next one.
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/topic_config.hpp"
-#include "services/formats/printable_text.hpp"
 #include "services/registry/store/provenance_notes.hpp"
 #include "tools/console/registry/routes.hpp"
-
-#include <cstdio>
 
 namespace pessoa::console::rest {
 
@@ -110,7 +108,7 @@ void log_changed_scales(const std::string& subject, const registry::registered& 
     const auto warning =
         joined("warning: version ", done.version, " of subject ", pessoa::quoted(subject, 300), " changes ",
                change, "; to refuse such versions, run: pessoa schema scales --set FIXED");
-    (void)std::fputs((formats::printable_text(warning) + '\n').c_str(), stderr);
+    print_to_stderr(warning);
   }
 }
 

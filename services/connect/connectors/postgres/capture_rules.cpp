@@ -1,6 +1,7 @@
 #include "services/connect/connectors/postgres/capture_rules.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/program/values.hpp"
 
@@ -252,7 +253,7 @@ private:
   void create_publication() {
     if (history_.needs_log)
       return refuse("publication " + ours_.name + " was dropped, so changes are lost",
-                    "take a new snapshot with " + snapshot_command(history_.connector));
+                    "take a new snapshot with " + command_for("connect snapshot FILE", history_.connector));
     std::vector<std::string> names(seen_.tables.size());
     std::ranges::transform(seen_.tables, names.begin(), &table_facts::own_rows);
     const auto may_publish = [](const table_facts& table) { return !table.exists || table.is_owned; };
@@ -291,16 +292,13 @@ result<void> capture_findings::verdict() const {
   if (problems.empty()) return {};
   auto first = problems.front();
   if (problems.size() > 1)
-    first.message += joined(" (pessoa connect check lists all ", problems.size(), " problems)");
+    first.message +=
+        joined(" (pessoa connect check lists all ", std::to_string(problems.size()), " problems)");
   return first;
 }
 
 capture_findings examine_catalogue(const catalogue& seen, const capture_history& history) {
   return examination{seen, history}.run();
-}
-
-std::string snapshot_command(const std::string& connector) {
-  return "pessoa connect snapshot FILE " + connector;
 }
 
 } // namespace pessoa::connect

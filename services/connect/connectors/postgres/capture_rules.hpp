@@ -25,7 +25,4 @@ struct capture_history {
 
 capture_findings examine_catalogue(const catalogue& seen, const capture_history& history);
 
-// "pessoa connect snapshot FILE NAME"
-std::string snapshot_command(const std::string& connector);
-
 } // namespace pessoa::connect

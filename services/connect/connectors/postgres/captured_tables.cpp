@@ -27,8 +27,8 @@ bool has_line(const std::string& lines, const std::string& line) {
   return ('\n' + lines + '\n').find('\n' + line + '\n') != std::string::npos;
 }
 
-std::string command_for(const std::string& connector, const captured_table& table) {
-  return snapshot_command(connector) + " --table " + shell_word(table.given);
+std::string snapshot_command(const std::string& connector, const captured_table& table) {
+  return command_for("connect snapshot FILE", connector, "--table", table.given);
 }
 
 // Earlier keys may have had another form, and a sink could take their tombstones for those of present rows. So there is no sweep.
@@ -102,7 +102,7 @@ void captured_table::note_column(const std::string& name) {
 
 std::string truncate_remedy(const std::string& connector, const captured_table& table) {
   return joined(
-      "to delete them from the topic, run ", command_for(connector, table),
+      "to delete them from the topic, run ", snapshot_command(connector, table),
       R"(, or restart the worker with truncate = "snapshot"; to keep them, with truncate = "skip")");
 }
 
@@ -190,7 +190,7 @@ std::vector<error> captured_tables::update(const catalogue& seen) {
     if (!facts.shape.has_key_of(table->shape) && !table->need.is_requested) {
       problems.push_back(blocked(joined("the primary key of ", facts.quoted_name(),
                                         " has changed, so the keys in topic ", facts.topic, " no longer fit"),
-                                 joined("undo that, or run ", command_for(connector_, *table),
+                                 joined("undo that, or run ", snapshot_command(connector_, *table),
                                         "; if sinks or continuous queries read the topic, first delete it, "
                                         "empty the copies, and start the queries over")));
       continue;

@@ -3,6 +3,7 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/row_headers.hpp"
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/input_descriptions.hpp"
@@ -387,7 +388,7 @@ private:
     return "; a new column is NULL in the rows that are already copied, so if the source has values there "
            "and "
            "takes no snapshot by itself, fill it with: "
-           + snapshot_command(source_) + " --all-rows";
+           + command_for("connect snapshot FILE", source_, "--all-rows");
   }
 
   // Without the setting table, the source's tables may have had any schema that has offsets.

@@ -1,6 +1,7 @@
 #include "services/connect/connectors/postgres/replication_slot.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -71,7 +72,8 @@ result<log_identity> identify_log(pg_connection& replication) {
 }
 
 error lost_changes(const std::string& connector, const std::string& how) {
-  return blocked(how, "make the topics equal to the tables again with " + snapshot_command(connector)
+  return blocked(how, "make the topics equal to the tables again with "
+                          + command_for("connect snapshot FILE", connector)
                           + ", or start over with pessoa connect reset");
 }
 

@@ -2,10 +2,11 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/json_string.hpp"
+#include "schema/base/printable.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/connectors/postgres/column_types.hpp"
 #include "services/formats/json_members.hpp"
-#include "services/formats/printable_text.hpp"
 #include "services/types/time_text.hpp"
 
 #include <algorithm>
@@ -34,14 +35,13 @@ std::optional<std::string> later_time(std::string_view json, int64_t later_ms) {
 } // namespace
 
 std::string advise_new_topic(const std::string& topic) {
-  return joined(
-      "let its writer start over (a query: pessoa streams reset NAME --yes), and run pessoa topic delete ",
-      topic, " --yes");
+  return "let its writer start over (a query: pessoa streams reset NAME --yes), and run "
+         + command_for("topic delete", topic, "--yes");
 }
 
 bool is_usable_name(std::string_view name) {
   return !name.empty() && name.size() <= identifier_bytes_max && name.find_first_of("\t\n") == name.npos
-         && formats::printable_text(name) == name;
+         && printable_text(name) == name;
 }
 
 bool is_usable_column_name(std::string_view name) {
@@ -71,8 +71,7 @@ result<row_layout> row_layout::make(const types::record_description& described) 
   }
   for (const auto& each : out.columns)
     if (!is_usable_column_name(each.name))
-      return blocked("no column of PostgreSQL can have the name "
-                         + pessoa::quoted(formats::printable_text(each.name)),
+      return blocked("no column of PostgreSQL can have the name " + pessoa::quoted(each.name),
                      joined("rename it, as with AS in the query; a name has 1 to ", identifier_bytes_max,
                             " bytes, no control characters, and is not that of a system column"));
   return out;
