@@ -35,6 +35,7 @@ RULES: dict[str, Rule] = {
     "snapshots": words.snapshots,
     "caf-all": words.caf_all,
     "quoted": words.quoted,
+    "escapes": words.escapes,
     "json-io": words.json_io,
     "toml-parser": words.toml_parser,
     "unordered": words.unordered,

@@ -11,6 +11,10 @@ from tree import PUBLIC_INCLUDES, Report, Tree, line_of
 
 _SNAPSHOT = re.compile(r"\bGetSnapshot\s*\(")
 _UNQUALIFIED_QUOTED = re.compile(r"(?<![\w:.])(?<!string )quoted\(")
+# \0 and \n stand between adjacent literals.
+_OPEN_COMMAND = re.compile(r'\bpessoa(?: [\0\n]*(?:[a-z-]+|FILE))+ (?:\{\}|"\s*[+,](?!\s*(?:shell_word|std::to_string)\())')
+_RAW_STDERR = re.compile(r"\bstd::cerr\b|\bstderr\b")
+_NO_REMEDIES = ("tests/", "bench/", "examples/", "third_party/")
 _JSON_TEMPLATE = re.compile(r"json::(?:parse|accept)\(|(?:\.|->)dump\(")
 _TOML_PARSER = re.compile(r"\btoml::parse(?:_file)?\b|\bTOML_ENABLE_PARSER\b|#\s*include\s*<toml\+\+/")
 _TEST_NAME = re.compile(r'\b(?:TEST_CASE|TEST_CASE_METHOD|TEMPLATE_TEST_CASE|TEMPLATE_LIST_TEST_CASE|SCENARIO)\s*\('
@@ -32,6 +36,18 @@ def caf_all(tree: Tree, report: Report) -> None:
         for include in file.includes:
             if include.name == "caf/all.hpp":
                 report(file.path, include.line, "costs three seconds and 300 MB per file: include what is used")
+
+
+def escapes(tree: Tree, report: Report) -> None:
+    for file in tree.code:
+        if file.path.startswith(_NO_REMEDIES):
+            continue
+        text = re.sub(r'"(\s*)"(?=[^,);])', lambda match: "\0" + match[1].replace(" ", "\0") + "\0", file.without_comments)
+        for match in _OPEN_COMMAND.finditer(text):
+            report(file.path, line_of(text, match.start()), "a name follows a command: use command_for() or shell_word()")
+        if file.path.startswith(("client/", "services/", "tools/")):
+            for match in _RAW_STDERR.finditer(file.bare):
+                report(file.path, line_of(file.bare, match.start()), "this escapes nothing: use the console, or print_to_stderr()")
 
 
 def quoted(tree: Tree, report: Report) -> None:
