@@ -1,5 +1,5 @@
 // The numbered rules by which a query computes. A continuous query stores the number under which it began and keeps
-// those rules, because a corrected result would not fit its state or its earlier results. docs/upgrading.md lists them.
+// those rules, because a corrected result would not fit its state or its earlier results. CHANGELOG.md lists them.
 #pragma once
 
 #include <cstdint>
