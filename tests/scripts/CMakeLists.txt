@@ -5,6 +5,7 @@ foreach(group Every Build Interop Setup Demo Wheel)
   add_test(NAME "scripts: ${name}" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py ${group})
   set_tests_properties("scripts: ${name}" PROPERTIES TIMEOUT 120 LABELS scripts)
 endforeach()
+set_tests_properties("scripts: wheel" PROPERTIES REQUIRED_FILES ${CMAKE_SOURCE_DIR}/python) # scripts/wheel copies that folder
 add_test(NAME "scripts: a red run ends with its reasons"
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/failure_summary_test.py)
 set_tests_properties("scripts: a red run ends with its reasons" PROPERTIES TIMEOUT 120 LABELS scripts)
