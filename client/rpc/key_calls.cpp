@@ -3,6 +3,7 @@
 #include "client/core/due_header.hpp"
 #include "client/rpc/wire_words.hpp"
 #include "schema/base/murmur2.hpp"
+#include "schema/limits.hpp"
 #include "schema/wire/convert.hpp"
 
 #include <limits>
@@ -45,13 +46,13 @@ void write_appended_record(const record& from, wire::Record::Builder out) {
 // With their timestamps and due headers, so that every attempt sends the same.
 result<std::vector<record>> records_to_append(const conditional_append& append, const topic_info& topic,
                                               size_t bytes_max, timestamp now) {
-  constexpr size_t framing_bytes = 32;
+  constexpr size_t framing_bytes = 32, wire_framing_bytes = 80; // of a record or a header
   if (append.records.empty()) return {ec::invalid_argument, "a conditional append needs at least one record"};
   if (append.expected.value_or(0) < 0)
     return {ec::invalid_argument, "the expected offset is negative: give none for a key that is absent"};
   PESSOA_CHECK(check_indexed_key(append.key.size()));
   auto out = append.records;
-  size_t bytes = 0;
+  size_t bytes = 0, parts = 0;
   for (auto& each : out) {
     if (each.key.value_or(append.key) != append.key || each.partition)
       return {ec::invalid_argument,
@@ -64,6 +65,7 @@ result<std::vector<record>> records_to_append(const conditional_append& append, 
       PESSOA_TRY(auto due, due_header_of(each, topic.name, due_horizon_of(topic), now));
       each.headers.push_back({std::string{due_header}, std::move(due)});
     }
+    parts += 1 + each.headers.size();
     bytes += framing_bytes + append.key.size() + (each.value ? each.value->size() : 0);
     for (const auto& header : each.headers)
       bytes += framing_bytes + header.key.size() + (header.value ? header.value->size() : 0);
@@ -71,6 +73,10 @@ result<std::vector<record>> records_to_append(const conditional_append& append, 
   if (bytes > bytes_max)
     return {ec::message_too_large, joined("the records of a conditional append take ", bytes,
                                           " bytes, and max.request.size is ", bytes_max)};
+  // A node closes the connection at a larger request, and every retry would end so.
+  if (bytes + parts * (wire_framing_bytes - framing_bytes) > message_bytes_max)
+    return {ec::message_too_large,
+            joined("the ", out.size(), " records of a conditional append do not fit into one request")};
   return out;
 }
 

@@ -58,8 +58,9 @@ class Keys(CommandWorld):
 
     def test_a_conditional_write_stops_reading_when_its_batch_is_full(self):
         write = "produce", "accounts", "-k", "ana", "--if-absent", "--create"
-        self.fails(1, "line 1048577: .*one batch", *write, stdin=b"x\n" * 1_100_000)
-        self.fails(1, r"line 6\d\d: .*one batch", *write, "-H", "h=" + "x" * 100_000, stdin=b"x\n" * 1000)
+        self.fails(1, "record 1048577: .*one batch", *write, stdin=b"x\n" * 1_100_000)
+        self.fails(1, "do not fit into one request", *write, stdin=b"x\n" * 1_000_000)
+        self.fails(1, r"record 6\d\d: .*one batch", *write, "-H", "h=" + "x" * 100_000, stdin=b"x\n" * 1000)
         self.assertEqual(self.ok("consume", "accounts", "-e").out, b"")
 
     def test_mistakes_get_a_remedy(self):
