@@ -56,7 +56,7 @@ class Pipeline:
                  "-c", "segment.bytes=16384")
         run.must("topic", "create", "jobs", "-p", "2")
         self.start_workers()
-        self.sales, self.jobs = Feed(run.cluster.command("produce", "sales"), 200), Feed(run.cluster.command("produce", "jobs"), 5)
+        self.sales, self.jobs = Feed(run.cluster.command("produce", "sales"), 200), Feed(run.cluster.command("produce", "jobs"), 2)
 
     def sink_file(self, name, settings):
         file = self.root / f"{name}.toml"
@@ -102,6 +102,8 @@ class Pipeline:
         self.sales.finish()
         self.jobs.finish()
         self.await_results()
+        for name, worker in self.workers.items():
+            expect("error" not in worker.printed(), f"an error has reached the {name}: {worker.printed()[-2000:]}")
         ids = range(self.sales.count)
         expected = {shop: (len(ids[shop::SHOPS]), sum(ids[shop::SHOPS])) for shop in range(SHOPS)}
         expect(self.totals() == expected, f"the totals are {self.totals()}, not {expected}")
