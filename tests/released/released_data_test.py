@@ -25,7 +25,9 @@ class Released(World):
         # The script opens the data of every release in its folder, so it gets a folder with this one alone.
         os.mkdir(self.path("released"))
         os.symlink(RELEASE, self.path("released", RELEASE.name))
-        self.assertRegex(self.ends_well(shutil.copy(RELEASE.parent / "check", self.path("released")), BINARY), r"(?m)^[1-9]\d* data dir")
+        said = self.ends_well(shutil.copy(RELEASE.parent / "check", self.path("released")), BINARY)
+        self.assertRegex(said, r"(?m)^[1-9]\d* data dir")
+        self.assertNotIn("left out", said)
 
     def test_offsets_of_63af63f_are_read_in_kafkas_format(self):
         release, home = RELEASE, pathlib.Path(self.root)
