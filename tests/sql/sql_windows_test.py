@@ -113,26 +113,17 @@ class Lateness(SqlWorld):
             self.assertIn("left out for their size", large[2]["pessoa.reason"])
         self.assertEqual(self.records("pairs", 2)[1], ("match", '{"id":3}', {}))
 
-    def test_originals_travel_only_when_no_earlier_worker_can_read_them(self):
-        """A worker without dead letters stands in for one of an earlier release, which would copy their headers to its results."""
+    def test_a_letter_has_the_original_although_its_worker_began_beside_one_without_letters(self):
         self.stream("t", [{"at": SECOND}, {"at": SECOND + 10}])
         query, late = ("INSERT INTO out SELECT count(*) FROM t GROUP BY tumble(at, '1 s')", *PROMPT), {"at": SECOND}
         earlier = self.insert(*query)
         self.await_written("out", 1)
-
-        def letter_from(worker, count):
-            self.produce("t", [late])
-            self.until(lambda: len(self.letter_places()) == count, "a dead letter")
-            self.assertEqual(worker.stop(), 0)
-            return self.letter_places()[-1], "#provenance" in dict(self.written("sql-out.topology"))
-        beside = self.insert(*query, "--on-bad-record", "dead-letter")
-        self.await_log(beside, "stop all workers once")
+        self.insert(*query, "--on-bad-record", "dead-letter")
+        self.until(lambda: "#provenance" in dict(self.written("sql-out.topology")), "the key in the topology")
         self.assertEqual(earlier.stop(), 0)
-        self.assertEqual(letter_from(beside, 1), ("sql-out.groups.repartition", False))
-        self.assertEqual(letter_from(self.insert(*query, "--on-bad-record", "dead-letter"), 2), ("t", True))
+        self.produce("t", [late])
+        self.until(lambda: self.letter_places() == ["t"], "a dead letter with the input's place")
         self.assertNotIn(b"#provenance", self.ok("streams", "describe", "sql-out").out)
-        if "PESSOA_OLD_BIN" in os.environ:
-            self.await_log(self.spawn([os.environ["PESSOA_OLD_BIN"], "sql", *query]), "upgrade this program")
 
     def letter_places(self):
         found = map(json.loads, self.run_command("consume", "sql-out.dead", "-o", "start", "-e", "-f", "json").out.splitlines())

@@ -84,8 +84,7 @@ public:
     if (sends_marks_ && !known_active_) send_marks(marked_time_, false);
     const auto value = encoded(node_.encode, record.value, value_);
     auto headers = record.headers;
-    auto source =
-        sends_marks_ && context_.options.sends_provenance ? context_.provenance_for_letters() : std::nullopt;
+    auto source = sends_marks_ ? context_.provenance_for_letters() : std::nullopt;
     if (source) {
       context_.carried_bytes += source->content_bytes();
       if (context_.carried_bytes + key_.size() + value_.size() > carried_bytes_max)

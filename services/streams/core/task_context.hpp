@@ -24,7 +24,6 @@ struct task_options {
   // An empty input is waited for unless it was at its end at most this long before the other's record arrived.
   std::chrono::milliseconds end_validity{0};
   std::chrono::milliseconds wait_after_idle{0};
-  bool sends_provenance = true;          // false: a worker that would not remove it may read the repartitions
   std::function<void()> wake = {};       // any thread calls it when joined tables have changed
   std::shared_ptr<key_sample> keys = {}; // of all tasks of the worker; may be null
 };

@@ -137,7 +137,7 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
   PESSOA_TRY(at.core, task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
                                   worker_.options.on_bad_record, worker_.options.close_when_idle,
                                   worker_.idle_after, end_validity, worker_.options.wait_after_idle,
-                                  worker_.layout.allows_provenance, worker_.cluster.waker(), worker_.keys},
+                                  worker_.cluster.waker(), worker_.keys},
                                  state));
   for (const auto& input : stage_.inputs) {
     const client::topic_partition from{input.topic, partition_};

@@ -58,8 +58,8 @@ public:
     wanted_ = topology_record::of(plan_, layout_.task_counts);
     PESSOA_CO_CHECK(recorded_.check_successor(wanted_, plan_));
     PESSOA_AWAIT_CHECK(check_statement());
-    PESSOA_AWAIT_CHECK(allow_provenance());
-    layout_.allows_provenance = wanted_.allows_provenance;
+    wanted_.allows_provenance =
+        options_.on_bad_record == bad_record_policy::dead_letter && !plan_.marked.empty();
     home_is_restored_ = home.topic.info.restore_source != 0;
     PESSOA_CO_CHECK(check_inputs());
     if (recorded_.stages.empty() && !plan_.names.empty()) PESSOA_AWAIT_CHECK(warn_of_restored_offsets());
@@ -134,23 +134,6 @@ private:
     PESSOA_AWAIT(const auto group, std::move(asking));
     if (!group && group.error().code != ec::not_found) co_return group.error();
     co_return group && !group->members.empty();
-  }
-
-  // A worker of release 0.4 would copy the headers of a provenance into its results, and running workers may be such.
-  routine<void> allow_provenance() {
-    wanted_.allows_provenance = recorded_.allows_provenance;
-    if (recorded_.allows_provenance || options_.on_bad_record != bad_record_policy::dead_letter
-        || plan_.marked.empty())
-      co_return result<void>{};
-    wanted_.allows_provenance = true;
-    if (recorded_.stages.empty()) co_return result<void>{};
-    PESSOA_AWAIT_TRY(const bool is_running, has_workers());
-    wanted_.allows_provenance = !is_running;
-    if (is_running)
-      options_.log(
-          "warning: running workers may be of an earlier release, so the dead letter of a late record is "
-          "its copy from an internal topic; for the original, stop all workers once");
-    co_return result<void>{};
   }
 
   // Workers with different statements would share the partitions, and each result would have only some of them.

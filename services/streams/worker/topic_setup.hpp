@@ -11,7 +11,6 @@ struct topic_layout {
   std::vector<int32_t> task_counts;                  // of each stage
   std::map<std::string, client::known_topic> topics; // inputs and internal ones
   client::known_topic topology_topic;
-  bool allows_provenance = false; // as the topology's record says
   std::vector<output_topic> outputs = {};
   std::map<std::string, client::topic_info> table_outputs = {}; // those with the results of tables
 };
