@@ -14,7 +14,6 @@ from tier import long_test
 from world import PATIENCE
 
 schema = capnp.load(os.environ["PESSOA_SCHEMA"])
-OLD_BINARY = os.environ.get("PESSOA_OLD_BIN")
 UNKNOWN_TOPIC_OR_PARTITION = 3
 GZIP = 1
 APP = {"transactional_id": "app", "transaction_timeout_ms": 60_000}
@@ -43,7 +42,7 @@ def stored(offset, value):
 
 
 class ExclusiveRestore(BackupWorld):
-    def restoring(self, steps, config=(), partitions=1):
+    def restoring(self, steps, config=()):
         """Creates the topic `orders` for a restore, awaits the steps, and finishes the restore."""
         async def restore():
             host, port = address(self.node.rpc)
@@ -51,7 +50,7 @@ class ExclusiveRestore(BackupWorld):
             session = (await client.bootstrap().cast_as(schema.Bootstrap).login({})).session
             self.admin = (await session.admin()).admin
             settings = [dict(zip(("key", "value"), each.split("="))) for each in config if each != "-c"]
-            begun = await self.admin.beginRestore({"name": "orders", "partitions": partitions, "replicas": 1, "config": settings}, 7)
+            begun = await self.admin.beginRestore({"name": "orders", "partitions": 1, "replicas": 1, "config": settings}, 7)
             self.topic, self.index = begun.topic.to_dict(), begun.index
             try:
                 await steps()
@@ -60,12 +59,12 @@ class ExclusiveRestore(BackupWorld):
                 del self.admin
         asyncio.run(capnp.run(asyncio.wait_for(restore(), 3 * PATIENCE)))
 
-    def send(self, *batches, partition=0):
-        return self.admin.restoreBatches(self.topic["id"], partition, b"".join(batches), self.index)
+    def send(self, *batches):
+        return self.admin.restoreBatches(self.topic["id"], 0, b"".join(batches), self.index)
 
-    async def store(self, *batches, partition=0):
+    async def store(self, *batches):
         for _ in range(10 * PATIENCE):
-            error = (await self.send(*batches, partition=partition)).error
+            error = (await self.send(*batches)).error
             if error.name != "leader_not_available":
                 break
             await asyncio.sleep(0.1)
@@ -94,28 +93,6 @@ class ExclusiveRestore(BackupWorld):
         self.restoring(steps)
         self.assertEqual(self.lines("orders"), ["first", "second", "third"])
         self.assertEqual(self.codes, [UNKNOWN_TOPIC_OR_PARTITION])
-
-    @unittest.skipUnless(OLD_BINARY, "PESSOA_OLD_BIN names a release whose coordinator admits such a topic")
-    def test_the_leader_takes_a_marker_only_after_the_restore(self):
-        old = self.start(self.path("old"), "--peer-listen", "127.0.0.1:0", prefix=("sh", "-c", 'shift; exec "$0" "$@"', OLD_BINARY))
-        self.ok("cluster", "moves", "--pause")
-        producer = self.new_instance(old)
-        self.node = self.start(self.path("new"), "--peer-listen", "127.0.0.1:0", "--join", old.at["peer"], new=False)
-
-        def succeeds(request, **values):
-            return (ask(old, request, **values) or {}).get("error_code") == [0]
-
-        async def steps():
-            index = next(each["index"] for each in self.topic["partitions"] if each["leader"] == int(self.node.at["node"]))
-            await self.store(stored(0, b"first"), partition=index)
-            self.until(lambda: succeeds("add_partitions_to_txn", **producer, name="orders", partitions=index), "the topic is admitted")
-            self.until(lambda: succeeds("end_txn", **producer, committed=False), "the transaction is aborted")
-            self.assertFalse(succeeds("init_producer_id", **APP), "the marker was written")
-            await self.store(stored(1, b"second"), partition=index)
-
-        self.restoring(steps, partitions=4)
-        self.new_instance(old)
-        self.assertEqual(self.lines("orders"), ["first", "second"])
 
     def test_a_repeated_batch_is_compared(self):
         async def steps():

@@ -1,12 +1,10 @@
 """Sinks, stream applications and continuous queries that are stopped while compaction removes tombstones."""
 import json
-import os
 import re
 import shlex
 import struct
 import unittest
 from pathlib import Path
-from unittest import mock
 
 import world
 from connect_servers import Postgres
@@ -19,7 +17,6 @@ FORGETFUL = ("-c", "cleanup.policy=compact", "-c", "segment.ms=100", "-c", "min.
 MISSED = r"compaction has removed (tombstones between offsets \d+ and|a tombstone at offset) \d+ of shop.t-\d"
 ACCEPTANCE = r"pessoa group seek \S+ --accept-missed-deletions"
 SET_BACK = "UPDATE pessoa_offsets SET next_offset = 0"
-OLD_BINARY = os.environ.get("PESSOA_OLD_BIN")
 
 
 class ForgetfulTopic(SinkHistory):
@@ -214,23 +211,6 @@ class PostgresSink(ForgetfulTopic):
         self.ok("topic", "move", "shop.t", "-p", "0", "--to", str(other))
         self.until(lambda: replicas() == [other], "the partition has moved")
         self.is_blocked(self.sink, MISSED)
-
-    @unittest.skipUnless(OLD_BINARY and Path(OLD_BINARY).exists(), "PESSOA_OLD_BIN names a release that counts markers as tombstones")
-    def test_the_mark_of_an_earlier_release_only_causes_a_warning(self):
-        def restart(binary):
-            self.node.end()
-            with mock.patch.object(world, "BINARY", binary):
-                self.node = self.start(self.path("old"), "--upkeep-interval", "200ms", new=binary == OLD_BINARY)
-
-        restart(OLD_BINARY)
-        self.create()
-        self.put(1, 2, 3)
-        self.catch_up(self.sink)
-        self.delete_unseen(2)
-        self.put(4)
-        restart(BINARY)
-        self.assertRegex(self.catch_up(self.sink), "may have removed .*TRUNCATE")
-        self.assertEqual(self.rows(), [1, 2, 3, 4])
 
 
 class OtherReaders(ForgetfulTopic):

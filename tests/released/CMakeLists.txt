@@ -8,6 +8,16 @@ foreach(interface http rpc)
   set_tests_properties(released.${interface}_growth PROPERTIES TIMEOUT 120)
 endforeach()
 
+set(path ${tests}/system ${tests}/chaos ${tests}/connect ${tests}/security ${tests}/sql ${CMAKE_SOURCE_DIR}/kafka)
+list(JOIN path : path)
+foreach(kind connector query)
+  add_test(NAME released.${kind}_states COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_${kind}_states_test.py)
+  set_tests_properties(released.${kind}_states PROPERTIES
+    ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${path}" TIMEOUT ${end_to_end_timeout})
+endforeach()
+pessoa_starts(pessoa-connect released.connector_states)
+pessoa_starts(pessoa-streams released.query_states)
+
 # released_test(NAME [NEEDS fixture] [STARTS programs...] [ENVIRONMENT NAME=VALUE...] COMMAND words...): a test of ${release},
 # whose programs are in ${sources}. One that needs a fixture has C++ to build, and is long.
 function(released_test name)
@@ -45,6 +55,7 @@ endfunction()
 
 get_filename_component(released ${CMAKE_SOURCE_DIR}/../shared/released ABSOLUTE)
 if(NOT EXISTS ${released}/check)
+  pessoa_limit_programs()
   return()
 endif()
 

@@ -214,16 +214,13 @@ class Rules(SqlWorld):
         self.table(f"sql-{topic}.topology", [("#stages", stages)])
 
     def test_a_running_query_keeps_its_rules_and_a_new_one_has_the_next(self):
-        """PESSOA_OLD_BIN begins it with a release that has the second rules. Otherwise its record of the stages stands in."""
         record = {"day": "2026-03-29", "n": 7}
         self.stream("t", [record])
-        if "PESSOA_OLD_BIN" not in os.environ:
-            self.record_rules("old", "; rules 2")
-        for topic, first, expected, suffix in (("old", os.environ.get("PESSOA_OLD_BIN", BINARY), [10, True, "8"], "; rules 2"),
-                                               ("new", BINARY, [9, False, 8], "; rules 3; rules 2")):
-            for program in first, BINARY:
+        self.record_rules("old", "; rules 2")
+        for topic, expected, suffix in (("old", [10, True, "8"], "; rules 2"), ("new", [9, False, 8], "; rules 3; rules 2")):
+            for _ in range(2):
                 self.produce("t", [record])
-                worker = self.spawn([program, "sql", "--time-zone", "Europe/Berlin", f"INSERT INTO {topic} SELECT extract(hour from"
+                worker = self.spawn([BINARY, "sql", "--time-zone", "Europe/Berlin", f"INSERT INTO {topic} SELECT extract(hour from"
                                      " day::date + interval '9 hours') AS h, n = '007' AS same, greatest(n, '8') AS g FROM t"])
                 results = self.await_written(topic, len(self.written("t")))
                 self.assertEqual(worker.stop(), 0)

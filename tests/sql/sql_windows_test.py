@@ -1,6 +1,5 @@
 """Windows of SQL and of the flags: local days, the rules of earlier releases, late records and open transactions."""
 import json
-import os
 import unittest
 from collections import Counter
 from datetime import datetime, timedelta, timezone
@@ -57,13 +56,11 @@ class Days(SqlWorld):
         self.assertIn("keeps its windows, which begin at midnight in Europe/Berlin", worker.log())
 
     def test_a_running_query_keeps_its_rules_and_a_new_one_has_the_current(self):
-        """PESSOA_OLD_BIN begins it with a real earlier release. Otherwise its record of the stages stands in."""
         query = "SELECT n, count(*), sum(1) / 4 AS part, sum(n) FROM t GROUP BY n, tumble(at, '1 day')"
         self.stream("t", SALES[:3])
-        if "PESSOA_OLD_BIN" not in os.environ:
-            self.table("sql-old.topology", [("#stages", {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1"})])
-        for program, topic in ((os.environ.get("PESSOA_OLD_BIN", BINARY), "old"), (BINARY, "new")):
-            worker = self.spawn([program, "sql", *BERLIN, *PROMPT, f"INSERT INTO {topic} {query}"])
+        self.table("sql-old.topology", [("#stages", {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1"})])
+        for topic in "old", "new":
+            worker = self.spawn([BINARY, "sql", *BERLIN, *PROMPT, f"INSERT INTO {topic} {query}"])
             self.await_written(topic, 1)
             self.assertEqual(worker.stop(), 0)
         self.produce("t", SALES[3:])

@@ -1,0 +1,255 @@
+"""Continuous queries and applications of the command go on from the state that earlier releases left, and write no result twice."""
+import unittest
+from decimal import Decimal
+
+from state_world import StateWorld, made_by
+from table_world import TableWorld
+from world import BINARY
+
+PROMPT = ("--grace", "0s")
+MIDNIGHT = 1767571200_000  # in UTC
+
+
+class QueryWorld(StateWorld, TableWorld):
+    def settle(self, name, topic, count, *arguments):
+        """Runs a worker until its topic has so many results and it has committed all its input, and returns its log."""
+        def lag():  # the list of groups has none in 0.4
+            group = self.ok("group", "describe", name, "--output", "json").json()
+            return (group["state"] != "Stable" or any(each["lag"] for each in group["offsets"])) and str(group)
+
+        worker = self.spawn([BINARY, *arguments])
+        self.await_written(topic, count)
+        self.wait(lag)
+        self.end([worker])
+        return worker.log()
+
+    def query(self, select, count, *flags):
+        return self.settle("sql-out", "out", count, "sql", *flags, f"INSERT INTO out {select}")
+
+    def results(self):
+        return [list(value.values()) for _, value in self.written("out")]
+
+
+class Tables(QueryWorld):
+    ORDERS, CUSTOMERS = 40, 5
+    WRITTEN = ORDERS + 6  # by the old query
+    COPY = "SELECT id, amount FROM orders WHERE amount > 0"
+    JOIN = "SELECT o.id, o.amount, c.land FROM orders o JOIN customers c ON c.id = o.customer"
+    CHANGES = "SELECT count(*) AS n, sum(amount) AS total FROM changes(orders)"
+
+    def change(self, ids, amount):
+        self.put("orders", [(str(i), {"id": i, "customer": i % self.CUSTOMERS, "amount": amount}) for i in ids])
+
+    def move(self, customer, land):
+        self.put("customers", [(str(customer), land and {"id": customer, "land": land})])
+
+    def begin(self, select):
+        self.table("customers", [(str(i), {"id": i, "land": "PT"}) for i in range(self.CUSTOMERS)])
+        self.table("orders", partitions=4)
+        self.table("out", partitions=4)
+        self.change(range(self.ORDERS), 1)
+        self.query(select, self.ORDERS)
+        self.change(range(5), 2)
+        self.put("orders", [("39", None)])
+        self.query(select, self.ORDERS + 5)
+
+    def follow(self, select, *flags):
+        """Runs the query until its output has the rows that the statement gives now, and returns its log."""
+        def difference():
+            self.check_running()
+            found = sorted(str(row) for row in dict(self.written("out")).values() if row)
+            return found != expected and f"the output has {found}, not {expected}\n{worker.log()}"
+
+        expected = sorted(map(str, self.select(select)))
+        worker = self.insert(f"INSERT INTO out {select}", *flags)
+        self.await_groups({"sql-out": 1})
+        self.wait(difference)
+        self.end([worker])
+        return worker.log()
+
+    def check_written_once(self, count):
+        records, latest = self.written("out"), {}
+        for key, value in records:
+            self.assertNotEqual(latest.get(key, "nothing"), value, f"the result of {key} is repeated")
+            latest[key] = value
+        self.assertEqual(len(records), self.WRITTEN + count)
+
+    @made_by("0.4")
+    def make_copy(self):
+        self.begin(self.COPY)
+
+    def test_a_copy_continues(self):
+        self.open("0.4", "copy")
+        self.change(range(3), 3)
+        self.put("orders", [("38", None)])
+        self.follow(self.COPY)
+        self.check_written_once(4)
+
+    def test_a_changed_copy_writes_the_results_that_differ(self):
+        self.open("0.4", "copy")
+        self.follow(self.COPY + " AND id >= 10")
+        self.check_written_once(10)
+
+    def test_a_copy_keeps_the_result_of_a_skipped_row_and_says_so(self):
+        self.open("0.4", "copy")
+        self.put("orders", [("1", {"id": 1, "amount": "n/a"})])
+        self.assertIn("the row's earlier result stays in the output", self.query(self.COPY, self.WRITTEN, "--on-bad-record", "skip"))
+        self.check_written_once(0)
+
+    @made_by("0.4")
+    def make_join(self):
+        """Release 0.4 revises no results, so those of the customer who has moved are outdated."""
+        self.begin(self.JOIN)
+        self.move(0, "SE")
+
+    def test_a_join_continues_and_revises_only_its_outdated_results(self):
+        self.open("0.4", "join")
+        self.change([1, 2], 3)
+        self.follow(self.JOIN)
+        self.move(1, None)
+        self.follow(self.JOIN)
+        self.change([2], 4)
+        self.follow(self.JOIN, "--state-dir", self.path("elsewhere"))
+        self.check_written_once(2 + 2 * self.ORDERS // self.CUSTOMERS + 1)
+
+    @made_by("0.4")
+    def make_changes(self):
+        self.begin(self.CHANGES)
+
+    def test_an_aggregate_of_changes_keeps_its_results_and_warns(self):
+        self.open("0.4", "changes")
+        self.change(range(3), 3)
+        self.assertIn("changes() counts every version of a row", self.follow(self.CHANGES))
+        self.assertEqual(self.results()[-1], [self.ORDERS + 5 + 3, self.ORDERS + 5 * 2 + 3 * 3])
+
+
+class Streams(QueryWorld):
+    BERLIN = ("--time-zone", "Europe/Berlin")
+    DAYS = "SELECT n, count(*) AS c, sum(1) / 4 AS part FROM t GROUP BY n, tumble(at, '1 day')"
+    GROUPS = "SELECT a, count(*) AS n, sum(x) AS total FROM t GROUP BY a"
+    PAIRS = """SELECT o.id, p.amount FROM orders o LEFT JOIN payments p
+               ON p.id = o.id AND p.at BETWEEN o.at - interval '1 minute' AND o.at + interval '1 minute'"""
+    LOOKUP = "SELECT o.id, c.land FROM orders o JOIN customers c ON c.id = o.customer"
+
+    @staticmethod
+    def sales(*times):
+        return [{"at": f"2026-01-0{at}:00+01:00", "n": ""} for at in times]
+
+    @made_by("0.4")
+    def make_days(self):
+        self.stream("t", self.sales("5T23:30", "6T00:30", "6T12:00"))
+        self.query(self.DAYS, 1, *self.BERLIN, *PROMPT)
+
+    def test_windows_of_days_stay_in_utc(self):
+        self.open("0.4", "days")
+        self.produce("t", self.sales("7T00:30", "9T12:00"))
+        self.assertIn("keeps its windows", self.query(self.DAYS, 2, *self.BERLIN, *PROMPT))
+        self.assertEqual(self.results(), 2 * [["", 2, 0.5]])
+
+    @made_by("0.4")
+    def make_groups(self):
+        self.stream("t", [{"a": a, "x": 1} for a in (1, "", None, "2026-01-05T10:00:00Z", "2026-01-05T11:00:00+01:00")])
+        self.query(self.GROUPS, 5)
+
+    def test_groups_stay_as_they_are(self):
+        self.open("0.4", "groups")
+        keys = [row[0] for row in self.results()]
+        self.assertEqual(len(set(keys)), 5)
+        self.produce("t", [{"a": a, "x": 10} for a in (1, "", None, "2026-01-05T10:00:00Z", "2026-01-05T11:00:00+01:00")])
+        self.query(self.GROUPS, 10)
+        self.assertEqual(self.results()[5:], [[key, 2, 11] for key in keys])
+
+    @made_by("0.4")
+    def make_pairs(self):
+        """Records wait on both sides."""
+        self.stream("orders", [{"id": i, "at": MIDNIGHT + i} for i in (1, 2, 3)])
+        self.stream("payments", [{"id": i, "at": MIDNIGHT + i, "amount": 10 * i} for i in (1, 4)])
+        self.query(self.PAIRS, 1, *PROMPT)
+
+    def test_a_join_of_streams_finds_the_waiting_records(self):
+        self.open("0.4", "pairs")
+        self.assertEqual(self.results(), [[1, 10]])
+        for topic, first in ("orders", 4), ("payments", 2):
+            self.produce(topic, [{"id": first, "at": MIDNIGHT + 5, "amount": 20}])
+        self.query(self.PAIRS, 3, *PROMPT)
+        for topic in "orders", "payments":
+            self.produce(topic, [{"id": 9, "at": MIDNIGHT + 3600_000, "amount": 90}])
+        self.query(self.PAIRS, 5, *PROMPT)
+        self.assertCountEqual(self.results(), [[1, 10], [2, 20], [3, None], [4, 40], [9, 90]])
+
+    @made_by("0.4")
+    def make_lookup(self):
+        self.table("customers", [("1", {"id": 1, "land": "PT"})])
+        self.stream("orders", [{"id": 1, "customer": 1}])
+        self.query(self.LOOKUP, 1)
+
+    def test_a_join_of_a_stream_with_a_table_continues(self):
+        self.open("0.4", "lookup")
+        self.put("customers", [("1", {"id": 1, "land": "SE"})])
+        self.produce("orders", [{"id": 2, "customer": 1}])
+        self.query(self.LOOKUP, 2)
+        self.assertEqual(self.results(), [[1, "PT"], [2, "SE"]])
+
+
+class Flags(QueryWorld):
+    """Each window is open with records of both shops when the old worker stops."""
+    OLD = [{"shop": shop, "at": MIDNIGHT + 1000 * second, "cents": second} for second in (0, 10, 65, 80, 93) for shop in "ab"]
+    NEW = [{"shop": shop, "at": MIDNIGHT + 1000 * second, "cents": second} for second in (100, 110, 170) for shop in "ab"]
+    # The flags of each kind, and its windows in seconds. A session's end is the time of its last record.
+    WINDOWS = {"tumbling": (["--window", "1m"], [(0, 60), (60, 120), (120, 180)]),
+               "hopping": (["--window", "1m", "--advance", "30s"], [(start, start + 60) for start in range(-30, 180, 30)]),
+               "sessions": (["--session", "20s"], [(0, 10), (65, 110), (170, 170)])}
+    COUNT = ("count", "--from", "orders", "--to", "out", "--count", "n")
+
+    def check_windows(self, until):
+        """Runs each application, whose results must then be the windows that end before this second."""
+        totals = [word for name in ("sum", "min", "max", "mean") for word in (f"--{name}", f"{name}=value->>'cents'")]
+        for name, (flags, windows) in self.WINDOWS.items():
+            expected = []
+            for start, end in (window for window in windows if window[1] < until):
+                cents = [sale["cents"] for sale in self.OLD + self.NEW
+                         if sale["shop"] == "a" and start <= sale["cents"] < end + (name == "sessions")]
+                expected += [(shop, {"start": MIDNIGHT + 1000 * start, "end": MIDNIGHT + 1000 * end, "n": len(cents), "sum": sum(cents),
+                                     "min": min(cents), "max": max(cents), "mean": Decimal(sum(cents)) / len(cents)}) for shop in "ab"]
+            self.settle(name, name, len(expected), "streams", "run", name, "--from", "sales", "--to", name, "--key", "value->>'shop'",
+                        "--time", "value->>'at'", "--count", "n", *totals, *flags, *PROMPT)
+            self.assertCountEqual(self.written(name), expected, name)
+
+    @made_by("0.4", "0.6")
+    def make_windows(self):
+        self.stream("sales", self.OLD)
+        self.check_windows(until=93)
+
+    def check_windows_close_with_all_their_records(self, release):
+        self.open(release, "windows")
+        self.produce("sales", [*self.NEW, {"shop": "c", "at": MIDNIGHT + 3600_000, "cents": 0}])
+        self.check_windows(until=3600)
+
+    def test_windows_of_0_4(self):
+        self.check_windows_close_with_all_their_records("0.4")
+
+    def test_windows_of_0_6(self):
+        self.check_windows_close_with_all_their_records("0.6")
+
+    @made_by("0.4")
+    def make_count(self):
+        """Without --key it has no repartition topic, and its workers left no reports."""
+        self.stream("orders", partitions=2)
+        self.put("orders", [(key, {}) for key in "abcd"])
+        self.settle("count", "out", 4, "streams", "run", *self.COUNT)
+
+    def test_a_count_goes_on_without_a_repartition_and_begins_to_report(self):
+        def described(*names):
+            return list(map(self.ok("streams", "describe", "count", "--output", "json").json().get, names))
+
+        self.open("0.4", "count")
+        self.assertEqual(described("condition", "statement", "counts"), ["inactive", None, None])
+        self.put("orders", [("b", {})])
+        self.settle("count", "out", 5, "streams", "run", *self.COUNT)
+        self.assertCountEqual(self.written("out"), [*((key, {"n": 1}) for key in "abcd"), ("b", {"n": 2})])
+        self.assertNotIn(b"repartition", self.ok("topic", "list").out)
+        self.assertIn("--count", described("statement")[0])
+
+
+if __name__ == "__main__":
+    unittest.main()
