@@ -14,6 +14,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
+#include <cmath>
 #include <map>
 #include <span>
 #include <strings.h>
@@ -73,6 +75,25 @@ bool has_words_after_label(const csv_row& row, size_t columns) {
   return std::ranges::any_of(std::span{row.cells}.first(columns).subspan(1), [](const auto& cell) {
     return cell.text.find_first_of("0123456789") == std::string::npos;
   });
+}
+
+// The amount in a cell such as "$1,234.50", with this decimal mark; 0 for words and dates. It only has to find sums.
+double rough_amount(std::string_view text, char mark) {
+  double digits = 0, scale = 0, sign = 1;
+  for (const char c : text) {
+    if (c >= '0' && c <= '9') {
+      digits = digits * 10 + (c - '0');
+      scale *= 10;
+    } else if (c == mark) {
+      scale = 1;
+    } else if (c == '-' || c == '(') {
+      if (digits != 0) return 0;
+      sign = -1;
+    } else if (std::isalpha(static_cast<unsigned char>(c)) != 0) {
+      return 0;
+    }
+  }
+  return sign * digits / std::max(scale, 1.0);
 }
 
 // An empty first cell, and a few characters without digits in the others: ",kg,$".
@@ -230,13 +251,31 @@ result<void> csv_table::check_cell_count(const csv_row& row) const {
                   remedy_text(remedy_code::delimiter, options_.wording)));
 }
 
+// Whether a cell of a row with such a label is the sum of those above it, but for rounding. Other rows are added to the sums.
+bool csv_table::repeats_sum(const csv_row& row, bool has_label) {
+  constexpr double tolerance = 1e-4;
+  for (size_t i = 1; i < std::min(columns_.size(), row.cells.size()); ++i)
+    for (auto& [mark, sum, terms] : columns_[i].sums) {
+      const auto amount = rough_amount(row.cells[i].text, mark);
+      if (amount == 0) break;
+      if (!has_label) {
+        sum += amount;
+        ++terms;
+      } else if (terms > 1 && std::abs(amount - sum) <= tolerance * std::abs(sum)) {
+        return true;
+      }
+    }
+  return false;
+}
+
 result<bool> csv_table::skips_totals(const csv_row& row) {
-  is_in_totals_ = looks_like_totals(row)
-                  && (has_empty_cells(row, names_.size()) || !has_words_after_label(row, names_.size()));
+  const bool has_label = looks_like_totals(row);
+  // A full row without a sum may be data, as that of a firm named Total is.
+  const bool is_evident =
+      repeats_sum(row, has_label) || (has_label && names_.size() > 1 && has_empty_cells(row, names_.size()));
+  is_in_totals_ = is_evident || (has_label && !has_words_after_label(row, names_.size()));
   if (!is_in_totals_) return false;
-  // In a single column, the label has no number beside it that could double a sum.
-  const auto policy =
-      options_.totals.value_or(names_.size() > 1 ? totals_policy::refuse : totals_policy::keep);
+  const auto policy = options_.totals.value_or(is_evident ? totals_policy::refuse : totals_policy::keep);
   if (policy == totals_policy::refuse)
     return csv_error(row.line, "this looks like a row of totals; "
                                    + remedy_text(remedy_code::choose_totals, options_.wording));
@@ -258,6 +297,8 @@ void csv_table::warn_unless_data(const csv_row& row) {
     warn("header", fmt::format("; --header-line {} skips it", row.line));
   else if (!has_records_ && !names_[0].empty() && looks_like_units(row))
     warn("row of units", "");
+  else if (!options_.totals && is_in_totals_ && !std::exchange(warned_of_totals_, true))
+    warn("row of totals", "; --totals skip leaves it out");
 }
 
 void csv_table::warn_of_columns() {

@@ -29,7 +29,13 @@ public:
   std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
 
 private:
+  struct running_sum {
+    char decimal_mark;
+    double sum = 0;
+    size_t terms = 0;
+  };
   struct column_state {
+    running_sum sums[2] = {{'.'}, {','}};
     std::optional<declared_column> declared;
     cell_converter converter;
     types::form_survey survey;                     // of the cells that were not converted
@@ -48,6 +54,7 @@ private:
   result<void> read_header(const csv_row& row);
   [[nodiscard]] result<void> check_cell_count(const csv_row& row) const;
   [[nodiscard]] bool repeats_header(const csv_row& row) const;
+  bool repeats_sum(const csv_row& row, bool has_label);
   result<bool> skips_totals(const csv_row& row);
   void warn_unless_data(const csv_row& row);
   result<json_record> to_record(const csv_row& row);

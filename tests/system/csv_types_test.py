@@ -207,6 +207,13 @@ class Headers(Loads):
         self.assertEqual(self.cells(table, *flags, "--totals", "skip"), [("1234.00",), ("5.00",)])
         self.refuses("line 4: .*row of totals", table, *flags)
 
+    def test_a_full_row_is_one_of_totals_only_if_it_has_a_sum(self):
+        for table in (b"item,qty,cur\na,2,EUR\nb,3,EUR\nTotal,5,EUR\n", "a;x\nb;1.000,5 €\nc;-2 €\nSumme;998,50 €\n".encode()):
+            self.refuses("line 4: .*row of totals", table)
+        for table in (b"company,revenue\nShell,380\nBP,210\nTotal,237\n", b"word,count\nthe,100\nsum,7\ntotal,3\n",
+                      b"station,date,ticket\nShell,2026-01-01,A17\nBP,2026-01-01,A5\nTotal,2026-01-02,B22\n"):
+            self.assertEqual(len(self.load(table)[1]), 3)
+
     def test_flags_find_a_column_in_another_case_unless_two_fit(self):
         ended = self.ok("produce", "t", "-f", "csv", "--report", "%k %v", "--key-field", "id", "--number-column", "größe",
                         "--date-column", "day=DD.MM.YYYY", stdin="ID,GRÖSSE,DAY\n7,1.50,24.12.2026\n".encode())
