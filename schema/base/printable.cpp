@@ -36,6 +36,8 @@ bool is_among(std::span<const character_range> ranges, std::string_view characte
   return false;
 }
 
+bool is_joiner(std::string_view rest) { return rest.starts_with("\u200c") || rest.starts_with("\u200d"); }
+
 enum class text_kind { line, message, document };
 
 // The bytes of the first character; 0 if its first byte must be escaped. Requires: `rest` is not empty.
@@ -47,6 +49,11 @@ size_t plain_size(std::string_view rest, text_kind kind, std::string_view specia
     return kind == text_kind::message && rest.starts_with("\n  ") ? 1 : 0;
   }
   const auto character = rest.substr(0, 2U + (first >= 0xe0 ? 1U : 0U) + (first >= 0xf0 ? 1U : 0U));
+  // Persian, the scripts of India and emoji are spelt with joiners between their characters.
+  if (const auto next = rest.substr(std::min(rest.size(), character.size()));
+      is_joiner(rest) && !next.empty() && static_cast<unsigned char>(next.front()) >= 0x80 && !is_joiner(next)
+      && plain_size(next, text_kind::line, {}) > 0)
+    return character.size();
   const bool is_plain = is_utf8(character) && !is_among(obeyed_characters, character)
                         && (kind == text_kind::document || !is_among(unseen_characters, character));
   return is_plain ? character.size() : 0;

@@ -28,7 +28,7 @@ std::pair<std::string, std::string> random_name(std::mt19937& random) {
   constexpr uint32_t letters[] = {' ',  '\'',  '$',   'a',    'F',    '~',    0xa0,
                                   0xdf, 0x301, 0x5d0, 0x20ac, 0x65e5, 0x1f600};
   constexpr uint32_t hidden[] = {0,      '\t',   '\n',   '\r',   0x1b,   0x7f,   0x80,
-                                 0x9b,   0xad,   0x61c,  0x200b, 0x200d, 0x200f, 0x2028,
+                                 0x9b,   0xad,   0x61c,  0x200b, 0x3164, 0x200f, 0x2028,
                                  0x202e, 0x2060, 0x2066, 0xfeff, 0xe0041};
   // Cut short, overlong, a surrogate, and beyond U+10FFFF. None begins with a byte that would continue another.
   constexpr std::string_view broken[] = {"\xc3",     "\xe2\x82",     "\xff",
@@ -73,6 +73,13 @@ TEST_CASE("printable: a message keeps its indented lines, and a document its lay
   CHECK(printable(text) == R"(a\x0ab\x0a  c\x09d\xe2\x80\x8d\x1b)");
   CHECK(printable_message(text) == "a\\x0ab\n  c\\x09d\\xe2\\x80\\x8d\\x1b");
   CHECK(printable_text(text) == "a\nb\n  c\td\u200d\\x1b");
+}
+
+TEST_CASE("printable: a joiner stays where it spells a word", "[schema][text]") {
+  for (const std::string word : {"\u0645\u06cc\u200c\u062e", "\U0001f468\u200d\U0001f469\u200d\U0001f467"})
+    CHECK(printable(word) == word);
+  CHECK(printable("ad\u200cmin\u200d") == R"(ad\xe2\x80\x8cmin\xe2\x80\x8d)");
+  CHECK(printable("\u200d\u200b") == R"(\xe2\x80\x8d\xe2\x80\x8b)");
 }
 
 TEST_CASE("quoted: foreign text is shown in printable characters and never longer than asked",
