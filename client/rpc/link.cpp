@@ -60,8 +60,9 @@ void link::dial() {
   auto late =
       loop_.timer().afterDelay(limit.count() * kj::NANOSECONDS).then([this, limit]() -> kj::Promise<void> {
         auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(limit).count();
-        refused_ = error{ec::disconnected,
-                         address_text_ + " did not answer the login within " + std::to_string(ms) + " ms"};
+        refused_ =
+            error{ec::disconnected, address_text_ + " did not answer the login within " + std::to_string(ms)
+                                        + " ms; a node that waits for its cluster says why in its log"};
         return stopped();
       });
   work_ =

@@ -61,13 +61,16 @@ error refuse_older_peer(node_id other, std::optional<int32_t> registered, int32_
                         bool is_upgrade_unfinished) {
   // While a node copies the log, it passes through the lower levels of the past.
   const bool is_current = is_upgrade_unfinished || level >= oldest_feature_level;
-  if (is_current && registered && *registered < oldest_feature_level)
-    return release_too_old(joined("node ", other), "or did when it last registered");
-  if (!is_upgrade_unfinished) return {};
-  return {ec::unsupported_version,
-          joined("node ", other,
-                 " runs release 0.6 or an earlier one, and the upgrade to 0.6 was not finished: ",
-                 upgrade_remedy)};
+  const bool is_older = is_current && registered && *registered < oldest_feature_level;
+  if (!is_older && !is_upgrade_unfinished) return {};
+  return {
+      ec::unsupported_version,
+      joined("node ", other,
+             is_older
+                 ? " runs a release before 0.6 (or did when it last registered): "
+                 : " runs release 0.6 or an earlier one, and this node began with metadata from before 0.6: ",
+             // Once the level is raised, a node of 0.6 would be refused in the same way.
+             level < oldest_feature_level ? upgrade_remedy : "start it with release 0.7 or later")};
 }
 
 error refuse_older_cluster(const metadata_image& image) {

@@ -127,6 +127,9 @@ TEST_CASE("feature level: of the nodes that speak version 4, only those of relea
   CHECK(refuse_older_peer(other, 4, 4, false).code == ec::none); // of the past, while the log is copied
   CHECK_THAT(refuse_older_peer(other, 4, 5, false).message,
              Catch::StartsWith("node 2 runs a release before 0.6"));
+  for (const auto& why :
+       {refuse_older_peer(other, 4, 5, false), refuse_older_peer(other, std::nullopt, 5, true)})
+    CHECK_THAT(why.message, Catch::EndsWith(": start it with release 0.7 or later"));
   CHECK_THAT(refuse_older_peer(other, 3, 3, true).message,
              Catch::StartsWith("node 2 runs a release before 0.6") && Catch::Contains("finish the upgrade"));
   CHECK(refuse_older_peer(other, 5, 4, true).code == ec::unsupported_version);
