@@ -119,7 +119,7 @@ result<aws_profiles> parse_aws_profiles(std::string_view text) {
   std::string profile = "default";
   size_t number = 0, last_indent = 0;
   std::string* last_value = nullptr;
-  for (const auto& raw : split_at(text, '\n')) {
+  for (const auto& raw : split_at(with_line_feeds(text), '\n')) {
     ++number;
     const auto line = without_blanks(raw);
     if (line.empty() || line.starts_with('#') || line.starts_with(';')) continue;

@@ -193,6 +193,7 @@ TEST_CASE("credentials file: the profile default or the only one, or a file of v
              "aws_access_key_id = id\r\naws_secret_access_key = s/+=\r\nregion = x")
         == "id s/+= ");
   CHECK(read("[ci]\naws_access_key_id=id\naws_secret_access_key=s\naws_session_token=t==\n") == "id s t==");
+  CHECK(read("[default]\raws_access_key_id=id\raws_secret_access_key=s\r") == "id s ");
   CHECK(read("AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=\"s\"\n") == "id s ");
   CHECK(read("export AWS_ACCESS_KEY_ID=id\nexport AWS_SECRET_ACCESS_KEY='s'\n") == "id s ");
   CHECK(read("aws_access_key_id=id\naws_secret_access_key=s\nexport AWS_SESSION_TOKEN=t") == "id s ");
@@ -201,7 +202,7 @@ TEST_CASE("credentials file: the profile default or the only one, or a file of v
   CHECK(read("") == "it lacks a line aws_access_key_id = KEY");
   CHECK(read("aws_access_key_id=id") == "it lacks a line aws_secret_access_key = KEY");
   CHECK(read("\nid secret") == "line 2 must be like aws_access_key_id = KEY, or [default]");
-  CHECK_THAT(read("aws_access_key_id=i\rd\naws_secret_access_key=s"), Contains("control character"));
+  CHECK_THAT(read("aws_access_key_id=i\ad\naws_secret_access_key=s"), Contains("control character"));
 }
 
 TEST_CASE("expiry watch: only the object that an announcement was about takes it back") {
