@@ -15,7 +15,6 @@ spec:
     - {name: kafka, port: 9092}
 ---
 # For Kafka's clients. A DNS cache keeps the addresses of former pods in the name above, and a client would wait for one of those.
-# Pessoa's clients before 0.6 expect the same node behind an address each time, so they use the Services below.
 apiVersion: v1
 kind: Service
 metadata:
