@@ -160,8 +160,9 @@ def test_blocking_and_asyncio_classes_have_the_same_methods(kind):
 
 
 def test_the_stub_names_what_the_extension_has():
-    classes = [node for node in ast.parse((ROOT / "python/pessoa/_native.pyi").read_text()).body if isinstance(node, ast.ClassDef)]
-    assert {node.name for node in classes} == public_names(pessoa._native) - {"connect"}
+    stub = ast.parse((ROOT / "python/pessoa/_native.pyi").read_text()).body
+    classes = [node for node in stub if isinstance(node, ast.ClassDef)]
+    assert {node.name for node in stub if isinstance(node, (ast.ClassDef, ast.FunctionDef))} == public_names(pessoa._native)
     for node in classes:
         declared = {member.name if isinstance(member, ast.FunctionDef) else member.target.id for member in node.body}
         assert {name for name in declared if not name.startswith("_")} == public_names(getattr(pessoa._native, node.name))
