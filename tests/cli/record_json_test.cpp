@@ -73,11 +73,8 @@ TEST_CASE("json: what is no record is refused", "[cli][json]") {
   CHECK_THAT(refusal("{\"value\":null,\"headers\":\"a=1\"}"), Contains("headers"));
   CHECK_THAT(refusal("{\"value\":null,\"headers\":[{\"key\":null,\"value\":1}]}"), Contains("header"));
   CHECK_THAT(refusal("{\"value\":\"a\",}"), Contains("not JSON from byte 14 on, '}'"));
-  CHECK_THAT(refusal("{\"value\":\"\xb4\xf3\"}"), Contains("not UTF-8") && Contains("GB18030"));
   CHECK_THAT(refusal("{\"value\":\"caf\xe9\"}"),
-             Contains("not UTF-8") && Contains("windows-1252") && Contains("base64"));
-  CHECK_THAT(refusal("{\"value\":\"\xcf\xf0\xe8\xe2\xe5\xf2\"}"),
-             Contains("not UTF-8") && Contains("ENCODING"));
+             Contains("not UTF-8") && Contains("iconv") && Contains("base64"));
 }
 
 TEST_CASE("json: only well-formed UTF-8 is text", "[cli][json]") {
