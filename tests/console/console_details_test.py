@@ -89,7 +89,7 @@ class Details(ConsoleWorld):
                          [("7", '{"id":7,"shop":"a"}'), ("8", '{"id":8,"amount":1.50}'), ("9", '{"id":9,"amount":2}')])
         for query, body in (("format=csv", b"a,b\n1\n2,3\n"), ("format=csv", b'{"a":1}\n'), ("format=csv&keyField=c", b"a,b\n1,2\n"),
                             ("delimiter=,", b"{}"), ("numbers=true", b"{}"), ("format=json", b"a,b\n1,2\n"),
-                            ("totals=keep", b"{}"), ("format=csv", b"a,b\nx,2\nTotal,2\n")):
+                            ("totals=keep", b"{}"), ("format=csv", b"a,b\nx,2\ny,3\nTotal,5\n")):
             self.refused(self.api.request("POST", "topics/orders/records?" + query, body), 400, "^(?!.*( -f |--[a-z]))")
         for choice in "skip", "keep":
             self.api.request("POST", "topics/orders/records?format=csv&totals=" + choice, b"a,b\nx,2\nTotal,2\n")
