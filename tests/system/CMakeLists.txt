@@ -30,6 +30,7 @@ endforeach()
 set_tests_properties(system.monitoring system.reach PROPERTIES SKIP_RETURN_CODE 77) # where no network of its own is to be had
 # These run clusters of `pessoa dev` on the default ports, which a node that is started again must get back.
 set_tests_properties(system.dev system.kafka system.tutorial PROPERTIES RESOURCE_LOCK default-ports)
+set_tests_properties(system.tutorial PROPERTIES RUN_SERIAL ON) # its page has no warning that a default port is taken
 # For secured_world.py, and for kafka_wire.py, which reads the definitions of Kafka's messages.
 set_property(TEST system.apply system.backup_queues system.bucket_catalogs system.bucket_unsaved system.group_list system.index
   system.queue system.queue_command system.queue_dead system.queue_metrics APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
