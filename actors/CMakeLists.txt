@@ -9,6 +9,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     load_meters.cpp
     log_loan.cpp
     log_status.cpp
+    notices.cpp
     archive/archiver.cpp
     archive/block_loader.cpp
     archive/bucket.cpp

@@ -7,6 +7,7 @@
 #include "actors/index/stray_due_times.hpp"
 #include "actors/leader_offsets.hpp"
 #include "actors/load_meters.hpp"
+#include "actors/notices.hpp"
 #include "actors/replica/damage_watch.hpp"
 #include "actors/replica/upkeep_schedule.hpp"
 #include "actors/transaction/transaction_watch.hpp"
@@ -181,6 +182,7 @@ struct environment {
 
   protocol::group_settings groups;
   protocol::transaction_settings transactions;
+  mutable notice_board notices{log};
   transaction_watch open_transactions;
   mutable damage_watch damage;
   stray_due_times stray_due;

@@ -1,6 +1,7 @@
 // Is this cluster well, and does this node serve? If not, why, in words: for `pessoa cluster health`, /readyz and /metrics.
 #pragma once
 
+#include "actors/notices.hpp"
 #include "actors/routing.hpp"
 #include "actors/transaction/transaction_watch.hpp"
 
@@ -31,6 +32,7 @@ struct node_view {
   std::optional<error> journal_off = {};
   std::map<partition_key, std::string> damage = {}; // in logs that are still served
   uint64_t removed_nodes_bytes = 0;                 // in its data directory
+  std::vector<actors::notice> notices = {};
 };
 
 // A reason or a note, with its remedy.

@@ -22,7 +22,8 @@ inline api::node_view view_of(const actors::environment& env) {
           disk.oldest_write >= env.replica_lag_max ? std::optional{disk.oldest_write} : std::nullopt,
           disk.journal_off,
           env.damage.all(),
-          env.removed_nodes_bytes};
+          env.removed_nodes_bytes,
+          env.notices.current(env.time->now())};
 }
 
 } // namespace pessoa::node

@@ -17,7 +17,9 @@ namespace pessoa {
 
 // That of release 0.6. A controller raises stored metadata to it before any other decision, and no node serves clients below it.
 inline constexpr int32_t oldest_feature_level = 5;
-inline constexpr int32_t newest_feature_level = 5;
+// That of release 0.7.
+inline constexpr int32_t level_with_safe_defaults = 6;
+inline constexpr int32_t newest_feature_level = level_with_safe_defaults;
 // Replay: a log must give the image that it gave when it was written.
 inline constexpr int32_t level_with_history = 2, level_with_distinct_losses = 3;
 

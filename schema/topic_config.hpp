@@ -117,6 +117,7 @@ struct topic_config_key {
   std::string_view tiny{}, huge{};
   // Kafka's values that have no effect here and lose nothing: accepted from Kafka's clients.
   std::vector<std::string_view> ignored{};
+  int32_t level = 0; // the feature level that it needs
 };
 // In order of name.
 const std::vector<topic_config_key>& topic_config_keys();

@@ -1,5 +1,6 @@
 #include "protocol/metadata/topic_rules.hpp"
 
+#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/index_rules.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "schema/base/joined.hpp"
@@ -40,6 +41,15 @@ result<std::map<std::string, std::string>> canonical(std::map<std::string, std::
       found->second = shown.at(found->first);
   }
   return config;
+}
+
+// Older nodes stop at a setting that they do not know.
+result<void> check_setting_levels(const std::map<std::string, std::string>& config,
+                                  const metadata_image& image) {
+  for (const auto& key : topic_config_keys())
+    if (key.level > image.feature_level() && config.contains(std::string{key.name}))
+      return check_level(key.level, joined(key.name, " can be set"), image);
+  return {};
 }
 
 // Earlier releases stored such topics, so a change of their other settings passes.
@@ -175,6 +185,7 @@ result<metadata_records> create_topic(const create_topic_request& request, const
       request.replicas == -1 ? std::min<int64_t>(replicas_wanted_default, most) : request.replicas;
   if (chosen.empty()) PESSOA_CHECK(check_replication_factor(replicas, image));
   PESSOA_TRY(auto config, canonical(request.config));
+  PESSOA_CHECK(check_setting_levels(config, image));
   PESSOA_CHECK(check_schema_store(request.name, partitions, config));
   PESSOA_CHECK(prepare_index_settings(request.name, config, request.restore_source != 0, image));
 
@@ -215,6 +226,7 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
     }
   }
   PESSOA_TRY(config, canonical(std::move(config)));
+  PESSOA_CHECK(check_setting_levels(config, image));
   PESSOA_TRY(auto settings, topic_config::from(config));
   PESSOA_CHECK(check_compaction_lags(settings, topic->settings));
   PESSOA_CHECK(check_always_synced(topic->name, config, topic->config));

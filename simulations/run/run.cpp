@@ -200,8 +200,7 @@ void run::upgrade_later() {
     if (older-- <= 0) return;
     world_.time().at(when += apart, [this, &node] {
       world_.say(node.name() + " is stopped for its upgrade");
-      // The level is to rise, even while this release has no new one.
-      node.install({std::max(newest_feature_level, oldest_feature_level + 1)});
+      node.install({newest_feature_level});
       node.stop();
     });
   }
