@@ -1,5 +1,6 @@
 #include "api/produce_request.hpp"
 
+#include "protocol/partition/append_checks.hpp"
 #include "schema/limits.hpp"
 
 namespace pessoa::api {
@@ -50,7 +51,7 @@ make_produce_command(produce_request request, const topic_config& config, int32_
   command->facts = facts;
   command->batch = std::move(request.batch);
   command->charge = std::move(request.charge);
-  command->level = static_cast<protocol::acks>(request.acks);
+  command->level = protocol::effective_acks(static_cast<protocol::acks>(request.acks), config);
   command->deadline = request.deadline;
   command->known_epoch = request.known_epoch;
   command->adds_partition = request.adds_partition;

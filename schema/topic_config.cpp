@@ -2,6 +2,7 @@
 
 #include "schema/base/text.hpp"
 #include "schema/error_reasons.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
 
@@ -156,7 +157,7 @@ result<void> set_remote_storage(topic_config& config, std::string_view name, std
 }
 
 template <bool topic_config::*Member>
-row index_switch(std::string_view setting, std::string_view about) {
+row switch_row(std::string_view setting, std::string_view about, int32_t level = 0) {
   const auto set = [](topic_config& config, std::string_view name, std::string_view text) -> result<void> {
     if (text != "true" && text != "false")
       return error{ec::invalid_config,
@@ -168,7 +169,8 @@ row index_switch(std::string_view setting, std::string_view about) {
            .type = "one of true, false",
            .about = about,
            .kafka_type = config_type::boolean,
-           .broker_name = {}},
+           .broker_name = {},
+           .level = level},
           set,
           [](const topic_config& config) { return std::string{config.*Member ? "true" : "false"}; }};
 }
@@ -238,7 +240,7 @@ const std::vector<row>& rows() {
            .broker_name = "log.flush.interval.ms",
            .tiny = "10",
            .huge = "60000"}),
-      index_switch<&t::index_due>(
+      switch_row<&t::index_due>(
           index_due_setting,
           "queues deliver a record no earlier than its header pessoa-due says; it cannot be turned off"),
       number<&t::index_due_max_ms, 1, 100ll * 366 * 24 * 3600 * 1000>(
@@ -247,7 +249,7 @@ const std::vector<row>& rows() {
            .about = "with index.due: how far in the future a record may be due",
            .kafka_type = k::int64,
            .broker_name = {}}),
-      index_switch<&t::index_keys>(
+      switch_row<&t::index_keys>(
           index_keys_setting,
           "keys can be looked up, and appended to under a condition; it needs compaction or a retention"),
       number<&t::index_keys_unchecked, -1, no_maximum>(
@@ -259,6 +261,10 @@ const std::vector<row>& rows() {
            .broker_name = {}}),
       schema_ids<&t::key_guard>(key_guard_setting, "the schema ids that keys may have (empty: any key); "
                                                    "`pessoa schema require --keys` maintains it"),
+      switch_row<&t::leader_acks>(
+          "leader.acks.enable",
+          "acks=1 waits only for the leader's disk, so a failover can lose acknowledged records",
+          level_with_safe_defaults),
       {{.name = "leader.rack",
         .type = "text",
         .about = "the rack whose replicas lead while they can (empty: the nodes' leader-rack)",
@@ -335,15 +341,14 @@ const std::vector<row>& rows() {
                                                         .about = "younger records are not compacted",
                                                         .kafka_type = k::int64,
                                                         .broker_name = "log.cleaner.min.compaction.lag.ms"}),
-      number<&t::min_insync_replicas, 0, 32767>(
-          {.name = "min.insync.replicas",
-           .type = "int",
-           .about =
-               "replicas that must have synced an acks=all record (0: derived from the replication factor)",
-           .kafka_type = k::int32,
-           .broker_name = "min.insync.replicas",
-           .tiny = "1",
-           .huge = "32767"}),
+      number<&t::min_insync_replicas, 0, 32767>({.name = "min.insync.replicas",
+                                                 .type = "int",
+                                                 .about = "replicas that must have synced an acknowledged "
+                                                          "record (0: derived from the replication factor)",
+                                                 .kafka_type = k::int32,
+                                                 .broker_name = "min.insync.replicas",
+                                                 .tiny = "1",
+                                                 .huge = "32767"}),
       fixed<off>({.name = "preallocate",
                   .type = "one of false",
                   .about = "segments grow with what is written to them",

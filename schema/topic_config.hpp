@@ -40,6 +40,7 @@ struct topic_config {
   int64_t message_timestamp_before_max_ms = INT64_MAX;  // how far in the past a record's time may lie
   int64_t message_timestamp_after_max_ms = 3600 * 1000; // how far in the future
   int32_t min_insync_replicas = 0;                      // 0: follows the number of replicas
+  bool leader_acks = false;                             // acks=1 waits for the leader alone, as in Kafka
   // So many records, and for so long, may be acknowledged from memory before they are synced; 1: none.
   int64_t flush_messages = 1;
   int64_t flush_ms = 1000;

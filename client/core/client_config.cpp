@@ -123,7 +123,8 @@ const std::vector<row>& table() {
       {{"cluster.secret", "text", "", "cluster", "The same as text."}, kind::text},
       // -- producer ---
       {{"acks", "one of all, 1, 0", "all", "producer",
-        "When a record counts as stored: synced on the in-sync replicas, synced on the leader, or without "
+        "When a record counts as stored: synced on the in-sync replicas (with 1 and leader.acks.enable, on "
+        "the leader), or without "
         "acknowledgement."},
        kind::choice,
        0,

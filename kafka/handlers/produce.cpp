@@ -17,8 +17,8 @@ constexpr int16_t first_with_batch_v2 = 3, first_with_zstd = 7, first_with_recor
                   first_that_adds_partitions = 12;
 // UNKNOWN_PRODUCER_ID: the only error at which librdkafka both aborts its transaction and begins a new epoch.
 constexpr int16_t reused_sequences = 59;
-// A client's timeout is for the other replicas, and often small: a write that waits only for this node's disk
-// gets at least this much.
+// A client's timeout is often small, because Kafka applies it only to other replicas under acks=all. Every other write gets at
+// least this much.
 constexpr int32_t own_disk_ms = 30'000;
 
 bool has_one_replica(const actors::topic_route& route, int32_t partition) {

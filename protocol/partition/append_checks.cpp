@@ -72,4 +72,8 @@ stamping stamping_for(const batch_facts& facts, const topic_config& config) {
   return {false, wrong ? std::optional{facts.max_timestamp} : std::nullopt};
 }
 
+acks effective_acks(acks asked, const topic_config& config) {
+  return asked == acks::leader && !config.leader_acks ? acks::all : asked;
+}
+
 } // namespace pessoa::protocol

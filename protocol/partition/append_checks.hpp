@@ -4,6 +4,7 @@
 // times. The producer's sequence is judged after that (producer_rules.hpp).
 #pragma once
 
+#include "protocol/partition/requests.hpp"
 #include "schema/batch/record_batch.hpp"
 #include "schema/topic_config.hpp"
 
@@ -25,5 +26,8 @@ struct stamping {
   std::optional<timestamp> max_timestamp; // CreateTime, and the header's maximum was wrong
 };
 stamping stamping_for(const batch_facts& facts, const topic_config& config);
+
+// What a write waits for.
+[[nodiscard]] acks effective_acks(acks asked, const topic_config& config);
 
 } // namespace pessoa::protocol

@@ -53,9 +53,7 @@ kafka_writer_options foreign_clients::draw_writer() {
   out.queue.idempotent = chance(knobs, 60);
   out.queue.repeats = chance(knobs, 70);
   out.queue.in_flight_max = pick<size_t>(knobs, {1, 1, 3, 5});
-  // With acks=1 a record may be lost in an election, and the expected records would be unknown.
-  bool alone = world_.nodes().size() == 1;
-  out.acks = out.queue.idempotent || !alone ? int16_t{-1} : pick<int16_t>(knobs, {-1, -1, 1});
+  out.acks = out.queue.idempotent ? int16_t{-1} : pick<int16_t>(knobs, {-1, 1});
   out.timeout_ms = pick(knobs, {500, 2000, 30'000}) + static_cast<int32_t>(commit_time(world_) / millisecond);
   out.delivery_timeout = pick(knobs, {20, 35, 60}) * second;
   out.together = chance(knobs, 50);

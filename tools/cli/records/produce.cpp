@@ -662,7 +662,8 @@ void add_produce(program::command parent, program::invocation& inv) {
       [](const std::string& t) { return program::parse_integer(t, 0, INT32_MAX, "a partition"); },
       "Write to this partition only");
   app.add_parsed("--acks", o->acks, one_of("all", "1", "0"),
-                 "all: synced on all in-sync replicas; 1: on the leader; 0: no acknowledgement");
+                 "all: synced on all in-sync replicas; 1: the same, or on the leader with "
+                 "leader.acks.enable; 0: no acknowledgement");
   app.add_parsed("-z,--compression", o->codec, one_of("none", "gzip", "snappy", "lz4", "zstd"),
                  "none, gzip, snappy, lz4 or zstd (none)");
   schemas::add_encode_options(app, o->schemas.encode);
