@@ -2,6 +2,7 @@
 // health until it ends. Thread-safe.
 #pragma once
 
+#include "schema/ids.hpp"
 #include "schema/seams/clock.hpp"
 #include "schema/seams/log_sink.hpp"
 
@@ -17,6 +18,7 @@ struct notice {
   std::string message;
   std::string remedy = {};
   bool is_failure = false; // the node is unhealthy meanwhile
+  topic_id topic = {};     // unless nil, health leaves the notice out once this topic is deleted
 };
 
 class notice_board {

@@ -144,6 +144,8 @@ public:
   // Topics, leaders, nodes as this node knows them now. Keep it for as long as you look at it.
   [[nodiscard]] virtual std::shared_ptr<const actors::routing_snapshot> routes() const = 0;
   [[nodiscard]] virtual node_view view() const = 0;
+  // For the log and the health of this node.
+  virtual void note(const actors::notice& /*what*/, duration /*lasts*/) const {}
   // The cluster has a bucket, or this node was started with one.
   [[nodiscard]] bool has_bucket() const;
   [[nodiscard]] virtual const clock& time() const = 0;

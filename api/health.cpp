@@ -365,8 +365,9 @@ health_verdict judge_health(const node_view& view) {
   add_disk(view, verdict);
   add_damage(view, verdict);
   for (const auto& each : view.notices)
-    verdict.add(
-        {.message = each.message, .remedy = each.remedy, .is_note = !each.is_failure, .is_local = true});
+    if (each.topic.is_nil() || routes->find(each.topic) != nullptr)
+      verdict.add(
+          {.message = each.message, .remedy = each.remedy, .is_note = !each.is_failure, .is_local = true});
   add_losses(*routes, verdict.reasons);
   add_marks(*routes, verdict.reasons);
   add_notes(*routes, verdict.notes);

@@ -25,6 +25,9 @@ public:
   [[nodiscard]] actors::event_log& events() const override { return *node_.env->events; }
   [[nodiscard]] uint64_t process() const override { return node_.env->process; }
   [[nodiscard]] api::node_view view() const override;
+  void note(const actors::notice& what, duration lasts) const override {
+    node_.env->notices.note(what, time().now(), lasts);
+  }
   [[nodiscard]] std::shared_ptr<const actors::routing_snapshot> routes() const override {
     return node_.env->routes->load();
   }

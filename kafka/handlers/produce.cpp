@@ -3,6 +3,8 @@
 #include "api/unacknowledged_batches.hpp"
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/leader_hints.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/error_reasons.hpp"
 
 #include <atomic>
 
@@ -50,6 +52,29 @@ partition_entry entry_of(const exchange& x, int32_t index, const outcome& done) 
   out.log_append_time_ms = done->append_time.value();
   out.log_start_offset = done->log_start.value();
   return out;
+}
+
+// Most clients show only the name of an error's number, and that tells nobody what to change.
+void note_refusal(const caller& from, const std::string& topic, const error& why) {
+  constexpr duration shown_for = std::chrono::minutes{15};
+  const bool is_about_access =
+      why.code == ec::denied || why.code == ec::topic_denied || why.code == ec::transactional_id_denied;
+  const bool is_about_transaction =
+      why.code == ec::invalid_transaction_state || why.code == ec::transaction_aborted;
+  if (why.category() != error_category::request || is_about_access || is_about_transaction) return;
+  const auto routes = from.to->routes();
+  const auto* route = routes->find(topic);
+  if (route == nullptr) return;
+  // Its message has the key, which readers of the log may have no right to see.
+  const std::string reason = why.reason != error_reason::key_misplaced
+                                 ? why.message
+                                 : "index.keys wants each key in the partition that murmur2 gives it: name "
+                                   "no partition, and with librdkafka set partitioner=murmur2_random";
+  from.to->note({.subject = joined("refusal/", route->id, '/', why.code, '/', static_cast<int>(why.reason)),
+                 .message = joined("topic ", topic, " has refused records of the Kafka client ",
+                                   pessoa::quoted(from.to->who().client_id), ": ", reason),
+                 .topic = route->id},
+                shown_for);
 }
 
 // Formats of before 2017. Their versions are advertised and refused, which tells an old client more than a closed
@@ -104,6 +129,7 @@ private:
   [[nodiscard]] std::optional<outcome>& outcome_at(size_t place) { return slot_at(place).done; }
   static void track_outcome(caller& from, batch_slot& slot);
   void finish();
+  void note_refusals();
   [[nodiscard]] answer build();
   void add_leader_hints(produce_response& out);
 
@@ -182,6 +208,7 @@ void open_produce::heard(size_t place, outcome done) {
 }
 
 void open_produce::finish() {
+  note_refusals();
   auto told = build();
   if (told.close) exchange_.options->count_refused();
   // A partition may hold its reply for a moment longer.
@@ -195,6 +222,14 @@ void open_produce::track_outcome(caller& from, batch_slot& slot) {
     from.batches.stored(slot.ticket);
   else
     done = from.batches.refused(slot.ticket, done.error());
+}
+
+void open_produce::note_refusals() {
+  size_t place = 0;
+  for (const auto& topic : asked_.topics)
+    for (size_t i = 0; i < topic.partitions.size(); ++i)
+      if (const auto& done = outcome_at(place++); done && !*done)
+        if (const auto from = caller_.lock()) note_refusal(*from, topic.name, done->error());
 }
 
 answer open_produce::build() {

@@ -22,7 +22,7 @@ set_tests_properties(system.eviction_checks PROPERTIES TIMEOUT ${end_to_end_time
 add_test(NAME system.mirror_metrics COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_metrics_test.py)
 set_tests_properties(system.mirror_metrics PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
   "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${CMAKE_SOURCE_DIR}/third_party/python")
-foreach(file columns_travel mirror mirror_clients mirror_faults mirror_groups mirror_promotion mirror_sources)
+foreach(file columns_travel mirror mirror_clients mirror_faults mirror_groups mirror_promotion mirror_sources writers)
   add_test(NAME system.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(system.${file} PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
     "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")

@@ -1,0 +1,59 @@
+"""What Kafka's producers are promised and told with their own default settings."""
+import signal
+import unittest
+
+import confluent_kafka
+
+from rack_world import RackWorld
+from world import PATIENCE, suspend
+
+
+class Writers(RackWorld):
+    def producer(self, node, **settings):
+        return confluent_kafka.Producer({"bootstrap.servers": node.kafka, "linger.ms": 0, "log_level": 0, **settings})
+
+    def write(self, producer, topic, **record):
+        """Returns the error, if there is one."""
+        reports = []
+        producer.produce(topic, b"value", on_delivery=lambda error, _: reports.append(error), **record)
+        self.assertEqual(producer.flush(PATIENCE), 0)
+        return reports[0]
+
+    def test_acks_1_waits_for_the_followers_unless_the_topic_allows_less(self):
+        self.start_racks()
+        self.topic_led_by_east("safe")
+        self.topic_led_by_east("quick")
+        patient = self.producer(self.east, acks=1)
+        hasty = self.producer(self.east, **{"acks": 1, "message.timeout.ms": 1000})
+        self.assertIsNone(self.write(patient, "safe"))
+        self.until(lambda: self.write(hasty, "safe") is None, "a connection")
+        for node in (self.west, self.north):
+            suspend(node.process)
+        self.assertIsNotNone(self.write(hasty, "safe"))
+        for node in (self.west, self.north):
+            node.process.send_signal(signal.SIGCONT)
+
+        self.ok("cluster", "health", "-e")
+        self.ok("topic", "alter", "quick", "-c", "leader.acks.enable=true")
+        self.place("quick", [1, 3, 2])
+        self.assertIsNone(self.write(patient, "quick"))
+        for node in (self.west, self.north):
+            suspend(node.process)
+        self.assertIsNone(self.write(patient, "quick"))
+
+    def test_the_log_and_the_status_give_the_reason_that_librdkafka_hides(self):
+        self.start_racks()
+        self.ok("topic", "create", "table", "-p", "2", "-c", "index.keys=true", "-c", "cleanup.policy=compact")
+        self.place("table", [2, 1, 3], 0)
+        self.place("table", [2, 1, 3], 1)
+        producer = self.producer(self.east)
+        for _ in range(3):
+            self.assertNotIn("murmur2", self.write(producer, "table", key=b"a").str())
+        self.assertEqual(self.west.errors().count("partitioner=murmur2_random"), 1)
+        self.assertRegex(self.ok("status", "--all").out.decode(), r"(?s)topic table.*partitioner=murmur2_random")
+        self.ok("topic", "delete", "table", "--yes")
+        self.until(lambda: b"murmur2" not in self.ok("status", "--all").out, "the end of the notice")
+
+
+if __name__ == "__main__":
+    unittest.main()
