@@ -404,8 +404,9 @@ const std::vector<row>& rows() {
         "off", "on"},
        set_switch<&s::cut_metadata_log>},
       {{"producers-max", "count", "8 to 1000000", "10000",
-        "Idempotent producers that a partition remembers; beyond that it forgets the longest idle one.", "8",
-        "1000000"},
+        "Idempotent producers that a partition remembers; beyond that it forgets those that have been idle "
+        "for 15 minutes.",
+        "8", "1000000"},
        set_count<&s::producers_max, 8, 1'000'000>},
       // Shorter than a client repeats, it would forget what it must still know.
       {{"producer-expiry", "duration", "3m to 3650d", "1d",

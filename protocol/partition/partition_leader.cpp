@@ -36,7 +36,7 @@ partition_leader::partition_leader(leader_start start)
   PESSOA_ASSERT(high_watermark_ <= log_end_, high_watermark_, log_end_);
   followers_may_be_late_ = start.follower_delay > duration{0};
   in_sync_.expect_followers_from(now_ + start.follower_delay);
-  producers_.crop(settings_.producers_max);
+  producers_.crop(producers_limit());
   producers_.transactions().forget_aborted_below(log_end_); // the log keeps them
   participant_.watch(transactions(), now_);
   while (!lineage_.empty() && lineage_.back().epoch >= epoch_)
@@ -107,6 +107,14 @@ result<void> partition_leader::check_disks() const {
                                 " have free disk space (min.insync.replicas)")};
 }
 
+result<void> partition_leader::check_room_for_producer(const batch_header& header) const {
+  if (producers_.size() < producers_limit() || !header.idempotent()
+      || producers_.find(header.producer) != nullptr)
+    return {};
+  return {ec::overloaded, joined(producers_.size(), " idempotent producers have written to ", to_string(key_),
+                                 " within 15 minutes: reuse producers, or raise the nodes' --producers-max")};
+}
+
 effects partition_leader::produce(const produce_input& input, instant now, timestamp wall) {
   now_ = now;
   expire_producers(now, wall);
@@ -173,6 +181,7 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
   }
   auto admitted = check_not_cut_off();
   if (admitted.ok()) admitted = check_disks();
+  if (admitted.ok()) admitted = check_room_for_producer(header);
   if (admitted.ok() && input.level == acks::all) admitted = check_in_sync();
   if (admitted.ok()) admitted = check_room(waiting_produce::bookkeeping_bytes + header.size());
   if (!admitted.ok()) {
@@ -420,7 +429,7 @@ effects partition_leader::refused(const error& why, offset log_end, producer_tab
   log_end_ = log_end;
   appended_.undo(log_end);
   producers_ = std::move(producers);
-  producers_.crop(settings_.producers_max);
+  producers_.crop(producers_limit());
   producers_.transactions().forget_aborted_below(log_end_);
   std::erase_if(closing_, [log_end](auto& each) { return each.second.marker >= log_end; });
   participant_.forget_markers();
@@ -560,14 +569,20 @@ std::optional<instant> partition_leader::next_deadline() const {
 void partition_leader::expire_producers(instant now, timestamp wall) {
   if (!next_expiry_) next_expiry_ = now + expiry_interval;
   if (!producers_used_) producers_used_ = now;
-  bool crowded = producers_.size() >= producers_with_slack()
-                 || (transactions().entries().size() >= producers_with_slack() && now >= next_eviction_);
+  // Recent producers stay, so a pass may leave the table crowded.
+  const bool has_grown =
+      producers_.size() >= std::max(producers_with_slack(), producers_kept_ + producers_kept_ / 8 + 1);
+  const bool crowded =
+      has_grown
+      || (std::max(producers_.size(), transactions().entries().size()) >= producers_with_slack()
+          && now >= next_eviction_);
   if (!crowded && now < *next_expiry_) return;
   next_eviction_ = now + eviction_interval;
   next_expiry_ = now + expiry_interval;
   auto ms = [](auto span) { return std::chrono::duration_cast<std::chrono::milliseconds>(span).count(); };
   auto limits = producer_expiry::after(ms(settings_.producer_expiry), ms(now - *producers_used_));
   if (producers_.expire(wall, limits, settings_.producers_max) > 0) PESSOA_PROBE("producer_expired");
+  producers_kept_ = producers_.size();
   refused_.expire(now);
 }
 
@@ -596,7 +611,7 @@ effects partition_leader::end() {
 
 void partition_leader::apply(const leader_settings& settings) {
   settings_ = settings;
-  producers_.crop(settings_.producers_max);
+  producers_.crop(producers_limit());
   waiting_bytes_allowed_ = waiting_.bytes();
   parked_fetches_allowed_ = parked_.size();
 }

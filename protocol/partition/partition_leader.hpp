@@ -49,7 +49,8 @@ struct leader_settings {
   size_t waiting_bytes_max =
       64u << 20; // decided, not yet committed; beyond it produce is refused as overloaded
   size_t parked_fetches_max = 10'000; // beyond it a fetch is answered at once, with what there is
-  size_t producers_max = 10'000;      // exceeded by at most an eighth between two expiries
+  size_t producers_max = 10'000;      // exceeded by an eighth between two expiries, and by recent producers
+  size_t recent_producers_max = 100'000;
   duration producer_expiry = std::chrono::hours{24};
   duration replica_lag_max =
       std::chrono::seconds{10};        // a follower that is behind for longer leaves the in-sync set
@@ -438,6 +439,11 @@ private:
   [[nodiscard]] size_t producers_with_slack() const {
     return settings_.producers_max + settings_.producers_max / 8 + 1;
   }
+  // With so many recent producers, new ones have to wait.
+  [[nodiscard]] size_t producers_limit() const {
+    return std::max(producers_with_slack(), settings_.recent_producers_max);
+  }
+  [[nodiscard]] result<void> check_room_for_producer(const batch_header& header) const;
 
   partition_key key_;
   leader_epoch epoch_;
@@ -495,7 +501,8 @@ private:
   size_t waiting_bytes_allowed_ = 0;
   size_t parked_fetches_allowed_ = 0;
   std::optional<instant> next_expiry_;
-  instant next_eviction_{};               // of finished transactions
+  instant next_eviction_{};               // of finished transactions and of producers
+  size_t producers_kept_ = 0;             // by the last expiry
   std::optional<instant> producers_used_; // in this epoch, or when it was first looked at
   instant now_{};                         // as last heard
 };

@@ -71,9 +71,8 @@ std::optional<std::string> partition_leader::check_invariants() const {
   }
 
   // -- producers ---
-  if (producers_.size() > producers_with_slack()) {
-    return joined(producers_.size(), " producers are remembered, at most ", producers_with_slack(),
-                  " may be");
+  if (producers_.size() > producers_limit()) {
+    return joined(producers_.size(), " producers are remembered, at most ", producers_limit(), " may be");
   }
   for (auto& [id, entry] : producers_.entries()) {
     for (size_t i = 0; i < entry.count; ++i) {

@@ -78,6 +78,24 @@ result<producer_entry> take_entry(byte_view& from, producer_id& id, bool with_fi
   return entry;
 }
 
+// Of uses, the newest first: how many are within the age.
+size_t count_young(const std::vector<std::pair<timestamp, producer_id>>& uses, timestamp now,
+                   producer_expiry limits) {
+  size_t count = 0;
+  auto age = static_cast<uint64_t>(limits.unused_ms);
+  auto later = now - limits.unused_ms;
+  for (const auto& [used, id] : uses) {
+    // Unsigned: a snapshot may hold any two times.
+    if (used < later)
+      age += std::min(static_cast<uint64_t>(later.value()) - static_cast<uint64_t>(used.value()),
+                      static_cast<uint64_t>(limits.gap_max_ms));
+    later = std::min(later, used);
+    if (age > static_cast<uint64_t>(limits.age_ms)) break;
+    ++count;
+  }
+  return count;
+}
+
 } // namespace
 
 uint32_t batch_fingerprint(const batch_header& header) {
@@ -135,18 +153,11 @@ size_t producer_table::expire(timestamp now, producer_expiry limits, size_t prod
   transactions_.expire(transactions_.expiry_cutoff(now, limits.age_ms, producers_max));
   auto by_use = uses();
   std::sort(by_use.rbegin(), by_use.rend());
-  size_t gone = 0;
-  auto age = static_cast<uint64_t>(limits.unused_ms);
-  auto later = now - limits.unused_ms;
-  for (auto& [used, id] : by_use) {
-    // Unsigned: a snapshot may hold any two times.
-    if (used < later)
-      age += std::min(static_cast<uint64_t>(later.value()) - static_cast<uint64_t>(used.value()),
-                      static_cast<uint64_t>(limits.gap_max_ms));
-    later = std::min(later, used);
-    if (age > static_cast<uint64_t>(limits.age_ms)) gone += entries_.erase(id);
-  }
-  return gone + crop(producers_max);
+  const auto recent = count_young(by_use, now, producer_expiry::after(recent_ms, limits.unused_ms));
+  const auto kept = std::min(count_young(by_use, now, limits), std::max(producers_max, recent));
+  for (size_t i = kept; i < by_use.size(); ++i)
+    entries_.erase(by_use[i].second);
+  return by_use.size() - kept;
 }
 
 size_t producer_table::crop(size_t producers_max) {

@@ -60,14 +60,18 @@ struct producer_expiry {
 
 class producer_table {
 public:
+  // Longer than clients repeat a batch.
+  static constexpr int64_t recent_ms = 15LL * 60 * 1000;
+
   // Notes an appended batch. No-op for batches without a producer, and for batches at or below the newest one noted of
   // that producer: a log may be replayed into a snapshot from before the snapshot's end. A new epoch forgets the batches
   // of the old one. `now` is the append's wall time. A control batch counts only with its `marker`.
   void apply(const batch_header& header, timestamp now, const std::optional<transaction_marker>& marker = {});
   [[nodiscard]] const producer_entry* find(producer_id id) const;
-  // Forgets producers that are too old at `now`, and beyond `producers_max` the longest unused. Returns how many.
+  // Forgets producers that are too old at `now`, and beyond `producers_max` the longest unused, but none that was used within
+  // `recent_ms`. Returns how many.
   size_t expire(timestamp now, producer_expiry limits, size_t producers_max);
-  // The latter only.
+  // Forgets the longest unused beyond `producers_max`, however recent.
   size_t crop(size_t producers_max);
   // Forgets batches at or above `end`: the log was truncated there. A producer of which nothing is left is forgotten.
   // Returns whether this is still what a replay of the log up to `end` would give; if not (older batches, pushed out by

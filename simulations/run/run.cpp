@@ -55,8 +55,6 @@ constexpr world_time whole_max = 60 * second;
 // After a power loss the logs of those that had everything are compared. Where too few of them are left, the controller waits ten
 // minutes for the others, from the moment at which it has heard of the partition.
 constexpr world_time whole_again_max = 13 * 60 * second;
-// More producers than this may write to a partition within the time for which a batch is repeated.
-constexpr size_t producers_at_once = 1000;
 
 class run {
 public:
@@ -152,7 +150,6 @@ void run::add_nodes() {
     resources_.push_back(std::make_unique<resources>(world_, node));
     survivals_.push_back(std::make_unique<survival>(world_, node));
     if (what_.expect.recovery_within) full_disk_checks_.try_emplace(&node, world_, node);
-    if (node.settings().producers_max < producers_at_once) history_.forgets_producers();
   }
   history_.leaders([this](const std::string& key) { return together_->newest_leader(key); });
   if (!synced_later) history_.high_watermarks([this](auto& key) { return together_->shown(key); });

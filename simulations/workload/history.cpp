@@ -127,7 +127,7 @@ void history::lies(const std::string& name, record& what, const place& at, int64
   if (!fresh && there->second != name)
     return world_.fail("offsets_hold",
                        text(at, offset) + " holds " + there->second + ", and " + name + " " + who + " it");
-  if (what.at && (*what.at != offset || what.to.partition != at.partition) && what.idempotent && !forgetful_)
+  if (what.at && (*what.at != offset || what.to.partition != at.partition) && what.idempotent)
     return world_.fail("stored_once", name + " lies at offset " + std::to_string(*what.at) + ", and " + who
                                           + " " + text(at, offset));
   if (fresh && what.at) ++doubled_;
@@ -280,7 +280,7 @@ void history::read_whole(const place& at, int64_t start, int64_t end) {
                                                       + std::to_string(start) + ", " + std::to_string(end)
                                                       + ")");
   }
-  if (!forgetful_) check_order(at, p, start);
+  check_order(at, p, start);
   for (auto offset = start; offset < end; ++offset)
     if (p.seen.count(offset) == 0)
       return world_.fail("no_gap",

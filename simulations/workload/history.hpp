@@ -59,10 +59,6 @@ public:
   // Its epoch is no_epoch while the partition or its topic's id is unknown.
   [[nodiscard]] leadership newest_leader(const place& at) const;
 
-  // The node remembers few producers, and the longest idle one makes room: it may be in doubt, and its repetition is stored again
-  // (docs/guarantees.md).
-  void forgets_producers() { forgetful_ = true; }
-
   // -- readers ---
   // Offsets of one reader's partition come in ascending order, without a gap unless the start has moved.
   void read(const place& at, int64_t offset, const std::string& name);
@@ -179,7 +175,7 @@ private:
   std::map<std::string, uint64_t> standing_;
   std::map<std::pair<std::string, std::string>, uint64_t> asked_;
   std::map<std::string, damage> damaged_; // partitions, by key
-  bool all_damaged_ = false, forgetful_ = false;
+  bool all_damaged_ = false;
   std::map<std::string, std::string> topic_ids_;
   std::map<std::string, world_time> served_;
   std::set<int64_t> producer_ids_;

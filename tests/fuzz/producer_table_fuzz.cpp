@@ -52,6 +52,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
 
   auto fewer = *table;
   size_t gone = fewer.expire(timestamp{number}, producer_expiry::after(number), number % 4);
+  gone += fewer.crop(number % 4);
   PESSOA_ASSERT(fewer.size() + gone == table->size() && fewer.size() <= number % 4u);
   check_whole(fewer);
   return 0;

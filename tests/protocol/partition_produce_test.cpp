@@ -247,13 +247,30 @@ PARTITION_TEST(
   CHECK_FALSE(leader->next_deadline());
 }
 
+PARTITION_TEST("no recent producer is forgotten, and beyond a limit new ones wait") {
+  settings.producers_max = 8;
+  settings.recent_producers_max = 100;
+  begin();
+  for (int64_t id = 0; id < 100; ++id)
+    produce(batch_of(id, 0, 0));
+  commit_all();
+  wall += 24 * 3600 * 1000; // a jump of the clock
+  pass(60'000);
+  CHECK(error_of(produce(batch_of(100, 0, 0))) == ec::overloaded);
+  CHECK(error_of(produce(batch_of(0, 0, 0))) == ec::none);
+  CHECK(leader->log_end() == offset{100});
+  pass(15 * 60 * 1000);
+  CHECK(error_of(produce(batch_of(100, 0, 0))) == ec::none);
+  CHECK(leader->known_producers() == 9);
+}
+
 PARTITION_TEST("producers are forgotten after the expiry, looked for rarely, and their number is bounded") {
   settings.producers_max = 80;
   settings.producer_expiry = std::chrono::hours{1};
   begin();
   for (int64_t id = 0; id < 1000; ++id) {
     produce(batch_of(id, 0, 0));
-    wall += 1;
+    wall += 20'000;
     REQUIRE(leader->known_producers() <= 91);
   }
   commit_all();

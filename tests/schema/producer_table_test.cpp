@@ -140,7 +140,8 @@ TEST_CASE("producer table: unused producers expire, then the longest unused unti
   CHECK(table.size() == 3);
   for (int id : {1, 4, 7})
     CHECK(table.find(producer_id{id}) != nullptr);
-  CHECK(table.expire(timestamp{0}, producer_expiry::after(1000), 0) == 3);
+  CHECK(table.expire(timestamp{200}, producer_expiry::after(INT32_MAX), 0) == 0);
+  CHECK(table.expire(timestamp{200}, producer_expiry::after(INT32_MAX, producer_table::recent_ms), 0) == 3);
   CHECK(table.size() == 0);
 }
 
