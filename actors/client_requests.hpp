@@ -56,6 +56,7 @@ struct fetched {
   purge_marks purged = {};       // of the log, after the read
   offset cleaned_by_all{0};      // before the read, every replica had compacted the log below it
   bool all_have_records = false; // true: no batch is empty; false: some may be
+  offset end_max = no_offset;    // as in protocol::fetch_nothing
 
   [[nodiscard]] offset stable_end() const { return last_stable == no_offset ? high_watermark : last_stable; }
 };

@@ -77,6 +77,7 @@ fetched without_records(const persistence::partition_log& log, const fetch_comma
                         const protocol::fetch_nothing& offsets) {
   fetched out{{}, command.from, offsets.high_watermark, offsets.log_start, {}, {}, offsets.last_stable};
   out.read_replica = offsets.read_replica;
+  out.end_max = offsets.end_max;
   out.purged = log.marks().purged();
   return out;
 }

@@ -151,8 +151,10 @@ void fill_entry(const open_request& r, const partition_read& from, partition_ent
     out.high_watermark = -1;
     return;
   }
-  out.high_watermark = from.got.high_watermark.value();
-  out.last_stable_offset = from.got.stable_end().value();
+  // Clients take these for the partition's end, so a follower that has nothing to give tells what they are at most.
+  out.high_watermark = std::max(from.got.high_watermark, from.got.end_max).value();
+  out.last_stable_offset =
+      std::max(from.got.stable_end(), from.committed ? from.got.end_max : no_offset).value();
   out.preferred_read_replica = from.got.read_replica.value();
   out.log_start_offset = from.got.log_start.value();
   auto aborted = from.got.aborted;

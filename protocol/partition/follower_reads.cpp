@@ -21,6 +21,12 @@ offset limit_of(const parked_fetch& fetch, const follower_view& view) {
   return fetch.committed ? stable_end(view) : view.replica.high_watermark();
 }
 
+// Every acknowledged record is in the log of each in-sync replica, though that may not have heard of its commit.
+offset end_max(const parked_fetch& fetch, const follower_view& view) {
+  const auto end = std::max(view.replica.log_end(), view.replica.leader_high_watermark());
+  return fetch.committed ? view.oldest_open_transaction.value_or(end) : end;
+}
+
 } // namespace
 
 error follower_reads::refusal(const std::string& why) const { return follower_refusal(key_, why); }
@@ -49,8 +55,8 @@ void follower_reads::read_or_nothing(read_effects& out, const parked_fetch& fetc
     out.emplace_back(
         answer_fetch{fetch.id, refusal(joined("it knows of no commit beyond offset ", high_watermark))});
   } else {
-    out.emplace_back(
-        answer_fetch{fetch.id, fetch_nothing{high_watermark, log_start, node_id{-1}, stable_end(view)}});
+    out.emplace_back(answer_fetch{fetch.id, fetch_nothing{high_watermark, log_start, node_id{-1},
+                                                          stable_end(view), end_max(fetch, view)}});
   }
 }
 

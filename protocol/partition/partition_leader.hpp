@@ -163,6 +163,8 @@ struct fetch_nothing {
   offset log_start{0};
   node_id read_replica{-1};       // not -1: the client is to fetch from this follower
   offset last_stable = no_offset; // from a follower
+  // From a follower: all that this fetch may read, and that was acknowledged before it, lies below this.
+  offset end_max = no_offset;
   friend bool operator==(const fetch_nothing&, const fetch_nothing&) = default;
 };
 

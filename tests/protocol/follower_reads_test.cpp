@@ -117,6 +117,23 @@ TEST_CASE_METHOD(serving_follower, "follower reads: only below the follower's ow
 }
 
 TEST_CASE_METHOD(serving_follower,
+                 "follower reads: an empty answer does not hide records that may be acknowledged",
+                 "[protocol][replication]") {
+  const auto end_told = [this](bool committed) {
+    auto input = at(2, committed);
+    input.deadline = now;
+    fetch(input);
+    return std::get<answer_fetch>(answers.at(0)).outcome.value().end_max.value();
+  };
+  CHECK(end_told(false) == 2);
+  store();
+  CHECK(end_told(false) == 3);
+  CHECK(end_told(true) == 3);
+  oldest_open = offset{2};
+  CHECK(end_told(true) == 2);
+}
+
+TEST_CASE_METHOD(serving_follower,
                  "follower reads: read_committed stops at a transaction that is open on either side",
                  "[protocol][replication]") {
   store();

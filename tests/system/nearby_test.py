@@ -100,6 +100,17 @@ class Reading(NearbyWorld):
         self.assertEqual(self.share_of(self.east, before), 1)
         self.fails(2, "--rack names no rack", "consume", "wide", "--rack", "")
 
+    def test_a_follower_reports_no_end_before_an_acknowledged_record(self):
+        self.start_racks()
+        for number in range(5):
+            topic = f"t{number}"
+            self.topic_led_by_east(topic)
+            self.ok("produce", topic, stdin=b"one\n")
+            with Connection(self.west.kafka) as connection:
+                self.ok("produce", topic, stdin=b"two\n")
+                told = fetch_on(connection, 1, topic=topic, max_wait_ms=0, min_bytes=0, isolation_level=number % 2)
+            self.assertEqual(told["last_stable_offset" if number % 2 else "high_watermark"], 2)
+
     def test_the_end_is_the_leaders(self):
         """The follower has had no consumer, so it hears of the last commit late."""
         self.start_racks()
