@@ -100,6 +100,8 @@ void add_group(program::command root, program::invocation& inv) {
   seek.footer(std::string{formats::offset_help} + "Example: pessoa group seek billing --to @-1h --dry-run");
   add_group_id(seek, o->id);
   seek.add_parsed("--to", o->to, reports::parse_place_now, "The new offset, for every selected partition");
+  seek.add_parsed("--shift-by", o->shift, reports::parse_shift,
+                  "Instead of --to: skip N records in every selected partition, or go back with -N");
   seek.add_flag("--accept-missed-deletions", o->accepts_missed_deletions,
                 "Instead of --to: keep the offsets, and let a sink or stream application go on with keys "
                 "whose deletion it has missed");

@@ -19,7 +19,7 @@ struct group_options {
   std::string id;
   bool as_json = false, yes = false, watch = false, dry_run = false;
   bool accepts_missed_deletions = false;
-  std::optional<formats::place> to;
+  std::optional<formats::place> to, shift;
   std::vector<int64_t> partitions;
   std::vector<std::string> topics;
 };

@@ -63,9 +63,12 @@ std::map<client::topic_partition, int64_t> new_offsets(const reports::seek_plan&
 }
 
 int seek_group(program::console& term, const group_options& o) {
-  if (o.to.has_value() == o.accepts_missed_deletions)
-    return term.usage(o.to ? "--to cannot be used with --accept-missed-deletions, which keeps the offsets"
-                           : "--to is required",
+  if (o.to && o.shift) return term.usage("--to cannot be used with --shift-by", "pessoa group seek");
+  const auto to = o.to ? o.to : o.shift;
+  if (to.has_value() == o.accepts_missed_deletions)
+    return term.usage(to ? std::string{o.to ? "--to" : "--shift-by"}
+                               + " cannot be used with --accept-missed-deletions, which keeps the offsets"
+                         : "--to is required, or --shift-by",
                       "pessoa group seek");
   auto cluster = program::connect(o.connection, term);
   if (!cluster) return program::fail(term, cluster.error());
@@ -91,23 +94,24 @@ int seek_group(program::console& term, const group_options& o) {
                        "stop them first, or their commits would overwrite the new offsets");
   }
   auto planned = reports::plan_seek(
-      *cluster, *group, {o.to.value_or(formats::place{}), o.topics, o.partitions},
+      *cluster, *group, {to.value_or(formats::place{}), o.topics, o.partitions, o.shift.has_value()},
       [&term](const std::string& text) { term.warn(text); }, [] { return false; });
   if (!planned) return program::fail(term, planned.error());
   std::vector<client::topic_partition> kept;
-  if (!o.to) {
+  if (!to) {
     if (const auto status = plan_acceptance(term, o, *group, *planned); status != program::exit_ok)
       return status;
     for (const auto& [at, change] : *planned)
       kept.push_back(at);
   }
   if (planned->empty())
-    return term.refuse(program::exit_failed, "consumer group " + o.id + " has no committed offsets",
-                       "name one with --topic");
+    return term.refuse(program::exit_failed,
+                       "consumer group " + o.id + " has no committed offsets" + (o.shift ? " there" : ""),
+                       o.shift ? "give it some with --to and --topic" : "name one with --topic");
   if (!o.dry_run) {
     program::announce(term, *cluster);
-    const auto done = o.to ? admin.seek_group(o.id, new_offsets(*planned))
-                           : client::accept_missed_deletions(*cluster, o.id, kept);
+    const auto done = to ? admin.seek_group(o.id, new_offsets(*planned))
+                         : client::accept_missed_deletions(*cluster, o.id, kept);
     if (!done) return refuse_change(term, o, done.error());
   }
   show_seek_plan(term, *planned, o.as_json);
