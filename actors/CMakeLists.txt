@@ -42,6 +42,8 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     broker/restored_log.cpp
     broker/route_book.cpp
     compaction/compactor.cpp
+    compaction/floor_survey.cpp
+    compaction/floor_watch.cpp
     controller/controller.cpp
     controller/consensus.cpp
     controller/controller_following.cpp

@@ -41,6 +41,7 @@ class set_aside_store;
 namespace pessoa::actors {
 
 class event_log;
+class floor_survey;
 class node_bucket;
 class node_queues;
 class peer_sender;
@@ -152,6 +153,7 @@ struct environment {
   // remembered, in 48 MiB.
   std::atomic<bool> compacting{false};
   std::atomic<uint64_t> compactions_begun{0};
+  std::shared_ptr<floor_survey> floors; // actors/compaction/floor_survey.hpp; null in tests without groups
   uint64_t compaction_bytes_per_second = 32u << 20;
   size_t compaction_keys_max = 1u << 20;
   uint64_t disk_reserve_bytes = 0;             // free space that compaction leaves alone

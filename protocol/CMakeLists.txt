@@ -28,6 +28,7 @@ pessoa_library(pessoa_protocol PLANTED
     group/consumer_group.cpp
     group/decision_queue.cpp
     group/group_coordinator.cpp
+    group/group_coordinator_floors.cpp
     group/group_coordinator_queues.cpp
     group/group_coordinator_transactions.cpp
     group/pending_offsets.cpp

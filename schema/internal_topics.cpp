@@ -63,6 +63,7 @@ result<topic_config> settings_in_force(std::string_view topic,
                                        const std::map<std::string, std::string>& stored) {
   PESSOA_TRY(auto settings, topic_config::from(effective_config(topic, stored)));
   if (is_internal_topic(topic)) settings.flush_messages = 1;
+  settings.waits_for_groups = !stored.contains("delete.retention.ms");
   settings.is_internal = is_internal_topic(topic);
   settings.holds_schemas = topic == schemas_topic;
   settings.may_use_reserve = is_internal_topic(topic); // transactions must end, and groups must read

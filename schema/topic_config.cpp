@@ -222,7 +222,8 @@ const std::vector<row>& rows() {
       number<&t::delete_retention_ms, 0, no_maximum>(
           {.name = "delete.retention.ms",
            .type = "ms",
-           .about = "how long compaction keeps a tombstone after it has first seen it",
+           .about = "how long compaction keeps a tombstone after it has first seen it; unless this is set, "
+                    "also until every group has read it",
            .kafka_type = k::int64,
            .broker_name = "log.cleaner.delete.retention.ms"}),
       number<&t::flush_messages, 1, no_maximum>(

@@ -64,6 +64,8 @@ struct topic_config {
   int64_t index_keys_unchecked = -1;
   // Not a setting. With index.keys, the number of partitions, which can then no longer change.
   int32_t partitions = 0;
+  // Not a setting. The topic has no delete.retention.ms of its own, so a tombstone also stays until all groups have passed it.
+  bool waits_for_groups = false;
   // Not a setting. The topic belongs to coordinators.
   bool is_internal = false;
   // Not a setting. The topic is the schema store, whose readers must all see the same records, for ever.

@@ -140,27 +140,60 @@ void compactor::go_on(const topic_config& config, offset last_stable, offset cle
 void compactor::begin(const topic_config& config, offset last_stable, offset cleaned_by_all) {
   auto& env = *options_.env;
   auto& log = *options_.log;
-  if (!config.compacts() || log.failed() || (not_before_ && env.time->now() < *not_before_)) return;
+  if (!config.compacts()) floors_.name_holders({});
+  if (!config.compacts() || log.failed() || (not_before_ && env.time->now() < *not_before_))
+    return floors_.forget();
   // A round that is under way goes on: it knows only records from before the hold.
   if (config.held_for_backup) return;
   auto wall = env.time->wall();
   // A follower may lack a marker that its leader has committed.
   last_stable = std::min(last_stable, log.oldest_open_transaction().value_or(last_stable));
-  auto there = log.backlog(last_stable, wall - config.min_compaction_lag_ms);
   if (!tombstones_) tombstones_ = protocol::kept_tombstones::unknown(wall, config);
-  const bool purges = there.clean_bytes > 0 && tombstones_->removable(wall, cleaned_by_all);
-  if (!purges
-      && !protocol::compaction_due(there.clean_bytes, there.dirty_bytes, there.oldest, config, wall)) {
-    // Only closed segments are compacted, and the record that would close this one may never come.
-    rolling_ = log.roll_due(wall);
-    return;
+  // The coordinators are asked only for a round that would be due without readers.
+  if (!is_due(config, log.backlog(last_stable, wall - config.min_compaction_lag_ms), cleaned_by_all,
+              protocol::no_floor))
+    return wait_for_upkeep();
+  const auto readers = floors_.look({last_stable, cleaned_by_all});
+  if (!readers) return floors_.is_waiting() ? rest(floor_survey::pause(env)) : wait_for_upkeep();
+  if (options_.leads) name_holders(config, *readers);
+  last_stable = std::min(readers->valid_below.last_stable, protocol::jobs_floor(readers->floors));
+  cleaned_by_all = readers->valid_below.cleaned_by_all;
+  const auto holder = protocol::tombstone_holder(readers->floors, config);
+  const auto read_by_all = holder ? holder->at : protocol::no_floor;
+  auto there = log.backlog(last_stable, wall - config.min_compaction_lag_ms);
+  if (!is_due(config, there, cleaned_by_all, read_by_all)) {
+    PESSOA_PROBE("compaction_waited_for_reader");
+    return wait_for_upkeep();
   }
   if (env.compacting.exchange(true)) return rest(busy_pause);
-  protocol::compaction_settings settings{env.compaction_keys_max, config.delete_retention_ms, cleaned_by_all};
+  floors_.forget();
+  protocol::compaction_settings settings{env.compaction_keys_max, config.delete_retention_ms, cleaned_by_all,
+                                         read_by_all};
   round_ = std::make_shared<round>(
       env,
       protocol::compaction_round{
           there.begin, there.end, wall, settings, log.producers(), {env.random->next(), env.random->next()}});
+}
+
+bool compactor::is_due(const topic_config& config, const persistence::compaction_backlog& there,
+                       offset cleaned_by_all, offset read_by_all) const {
+  const auto wall = options_.env->time->wall();
+  return (there.clean_bytes > 0 && tombstones_->removable(wall, cleaned_by_all, read_by_all))
+         || protocol::compaction_due(there.clean_bytes, there.dirty_bytes, there.oldest, config, wall);
+}
+
+void compactor::name_holders(const topic_config& config, const floor_watch::report& readers) {
+  const auto wall = options_.env->time->wall();
+  const auto old = options_.log->backlog(
+      readers.valid_below.last_stable, wall - std::max(config.min_compaction_lag_ms, protocol::long_hold_ms));
+  floors_.name_holders(protocol::long_holders(readers.floors, *tombstones_,
+                                              old.dirty_bytes > 0 ? old.end : offset{0}, config, wall));
+}
+
+void compactor::wait_for_upkeep() {
+  floors_.forget();
+  // Only closed segments are compacted, and the record that would close this one may never come.
+  rolling_ = options_.log->roll_due(options_.env->time->wall());
 }
 
 void compactor::finished(const compaction_done& done) {

@@ -6,6 +6,7 @@
 // protocol::compaction_round decides which records stay, persistence::log_rewrite writes the files. docs/internals/protocols/compaction.md
 #pragma once
 
+#include "actors/compaction/floor_watch.hpp"
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/log_loan.hpp"
@@ -22,15 +23,17 @@ struct compactor_options {
   std::function<void(ptr<compaction_done>)> tell; // any thread
   std::function<void(duration)> wake;             // then say woken() and go_on()
   replica_actor replica;                          // verifies the log when a round meets damage
+  bool leads = false; // only the leader names the readers that compaction waits for
 };
 
 class compactor {
 public:
-  explicit compactor(compactor_options options) : options_(std::move(options)) {}
+  explicit compactor(compactor_options options)
+      : options_(std::move(options)), floors_(*options_.env, options_.log->key()) {}
 
   void woken() { resting_ = false; }
   // At upkeep, and when it is woken: goes on with a round, begins one that is due, or closes an old segment. Leaves records above
-  // the last stable offset, and tombstones above `cleaned_by_all`.
+  // the last stable offset, tombstones above `cleaned_by_all`, and what groups and queues still need.
   void go_on(const topic_config& config, offset last_stable, offset cleaned_by_all);
   // A piece beside the writer is over. Ignores results of an earlier role.
   void finished(const compaction_done& done);
@@ -46,11 +49,16 @@ private:
   class round;
 
   void begin(const topic_config& config, offset last_stable, offset cleaned_by_all);
+  [[nodiscard]] bool is_due(const topic_config& config, const persistence::compaction_backlog& there,
+                            offset cleaned_by_all, offset read_by_all) const;
+  void name_holders(const topic_config& config, const floor_watch::report& readers);
+  void wait_for_upkeep();
   void pause_or_end(const result<void>& outcome);
   void retry_later(const error& why);
   void rest(duration pause);
 
   compactor_options options_;
+  floor_watch floors_;
   std::shared_ptr<round> round_; // a job that works on it holds it, too
   bool working_ = false;
   bool alone_ = false;

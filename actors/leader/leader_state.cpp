@@ -51,7 +51,7 @@ void leader_state::start(leader_options options) {
   compactor_.emplace(compactor_options{
       env_, log_,
       [me = leader_actor{self}](ptr<compaction_done> done) { caf::anon_send(me, std::move(done)); },
-      [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); }, replica_});
+      [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); }, replica_, true});
   late_sync_.emplace(*env_->reads, log_,
                      [me = leader_actor{self}] { caf::anon_send(me, upkeep_atom::value); });
   reporter_.emplace(env_->open_transactions, leader_->key());

@@ -31,7 +31,10 @@ responder_ptr<T> reply_through(const call_reply& reply, Convert convert) {
 void ask_coordinator(const partition_route& route, peer::queue_call call, const call_reply& reply) {
   if (route.coordinator == nullptr) return reply->answer(no_receiver());
   auto command = std::make_shared<group_command>();
-  command->what = protocol::share_request{std::move(call.group), std::move(call.what)};
+  if (auto* floors = std::get_if<peer::find_floors>(&call.what))
+    command->what = std::move(*floors);
+  else
+    command->what = protocol::share_request{std::move(call.group), std::move(call.what)};
   command->reply = reply_through<protocol::group_answer>(
       reply, [](protocol::group_answer answer) { return std::get<peer::queue_answer>(std::move(answer)); });
   caf::anon_send(route.coordinator->actor, std::move(command));
@@ -111,7 +114,10 @@ const partition_route* route_of_call(const routing_snapshot& routes, const peer:
   if (const auto* check = std::get_if<peer::check_partition_keys>(&call.what))
     return routes.find_partition(check->partition);
   const auto* topic = routes.find(offsets_topic);
-  return topic != nullptr ? topic->find(partition_of_group(call.group, topic->partitions.size())) : nullptr;
+  if (topic == nullptr) return nullptr;
+  if (const auto* floors = std::get_if<peer::find_floors>(&call.what))
+    return topic->find(floors->coordinator);
+  return topic->find(partition_of_group(call.group, topic->partitions.size()));
 }
 
 void send_queue_call(const environment& env, peer::queue_call call, const call_reply& reply) {

@@ -2,6 +2,7 @@
 
 #include "api/groups.hpp"
 #include "schema/mirror_report.hpp"
+#include "schema/ownership_offsets.hpp"
 #include "schema/records/missed_deletions.hpp"
 
 #include <kj/vector.h>
@@ -13,11 +14,6 @@ namespace pessoa::node {
 namespace {
 
 using answered = result<protocol::group_answer>;
-
-// A source connector commits offsets in its own state topic to prove that it owns a task. It does not consume that topic.
-bool is_source_connector(const std::string& group, const std::string& topic) {
-  return group == topic && group.starts_with("connect.");
-}
 
 bool has_missed_deletions(const protocol::fetched_offset& stored, const lag_reader::extents& logs) {
   const auto log = logs.find(stored.partition);
@@ -99,7 +95,7 @@ kj::Promise<void> group_lag::look_at(const protocol::groups_listed& groups) {
               counts missed;
               for (auto& [key, offsets] : committed) {
                 auto* topic = routes->find(key.second);
-                if (topic == nullptr || is_source_connector(key.first, topic->name)) continue;
+                if (topic == nullptr || proves_only_ownership(key.first, topic->name)) continue;
                 if (auto behind = lag_in(*topic, offsets, logs))
                   now->emplace(group_topic{key.first, topic->name}, std::move(*behind));
                 for (const auto& [index, stored] : offsets)

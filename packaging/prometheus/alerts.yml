@@ -175,7 +175,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.group }} may have missed deletions in {{ $labels.topic }}"
-          description: "If it keeps a copy of the topic, clear that and read from the start. Raise delete.retention.ms."
+          description: "If it keeps a copy of the topic, clear that and read from the start. A topic without a delete.retention.ms of its own waits for its groups."
 
       - alert: PessoaQueueLagging
         expr: max without (instance) (pessoa_queue_lag_seconds) > 600

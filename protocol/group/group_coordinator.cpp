@@ -89,7 +89,11 @@ std::optional<groups_query> group_coordinator::next_query() {
     out.page = std::move(waiting_pages_.front());
     waiting_pages_.pop_front();
   }
-  reading_ = !out.names.empty() || out.list || out.survey || out.page;
+  if (!waiting_floors_.empty()) {
+    out.floors = std::move(waiting_floors_.front());
+    waiting_floors_.pop_front();
+  }
+  reading_ = !out.names.empty() || out.list || out.survey || out.page || out.floors;
   if (!reading_) return std::nullopt;
   return out;
 }
@@ -102,6 +106,7 @@ void group_coordinator::on_read(const stored_groups& found, instant now, timesta
   if (found.query.list) answer_lists(found.summaries, now);
   // A successor may have later offsets.
   if (found.query.page) decisions_.answer_proven(found.query.page->first, found.page);
+  if (found.query.floors) answer_floors(*found.query.floors, found.floors);
 }
 
 void group_coordinator::restore(const std::string& name, const std::vector<group_record>& records,

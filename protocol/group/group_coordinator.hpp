@@ -111,6 +111,11 @@ private:
   bool dispatch_to_queue(request_id id, const std::string& name, const group_request& asked,
                          const consumer_group::context& at);
 
+  // -- reader floors (group_coordinator_floors.cpp) ---
+  void perform(request_id id, const peer::find_floors& asked, const consumer_group::context& at);
+  // `floors`: those of the consumer groups.
+  void answer_floors(const floors_query& query, floors_by_partition floors);
+
   consumer_group::context context(instant now, timestamp wall, uint64_t connection = 0);
   // Null when there is none; made when `wanted` and there is room.
   consumer_group* find(const std::string& group, bool wanted = false);
@@ -160,6 +165,7 @@ private:
   std::deque<std::string> to_read_; // of `waiting_`, in order of arrival
   std::vector<request_id> waiting_lists_;
   std::deque<std::pair<request_id, list_offsets>> waiting_pages_;
+  std::deque<floors_query> waiting_floors_;
   bool reading_ = false, wants_survey_ = false;
   std::set<topic_id> deleted_topics_; // as of the last clean-up
   std::set<std::string> cleaning_;    // being read for their clean-up

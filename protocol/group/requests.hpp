@@ -324,9 +324,10 @@ struct group_acknowledged { // the answer to heartbeats and deletions
   group_error error = group_error::none;
 };
 
-using group_request = std::variant<join_group, sync_group, group_heartbeat, leave_group,
-                                   consumer_group_heartbeat, commit_offsets, fetch_offsets, delete_offsets,
-                                   describe_group, list_groups, delete_group, list_offsets, share_request>;
+using group_request =
+    std::variant<join_group, sync_group, group_heartbeat, leave_group, consumer_group_heartbeat,
+                 commit_offsets, fetch_offsets, delete_offsets, describe_group, list_groups, delete_group,
+                 list_offsets, share_request, peer::find_floors>;
 using group_answer =
     std::variant<group_acknowledged, group_joined, group_synced, group_left, consumer_group_heard,
                  offsets_committed, offsets_fetched, offsets_deleted, group_description, groups_listed,

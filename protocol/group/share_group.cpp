@@ -343,6 +343,23 @@ std::set<topic_id> share_group::topics() const {
   return out;
 }
 
+void share_group::add_floors(const std::set<partition_key>& partitions, const group_topics& known,
+                             floors_by_partition& floors) const {
+  const auto oldest_job = [this](const partition_key& key) {
+    const auto stored = progress_.find(key);
+    if (stored == progress_.end()) return offset{0};
+    const auto progress = decode_queue_progress(stored->second.progress);
+    return progress ? std::max(progress->start(), offset{0}) : offset{0};
+  };
+  auto read = topics();
+  for (const auto& name : members_.subscribed_topics())
+    if (const auto topic = known.find(name)) read.insert(topic->id);
+  for (const auto& topic : read)
+    for (auto key = partitions.lower_bound({topic, partition_id{0}});
+         key != partitions.end() && key->topic == topic; ++key)
+      floors[*key].add({oldest_job(*key), header_.group, true});
+}
+
 // After `pessoa recover` a partition's epoch may have gone back, and the last claim would fence every leader. A dispatcher
 // confirms its leadership after its claim, so a reset that was due only to outdated metadata does no harm.
 void share_group::clean_up(const std::set<topic_id>& deleted, const group_context& at) {

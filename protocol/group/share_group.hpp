@@ -28,6 +28,9 @@ public:
   // It has no records: to a client it does not exist.
   [[nodiscard]] bool is_blank() const { return !is_logged_; }
   [[nodiscard]] std::set<topic_id> topics() const;
+  // Adds its oldest unfinished job in each of these partitions that it reads: offset 0 where it has not begun.
+  void add_floors(const std::set<partition_key>& partitions, const group_topics& known,
+                  floors_by_partition& floors) const;
   group_description describe(const group_context& at);
   groups_listed::group listed(instant now);
 

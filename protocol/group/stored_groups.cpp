@@ -1,6 +1,8 @@
 #include "protocol/group/stored_groups.hpp"
 
 #include "protocol/group/consumer_group.hpp"
+#include "schema/mirror_report.hpp"
+#include "schema/ownership_offsets.hpp"
 
 namespace pessoa::protocol {
 
@@ -105,6 +107,22 @@ result<offsets_listed> read_offsets_page(table_view& table, const std::string& f
   return out;
 }
 
+result<floors_by_partition> read_floors(table_view& table, const floors_query& query) {
+  floors_by_partition out;
+  const auto add = [&](const auto& stored) {
+    if (stored.next < offset{0} || !query.partitions.contains(stored.partition)) return;
+    if (is_mirror_group(stored.group)
+        || proves_only_ownership(stored.group, query.topic_names.at(stored.partition.topic)))
+      return;
+    out[stored.partition].add({stored.next, stored.group});
+  };
+  const auto add_pending = [&](const group_record& record) { add(std::get<offset_pending>(record)); };
+  const auto add_committed = [&](const group_record& record) { add(std::get<offset_committed>(record)); };
+  PESSOA_CHECK(scan(table, group_key_prefix(kind::pending_offset), add_pending, skip_none));
+  PESSOA_CHECK(scan(table, group_key_prefix(kind::offset), add_committed, skip_none));
+  return out;
+}
+
 } // namespace
 
 result<std::vector<group_record>> read_active_groups(table_view& table) {
@@ -132,6 +150,9 @@ result<stored_groups> read_groups(table_view& table, groups_query query) {
   if (out.query.list || out.query.survey) PESSOA_CHECK(summarize(table, out));
   if (out.query.page) {
     PESSOA_TRY(out.page, read_offsets_page(table, out.query.page->second.from));
+  }
+  if (out.query.floors) {
+    PESSOA_TRY(out.floors, read_floors(table, *out.query.floors));
   }
   return out;
 }

@@ -20,12 +20,19 @@ namespace pessoa::protocol {
 // deleted ones, the last markers, and all of the queues.
 result<std::vector<group_record>> read_active_groups(table_view& table);
 
+struct floors_query {
+  request_id id = 0;
+  std::set<partition_key> partitions = {};
+  std::map<topic_id, std::string> topic_names = {};
+};
+
 struct groups_query {
   std::vector<std::string> names; // of groups without members, to be read whole
   bool list = false;              // summarize all groups
   // Summarize all groups with their offsets, and look for offsets in these topics.
   std::optional<std::set<topic_id>> survey;
   std::optional<std::pair<request_id, list_offsets>> page;
+  std::optional<floors_query> floors = {};
 };
 
 struct group_summary {
@@ -41,6 +48,7 @@ struct stored_groups {
   std::map<std::string, group_summary> summaries;
   std::set<topic_id> topics; // of a survey: all in which a group has an offset
   offsets_listed page;
+  floors_by_partition floors = {}; // of consumer groups
 };
 
 result<stored_groups> read_groups(table_view& table, groups_query query);

@@ -23,11 +23,36 @@ bool compaction_due(uint64_t clean_bytes, uint64_t dirty_bytes, timestamp oldest
   return static_cast<double>(dirty_bytes) >= config.min_cleanable_dirty_ratio * all;
 }
 
+offset jobs_floor(const reader_floors& floors) { return floors.queue ? floors.queue->at : no_floor; }
+
+std::optional<reader_floor> tombstone_holder(const reader_floors& floors, const topic_config& config) {
+  const bool group_holds = config.waits_for_groups && floors.group && floors.group->at < jobs_floor(floors);
+  return group_holds ? floors.group : floors.queue;
+}
+
+std::vector<reader_floor> long_holders(const reader_floors& floors, const kept_tombstones& kept,
+                                       offset old_end, const topic_config& config, timestamp now) {
+  std::vector<reader_floor> out;
+  if (floors.queue && floors.queue->at < old_end) out.push_back(*floors.queue);
+  const auto holder = tombstone_holder(floors, config);
+  if (!holder || !kept.unread || kept.unread->first < holder->at || std::ranges::count(out, *holder) > 0)
+    return out;
+  // The horizon lies delete.retention.ms behind the tombstone's first round.
+  if (now - kept.unread->first_horizon > long_hold_ms - std::min(config.delete_retention_ms, long_hold_ms))
+    out.push_back(*holder);
+  return out;
+}
+
 kept_tombstones kept_tombstones::unknown(timestamp now, const topic_config& config) {
   return {later_by(now, config.delete_retention_ms), std::nullopt};
 }
 
-bool kept_tombstones::removable(timestamp now, offset cleaned_by_all) const {
+bool kept_tombstones::removable(timestamp now, offset cleaned_by_all, offset read_by_all) const {
+  constexpr int64_t partial_pause_ms = 3600LL * 1000;
+  if (unread) {
+    const auto awaited = now < later_by(unread->found, partial_pause_ms) ? unread->last : unread->first;
+    if (awaited < std::min(cleaned_by_all, read_by_all)) return true;
+  }
   return (first_horizon && *first_horizon < now) || (first_expired && *first_expired < cleaned_by_all);
 }
 
@@ -71,6 +96,11 @@ void compaction_round::note_kept_tombstone(offset at, timestamp horizon) {
     tombstones_.first_expired = std::min(tombstones_.first_expired.value_or(at), at);
 }
 
+void compaction_round::note_unread_tombstone(offset at, timestamp horizon) {
+  if (!tombstones_.unread) tombstones_.unread = unread_tombstones{at, at, horizon, now_};
+  tombstones_.unread->last = at;
+}
+
 result<batch_rest> compaction_round::clean(const batch_header& header, byte_view batch) {
   using part = batch_rest::part;
   // Beyond the end of this round newer records are unknown, so nothing is removed.
@@ -107,18 +137,26 @@ result<batch_rest> compaction_round::clean_records(const batch_header& header, b
     return needed ? batch_rest{part::changed, without_records(header)} : batch_rest{part::nothing, {}};
   if (header.record_count == 0) return batch_rest{needed ? part::whole : part::nothing, {}};
   auto horizon = delete_horizon(header);
+  const auto is_unread = [&](const stored_record& record) {
+    return horizon && *horizon < now_ && record.at >= settings_.read_by_all;
+  };
   auto stays = [&](const stored_record& record) {
     if (!record.key) return true;
     if (newest_.superseded(*record.key, record.at)) return false;
     if (!record.tombstone || !horizon || now_ <= *horizon || record.at >= cleaned_by_all_) return true;
+    if (is_unread(record)) return true;
     purged_.end = std::max(purged_.end, record.at + 1);
     purged_.tombstones_end = std::max(purged_.tombstones_end, record.at + 1);
     return false;
   };
   auto keep = [&](const stored_record& record) {
     const bool kept = stays(record);
-    if (kept && record.tombstone) note_kept_tombstone(record.at, horizon.value_or(horizon_));
-    return kept;
+    if (!kept || !record.tombstone) return kept;
+    if (record.key && is_unread(record))
+      note_unread_tombstone(record.at, *horizon);
+    else
+      note_kept_tombstone(record.at, horizon.value_or(horizon_));
+    return true;
   };
   PESSOA_TRY(auto filtered, filter_batch(batch, keep, horizon_));
   if (!filtered.changed) return batch_rest{};

@@ -7,6 +7,7 @@
 // - a tombstone for delete.retention.ms after the first round that saw it, so that readers hear of the
 //   deletion, and until every replica has compacted past it: a replica that copied the deleted value from one
 //   leader could miss the tombstone at the next;
+// - a tombstone that a group or a queue has not passed, and all from a queue's oldest unfinished job on;
 // - the place of a batch that its producer may repeat, so that the repetition is known (failures T16);
 // - a marker, like a tombstone, and a producer's newest one until its number expires.
 //
@@ -20,6 +21,7 @@
 #include "schema/batch/record_batch.hpp"
 #include "schema/records/producer_table.hpp"
 #include "schema/records/purge_marks.hpp"
+#include "schema/records/reader_floors.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::protocol {
@@ -29,21 +31,45 @@ namespace pessoa::protocol {
 [[nodiscard]] bool compaction_due(uint64_t clean_bytes, uint64_t dirty_bytes, timestamp oldest,
                                   const topic_config& config, timestamp now);
 
+inline constexpr offset no_floor{INT64_MAX};
+
+// A round ends at or below it.
+[[nodiscard]] offset jobs_floor(const reader_floors& floors);
+// The reader from whose floor on tombstones stay, if there is one. To a queue a tombstone is a job.
+[[nodiscard]] std::optional<reader_floor> tombstone_holder(const reader_floors& floors,
+                                                           const topic_config& config);
+
+// Tombstones that are old enough to go, but that a reader has not passed.
+struct unread_tombstones {
+  offset first{0}, last{0};
+  timestamp first_horizon = no_timestamp; // that of `first`
+  timestamp found = no_timestamp;         // by the round
+};
+
 // The tombstones that a round has kept. They make another round due, also when nothing is written any more.
 struct kept_tombstones {
   std::optional<timestamp> first_horizon; // the earliest of those that are too young
   std::optional<offset> first_expired;    // the lowest of those that wait for another replica
+  std::optional<unread_tombstones> unread = {};
 
   // For a compacted log whose last round is unknown: any tombstone in it was first seen by `now`.
   static kept_tombstones unknown(timestamp now, const topic_config& config);
-  // Whether a round would remove one.
-  [[nodiscard]] bool removable(timestamp now, offset cleaned_by_all) const;
+  // Whether a round should remove some now. A round rewrites the whole log, so it does not follow each step of a slow reader.
+  [[nodiscard]] bool removable(timestamp now, offset cleaned_by_all, offset read_by_all = no_floor) const;
 };
+
+// The readers that have kept records from compaction for more than a week. `old_end`: the closed segments below it are older than
+// that, and not compacted yet.
+inline constexpr int64_t long_hold_ms = 7LL * 24 * 3600 * 1000;
+[[nodiscard]] std::vector<reader_floor> long_holders(const reader_floors& floors, const kept_tombstones& kept,
+                                                     offset old_end, const topic_config& config,
+                                                     timestamp now);
 
 struct compaction_settings {
   size_t keys_max = 1u << 20; // that a round remembers: 48 MiB at most. Later records wait for the next round
   int64_t delete_retention_ms = 0;
-  offset cleaned_by_all{0}; // every replica has compacted what lies below
+  offset cleaned_by_all{0};      // every replica has compacted what lies below
+  offset read_by_all = no_floor; // the floor of tombstone_holder()
 };
 
 class compaction_round {
@@ -75,6 +101,7 @@ private:
   [[nodiscard]] batch_rest clean_marker(const batch_header& header);
   [[nodiscard]] bool may_be_repeated(const batch_header& header) const;
   void note_kept_tombstone(offset at, timestamp horizon);
+  void note_unread_tombstone(offset at, timestamp horizon);
 
   offset end_;
   offset known_end_;

@@ -4,6 +4,7 @@
 
 #include "schema/records/index_requests.hpp"
 #include "schema/records/queue_progress.hpp"
+#include "schema/records/reader_floors.hpp"
 
 #include <variant>
 #include <vector>
@@ -64,6 +65,19 @@ struct queue_configured {
   friend bool operator==(const queue_configured&, const queue_configured&) = default;
 };
 
+// -- to each coordinator, before a compaction ---
+
+// About all its groups and queues. Needs level_with_safe_defaults.
+struct find_floors {
+  partition_id coordinator{0}; // of the offsets topic
+  std::vector<partition_key> partitions = {};
+  friend bool operator==(const find_floors&, const find_floors&) = default;
+};
+struct floors_found {
+  floors_by_partition floors;
+  friend bool operator==(const floors_found&, const floors_found&) = default;
+};
+
 // -- to the leader of a partition ---
 
 struct append_letters {
@@ -93,10 +107,11 @@ struct check_partition_keys {
   friend bool operator==(const check_partition_keys&, const check_partition_keys&) = default;
 };
 
-using queue_request = std::variant<claim_partition, store_progress, report_workers, configure_queue,
-                                   append_letters, find_bounds, count_partition_jobs, check_partition_keys>;
+using queue_request =
+    std::variant<claim_partition, store_progress, report_workers, configure_queue, append_letters,
+                 find_bounds, count_partition_jobs, check_partition_keys, find_floors>;
 using queue_answer = std::variant<partition_claimed, claims_checked, queue_configured, partition_bounds,
-                                  job_counts_by_time, misplaced_record>;
+                                  job_counts_by_time, misplaced_record, floors_found>;
 
 struct queue_call {
   std::string group;

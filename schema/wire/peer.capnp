@@ -346,6 +346,8 @@ struct QueueMessage {
     checkKeys @15 :PartitionKey;
     jobCounts @16 :JobCounts;
     misplaced @17 :Int64;          # the offset of a record whose key belongs into another partition; -1: none
+    findFloors @18 :FindFloors;    # these two at feature level 6
+    floors @19 :List(ReaderFloor);
   }
 }
 struct ClaimPartition { partition @0 :PartitionKey; epoch @1 :Int32; topicPartitions @2 :Int32; }
@@ -361,6 +363,8 @@ struct PartitionClaimed { claim @0 :Int64; settings @1 :List(Client.Setting); pr
 struct ClaimsChecked { ended @0 :List(Int64); settings @1 :List(Client.Setting); }
 struct QueueConfigured { settings @0 :List(Client.Setting); topics @1 :List(Text); isConsumerGroup @2 :Bool; }
 struct PartitionBounds { logStart @0 :Int64; highWatermark @1 :Int64; localStart @2 :Int64 = -1; }
+struct FindFloors { coordinator @0 :Int32; partitions @1 :List(PartitionKey); }
+struct ReaderFloor { partition @0 :PartitionKey; at @1 :Int64; reader @2 :Text; isQueue @3 :Bool; }
 struct CountJobs {
   partition @0 :PartitionKey; cursorDue @1 :Int64; cursorOffset @2 :Int64; floor @3 :Int64; end @4 :Int64; committed @5 :Bool;
   pendingFrom @6 :Int64;

@@ -149,6 +149,28 @@ struct queue_writer {
   void operator()(const peer::check_partition_keys& message) {
     write_peer_key(message.partition, out.initCheckKeys());
   }
+  void operator()(const peer::find_floors& message) {
+    const auto& [coordinator, partitions] = message;
+    auto find = out.initFindFloors();
+    find.setCoordinator(coordinator.value());
+    auto keys = find.initPartitions(list_size(partitions));
+    for (unsigned i = 0; i < keys.size(); ++i)
+      write_peer_key(partitions[i], keys[i]);
+  }
+  void operator()(const peer::floors_found& message) {
+    std::vector<std::pair<partition_key, reader_floor>> all;
+    for (const auto& [partition, lowest] : message.floors)
+      for (const auto& floor : {lowest.group, lowest.queue})
+        if (floor) all.emplace_back(partition, *floor);
+    auto floors = out.initFloors(list_size(all));
+    for (unsigned i = 0; i < floors.size(); ++i) {
+      const auto& [at, reader, is_queue] = all[i].second;
+      write_peer_key(all[i].first, floors[i].initPartition());
+      floors[i].setAt(at.value());
+      floors[i].setReader(to_wire(reader));
+      floors[i].setIsQueue(is_queue);
+    }
+  }
   void operator()(const misplaced_record& message) { out.setMisplaced(message.at.value()); }
   void operator()(const job_counts_by_time& message) {
     const auto& [overdue, scheduled, unread, next_due, first_overdue, first_pending] = message;
@@ -197,6 +219,15 @@ result<peer::queue_request> read_queue_request(QueueMessage::Reader in, bytes ba
                                     offset{count.getEnd()},
                                     count.getCommitted(),
                                     offset{count.getPendingFrom()}}}};
+  }
+  case QueueMessage::FIND_FLOORS: {
+    const auto find = in.getFindFloors();
+    if (find.getPartitions().size() > partitions_per_request_max)
+      return out_of_range("the partitions to compact");
+    peer::find_floors out{partition_id{find.getCoordinator()}};
+    for (const auto key : find.getPartitions())
+      out.partitions.push_back(read_peer_key(key));
+    return request{std::move(out)};
   }
   case QueueMessage::CHECK_KEYS:
     return request{peer::check_partition_keys{read_peer_key(in.getCheckKeys())}};
@@ -247,6 +278,14 @@ result<peer::queue_answer> read_queue_answer(QueueMessage::Reader in) {
                            timestamp{counts.getFirstOverdue()},
                            {timestamp{counts.getFirstPendingDue()}, offset{counts.getFirstPendingOffset()}}}};
   }
+  case QueueMessage::FLOORS: {
+    if (in.getFloors().size() > 2 * partitions_per_request_max) return out_of_range("the floors of readers");
+    peer::floors_found out;
+    for (const auto floor : in.getFloors())
+      out.floors[read_peer_key(floor.getPartition())].add(
+          {offset{floor.getAt()}, from_wire(floor.getReader()), floor.getIsQueue()});
+    return answer{std::move(out)};
+  }
   case QueueMessage::MISPLACED:
     return answer{misplaced_record{offset{in.getMisplaced()}}};
   default:
@@ -272,7 +311,8 @@ result<peer::queue_message> read_queue_message(QueueMessage::Reader in, bytes ba
   if (in.isRefused()) {
     out.what = read_error(in.getRefused());
     if (std::get<error>(out.what).code == ec::none) return out_of_range("the error of a queue's call");
-  } else if (in.which() <= QueueMessage::FIND_BOUNDS || in.isCountJobs() || in.isCheckKeys()) {
+  } else if (in.which() <= QueueMessage::FIND_BOUNDS || in.isCountJobs() || in.isCheckKeys()
+             || in.isFindFloors()) {
     PESSOA_TRY(auto request, read_queue_request(in, std::move(batch)));
     out.what = peer::queue_call{from_wire(in.getGroup()), std::move(request)};
   } else {

@@ -138,7 +138,9 @@ private:
   client::result<void> create(const source_topic& topic, setting_map settings,
                               const changed_columns& columns) {
     if (unanswered_) return *unanswered_;
-    std::erase_if(settings, [](const auto& each) { return each.second.empty(); });
+    std::erase_if(settings, [](const auto& each) {
+      return each.second.empty() || is_left_to_default(each.first, each.second);
+    });
     const auto created = client::begin_mirror(
         mirror_.destination,
         {topic.name, static_cast<int32_t>(topic.partitions.size()), std::nullopt, settings},
@@ -176,6 +178,9 @@ private:
       const auto in_force = found.topic.config.find(each.first);
       return in_force != found.topic.config.end() && in_force->second == each.second;
     });
+    for (const auto& [name, value] : settings)
+      if (is_left_to_default(name, value) && found.chosen_config && found.chosen_config->contains(name))
+        change.config[name] = "";
     if (topic.partitions.size() > found.topic.partitions.size())
       change.partitions = static_cast<int32_t>(topic.partitions.size());
     if (change.partitions || !change.config.empty()) {

@@ -149,6 +149,10 @@ std::vector<std::string> possible_repartition_owners(const std::string& name,
   return out;
 }
 
+bool is_left_to_default(const std::string& name, const std::string& value) {
+  return name == "delete.retention.ms" && value == std::to_string(topic_config{}.delete_retention_ms);
+}
+
 std::optional<int64_t> delete_retention_of(const std::map<std::string, std::string>& settings) {
   const auto config = topic_config::from(settings);
   return config && config->compacts() ? std::optional{config->delete_retention_ms} : std::nullopt;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "pessoa/admin.hpp"
+#include "schema/ownership_offsets.hpp"
 #include "services/program/json.hpp"
 
 #include <functional>
@@ -23,11 +24,6 @@ struct partition_progress {
     return std::max<int64_t>(0, *log_end - position() - gaps);
   }
 };
-
-// A source connector's offsets in its own state topic only prove that it owns a task, so they have no lag.
-inline bool proves_only_ownership(const std::string& group, const std::string& topic) {
-  return topic == group && topic.starts_with("connect.");
-}
 
 using warning_sink = std::function<void(const std::string&)>;
 

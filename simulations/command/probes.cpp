@@ -11,6 +11,7 @@ const named_list& probes() {
       {"fetch_abandoned", "the caller of a parked fetch went away"},
       {"history_diverged", "a node ended because the leader's metadata log lacks its history"},
       {"late_peer_down", "the down of a peer actor arrived after the next one was announced"},
+      {"compaction_waited_for_reader", "a round of compaction was due, but a group or a queue held it up"},
       {"log_compacted", "a round of compaction completed"},
       {"role_queued", "more roles changed than are assigned at once"},
       {"follower_summoned", "a request waited for a follower that did not have its role yet"},

@@ -131,6 +131,10 @@ std::vector<peer::message> one_of_each_message() {
       peer::queue_message{1, 9,
                           peer::queue_answer{job_counts_by_time{
                               1, 2, 3, timestamp{8}, timestamp{4}, {timestamp{5}, offset{6}}}}},
+      peer::queue_message{1, 11, peer::queue_call{"", peer::find_floors{partition_id{3}, {key}}}},
+      peer::queue_message{1, 11,
+                          peer::queue_answer{peer::floors_found{
+                              {{key, {reader_floor{offset{4}, "g"}, reader_floor{offset{2}, "q", true}}}}}}},
       peer::queue_message{1, 10, peer::queue_answer{misplaced_record{offset{3}}}},
       peer::queue_message{1, 2,
                           peer::queue_answer{peer::partition_claimed{7, {{"a", "1"}}, "progress", true}}},

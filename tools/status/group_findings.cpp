@@ -97,8 +97,7 @@ void find_missed_deletions(const client::cluster& cluster, std::vector<reports::
   for (auto& row : rows)
     for (const auto& each : row.offsets) {
       const auto name = std::ranges::lower_bound(names, each.at.topic);
-      if (name == names.end() || *name != each.at.topic
-          || reports::proves_only_ownership(row.group.id, *name))
+      if (name == names.end() || *name != each.at.topic || proves_only_ownership(row.group.id, *name))
         continue;
       const auto& partitions = logs[static_cast<size_t>(name - names.begin())];
       if (each.at.partition >= std::ssize(partitions)) continue;
@@ -122,9 +121,8 @@ void judge_reading(const examination& exam, const reports::group_row& row, const
     warn("may have missed deletions in " + first_partition_and_others(row.missed_deletions)
              + ": compaction has removed tombstones that it had not read",
          row.missed_deletions,
-         "if it keeps a copy of the topic, clear that copy and read the topic from its start. Raise the "
-         "topic's "
-         "delete.retention.ms above the group's longest pause");
+         "if it keeps a copy of the topic, clear that copy and read the topic from its start. Without a "
+         "delete.retention.ms of its own, a topic keeps tombstones until its groups have read them");
 }
 
 status_finding about_all_groups(status_finding finding) {

@@ -19,7 +19,7 @@ error kept_keys(const std::string& connector, const client::missed_deletions& mi
   if (missed.is_certain)
     remedy += joined("; to go on with those keys instead: ",
                      command_for("group seek", state_topic_of(connector), "--accept-missed-deletions"),
-                     "; keep the topic's delete.retention.ms above the sink's longest outage");
+                     "; a topic without a delete.retention.ms of its own waits for the sink");
   return blocked(to_string(missed) + ", so the destination may keep deleted keys", remedy);
 }
 

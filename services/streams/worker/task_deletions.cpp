@@ -34,7 +34,7 @@ result<void> task_runner::on_missed_deletions(const session& at, size_t input,
       with_remedy(ec::offset_out_of_range, message,
                   joined(remedy, "; to go on with those keys instead: ",
                          command_for("group seek", application, "--accept-missed-deletions"),
-                         "; keep the topic's delete.retention.ms above the application's longest outage")));
+                         "; a topic without a delete.retention.ms of its own waits for the application")));
 }
 
 } // namespace pessoa::streams

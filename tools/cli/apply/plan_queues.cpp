@@ -22,10 +22,6 @@ void check_queue_topics(planner& p, const std::string& name, const wanted_queue&
                joined("queue ", name, " reads topic ", topic,
                       p.pruned_topics.contains(topic) ? ", which would be pruned" : ", which does not exist",
                       ": add the topic to the file"));
-  for (const auto& topic : queue.topics)
-    if (const auto config = p.future_config(topic); config && config->compacts())
-      p.note(joined("topic ", topic, " is compacted, so a job of queue ", name,
-                    " may be removed before it has run if a later one has the same key"));
   if (std::ranges::count(queue.topics, letters) + std::ranges::count(present_topics, letters) > 0)
     p.refuse(line, joined("queue ", name, " reads its dead-letter topic ", letters, ": give it another one"));
   if (const auto config = p.future_config(letters); config && config->compacts())

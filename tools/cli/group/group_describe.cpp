@@ -62,7 +62,7 @@ client::result<std::string> look(const client::cluster& cluster, const group_opt
   PESSOA_TRY(const auto offsets, reports::measure_progress(cluster, *group, warn));
   for (const auto& each : offsets)
     if (const auto next = each.offset.committed;
-        next >= 0 && next < each.log_start && !reports::proves_only_ownership(o.id, each.offset.at.topic))
+        next >= 0 && next < each.log_start && !proves_only_ownership(o.id, each.offset.at.topic))
       warn(joined(client::to_string(each.offset.at), " now begins at offset ", each.log_start,
                   ": the records from offset ", next,
                   " up to there were deleted unread, and do not count as lag"));

@@ -65,7 +65,6 @@ int create_queue(program::console& term, const queue_options& o) {
     return term.refuse(program::exit_failed, "queue " + name + " exists already",
                        "pessoa queue alter changes its settings, and --if-not-exists accepts it as it is");
   term.say("queue " + name + (*is_new ? " is created" : " exists already, and is not changed"));
-  if (*is_new) warn_of_compacted_jobs(term, *cluster, o.queue.topics);
   if (!o.as_json) return program::exit_ok;
   const auto report = reports::measure_queue(*cluster, name);
   if (!report) return fail_for_queue(term, report.error());

@@ -6,7 +6,6 @@
 #include "tools/cli/queue/empty_watch.hpp"
 #include "tools/cli/queue/job_runner.hpp"
 #include "tools/cli/queue/queue.hpp"
-#include "tools/cli/queue/queue_topics.hpp"
 #include "tools/cli/records/periodic_request.hpp"
 
 namespace pessoa::cli {
@@ -53,7 +52,6 @@ int run_jobs(program::console& term, const queue_work_options& o, const client::
   job_runner runner{term,     worker,   processes,  {o.name, term.env(), o.program}, o.program.front(),
                     o.limits, decoding, relay.get()};
   term.say(joined("working on queue ", o.name, ": ", program::join(worker.topics(), ", ")));
-  warn_of_compacted_jobs(term, cluster, worker.topics());
   empty_watch watch{term, cluster, o.name, worker.topics()};
   std::optional<periodic_request> checks;
   if (o.until_empty)

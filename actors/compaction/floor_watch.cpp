@@ -1,0 +1,71 @@
+#include "actors/compaction/floor_watch.hpp"
+
+#include "actors/routing.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
+
+#include <algorithm>
+
+namespace pessoa::actors {
+
+namespace {
+
+// A replica may wait longer for its node's turn to compact, and then asks again.
+constexpr duration floors_lifetime = std::chrono::seconds{10};
+
+notice holder_notice(const reader_floor& holder, const std::string& topic) {
+  const auto subject = joined("holders/", topic, '/', holder.reader);
+  const auto name = pessoa::quoted(holder.reader);
+  if (holder.is_queue)
+    return {subject,
+            joined("queue ", name, " holds up the compaction of topic ", pessoa::quoted(topic),
+                   " with a job that is more than a week old"),
+            joined("let a worker finish its jobs, or run ",
+                   cited(command_for("queue delete", holder.reader, "--topic", topic, "--yes")))};
+  return {subject,
+          joined("group ", name, " has held tombstones in topic ", pessoa::quoted(topic),
+                 " for more than a week, because it has not read them"),
+          joined("let it read on, or run ",
+                 cited(command_for("group delete", holder.reader, "--topic", topic, "--yes")))};
+}
+
+} // namespace
+
+std::optional<floor_watch::report> floor_watch::look(const bounds& present) {
+  if (env_.floors == nullptr) return report{{}, present};
+  auto got = question_ != nullptr ? env_.floors->poll(env_, *question_) : std::nullopt;
+  if (got && env_.time->now() > got->at + floors_lifetime) forget();
+  if (question_ == nullptr) {
+    // A restore sets the offsets of groups and the progress of queues last.
+    const auto routes = env_.routes->load();
+    const auto* topic = routes->find(partition_.topic);
+    if (topic == nullptr || topic->restore.refuses_consumers()) return std::nullopt;
+    asked_with_ = present;
+    question_ = env_.floors->ask(partition_);
+    got = env_.floors->poll(env_, *question_);
+  }
+  if (!got) return std::nullopt;
+  if (!got->floors) {
+    forget();
+    return std::nullopt;
+  }
+  return report{std::move(*got->floors),
+                {std::min(present.last_stable, asked_with_.last_stable),
+                 std::min(present.cleaned_by_all, asked_with_.cleaned_by_all)}};
+}
+
+void floor_watch::name_holders(const std::vector<reader_floor>& holders) {
+  const auto before = std::exchange(subjects_, {});
+  for (const auto& holder : holders) {
+    const auto routes = env_.routes->load();
+    const auto* topic = routes->find(partition_.topic);
+    if (topic == nullptr) break;
+    auto what = holder_notice(holder, topic->name);
+    subjects_.push_back(what.subject);
+    env_.notices.note(std::move(what), env_.time->now(), env_.upkeep_interval + std::chrono::hours{1});
+  }
+  for (const auto& subject : before)
+    if (std::ranges::count(subjects_, subject) == 0) env_.notices.clear(subject);
+}
+
+} // namespace pessoa::actors

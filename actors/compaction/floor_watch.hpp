@@ -1,0 +1,45 @@
+// One replica's view of the readers that its compaction waits for: it gets their floors from the node's survey, and names
+// those that have held records for long.
+#pragma once
+
+#include "actors/compaction/floor_survey.hpp"
+
+#include <string>
+#include <vector>
+
+namespace pessoa::actors {
+
+class floor_watch {
+public:
+  // Of the log. Floors say nothing about records that were committed, or compacted, after they were asked for.
+  struct bounds {
+    offset last_stable{0}, cleaned_by_all{0};
+  };
+  struct report {
+    reader_floors floors;
+    bounds valid_below;
+  };
+
+  floor_watch(environment& env, const partition_key& partition) : env_(env), partition_(partition) {}
+  ~floor_watch() { name_holders({}); }
+  floor_watch(const floor_watch&) = delete;
+  floor_watch& operator=(const floor_watch&) = delete;
+
+  // Asks, unless it has. nullopt: nothing may be removed now. While is_waiting(), look again after floor_survey::pause().
+  [[nodiscard]] std::optional<report> look(const bounds& present);
+  [[nodiscard]] bool is_waiting() const { return question_ != nullptr; }
+  // The next look asks again.
+  void forget() { question_ = nullptr; }
+
+  // Replaces this partition's notices.
+  void name_holders(const std::vector<reader_floor>& holders);
+
+private:
+  environment& env_;
+  partition_key partition_;
+  std::shared_ptr<floor_survey::question> question_;
+  bounds asked_with_;
+  std::vector<std::string> subjects_; // of its notices
+};
+
+} // namespace pessoa::actors
