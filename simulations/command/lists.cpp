@@ -150,6 +150,8 @@ const named_list& checkers() {
         {key_operations::linearizable, key_operations::about_linearizable},
         {key_operations::one_winner, key_operations::about_one_winner},
         {timed_jobs::check, timed_jobs::about},
+        {table_reader::group_check, table_reader::group_about},
+        {slow_worker::check, slow_worker::about},
         {"one_owner", "a second process on a data directory is refused, and changes nothing"},
         {"starts_stay", "a log's start offset never falls below one that was reported"},
         {"offsets_hold", "an offset holds one record for ever"},

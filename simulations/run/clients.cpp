@@ -21,6 +21,8 @@ constexpr std::pair<const char*, const char*> compacted_soon[] = {{"cleanup.poli
                                                                   {"segment.ms", "1000"},
                                                                   {"min.cleanable.dirty.ratio", "0.1"},
                                                                   {"delete.retention.ms", "3000"}};
+constexpr std::pair<const char*, awaited_reader> slowly_read[] = {{"k.group", awaited_reader::group},
+                                                                  {"k.queue", awaited_reader::queue}};
 constexpr std::pair<const char*, const char*> trimmed_soon[] = {
     {"segment.bytes", "16384"}, {"segment.ms", "1000"}, {"retention.bytes", "4096"}};
 
@@ -38,6 +40,12 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     options.topic = to_create_.emplace_back("k" + std::to_string(i));
     compacted_.push_back(std::make_unique<compacted_topic>(world_, history_, options));
   }
+  for (const auto& [name, awaits] : slowly_read)
+    if (what_.slow_readers > 0)
+      compacted_.push_back(std::make_unique<compacted_topic>(
+          world_, history_,
+          compacted_topic_options{
+              .topic = to_create_.emplace_back(name), .awaits = awaits, .partitions = what_.partitions}));
   auto worker_settings = [this](const std::string& name) { return settings_of(name); };
   if (what_.connect_workers > 0) {
     connectors_.emplace(world_, worker_settings, what_.connect_workers, what_.partitions);
@@ -115,8 +123,11 @@ void clients::create_topic(size_t index) {
   if (topic.name == trimmed_topic)
     for (auto [key, value] : trimmed_soon)
       topic.config[key] = value;
+  const bool is_slowly_read = topic.name.starts_with("k.");
+  if (is_slowly_read) topic.config.erase("delete.retention.ms");
   // A producer whose clock has jumped must still be able to commit.
-  if (topic.name == kept_topic || topic.name == compacted_transactions_topic || topic.name == trimmed_topic)
+  if (is_slowly_read || topic.name == kept_topic || topic.name == compacted_transactions_topic
+      || topic.name == trimmed_topic)
     for (const auto* key : {"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"})
       topic.config[key] = std::to_string(INT64_MAX);
   if (topic.name == trimmed_log::topic) topic.config["retention.ms"] = "-1";
@@ -393,6 +404,8 @@ std::optional<std::string> clients::open() const {
   if (auto undrained = queue_ ? queue_->open() : std::nullopt) return undrained;
   if (auto unread = accounts_ ? accounts_->open() : std::nullopt) return unread;
   if (auto waiting = timers_ ? timers_->open() : std::nullopt) return waiting;
+  for (const auto& one : compacted_)
+    if (auto job = one->open_job()) return job;
   size_t records = foreign_->open();
   for (auto& writer : writers_)
     records += writer->open();

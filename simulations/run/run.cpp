@@ -345,7 +345,8 @@ world_time run::busy_after_clients() {
   const auto is_sleepy = [](const node_place& node) {
     return node.settings().upkeep_interval > std::chrono::seconds{1};
   };
-  if (what_.queue_workers + what_.timed_workers > 0 && std::ranges::any_of(world_.nodes(), is_sleepy))
+  if (what_.queue_workers + what_.timed_workers + what_.slow_readers > 0
+      && std::ranges::any_of(world_.nodes(), is_sleepy))
     return dispatcher_life;
   const bool has_transactions =
       what_.has_transactions() || what_.stream_workers + what_.table_workers + what_.connect_workers > 0;

@@ -25,10 +25,7 @@ void compacted_topic::start(client_process& in) {
   made->start([this, made](client::result<void> started) {
     if (started.ok()) {
       producer_ = made;
-      copy_.emplace(*writer_, options_.topic,
-                    [this](const std::string& name) { return find_last_deletion(name); });
-      copy_->start();
-      return go_on();
+      return start_readers();
     }
     made->end(started.error());
     writer_->core()->remove(made.get());
@@ -36,11 +33,45 @@ void compacted_topic::start(client_process& in) {
   });
 }
 
+// The first record is written once the awaited reader is known to its coordinator.
+void compacted_topic::start_readers() {
+  const bool has_group = options_.awaits == awaited_reader::group;
+  copy_.emplace(
+      *writer_, options_.topic, [this](const std::string& name) { return find_last_deletion(name); },
+      has_group ? "slow group" : "");
+  const auto begin = [this] {
+    copy_->start();
+    go_on();
+  };
+  if (has_group) {
+    pass_days();
+    return copy_->join_group(options_.partitions, begin);
+  }
+  if (options_.awaits != awaited_reader::queue) return begin();
+  worker_.emplace(*writer_, options_.topic).start(begin);
+}
+
+void compacted_topic::pass_days() {
+  constexpr world_time over_a_day = 25 * 3600 * second;
+  writer_->after(2 * second, [this] {
+    if (stopped_) return;
+    for (auto& node : world_.nodes())
+      node.on().jump_wall(over_a_day);
+    pass_days();
+  });
+}
+
+void compacted_topic::stop() {
+  stopped_ = true;
+  if (worker_) worker_->hurry();
+}
+
 void compacted_topic::end() {
   if (writer_ == nullptr) return;
   stopped_ = true; // after a failure it still runs, and entering the loop fires the timers that are due
   writer_->loop().enter([this] {
     if (copy_) copy_->end();
+    if (worker_) worker_->end();
     if (!producer_) return;
     producer_->end({ec::shutting_down, "the workload is over"});
     writer_->core()->remove(producer_.get());
@@ -93,6 +124,7 @@ void compacted_topic::send(const std::string& name, const std::optional<std::str
     --open_;
     if (outcome.ok()) {
       key.known[outcome->offset] = value;
+      if (worker_) worker_->note_written(outcome->partition, outcome->offset);
     } else if (!value) {
       key.deleted_perhaps = key.deleted_perhaps || outcome.error().in_doubt();
     } else if (!outcome.error().in_doubt()) {
@@ -162,6 +194,8 @@ void compacted_topic::read_on(client_process& in, const std::shared_ptr<last_loo
 
 void compacted_topic::compare(const last_look& look) {
   if (copy_ && copy_->violation()) return world_.fail(table_reader::check, *copy_->violation());
+  if (copy_ && copy_->group_violation())
+    return world_.fail(table_reader::group_check, *copy_->group_violation());
   for (auto& [name, seen] : look.seen)
     if (!keys_.contains(name)) return fail(name, "nobody has written it");
   for (auto& [name, known] : keys_) {

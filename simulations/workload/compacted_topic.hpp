@@ -9,6 +9,7 @@
 #include "client/rpc/consumer_engine.hpp"
 #include "client/rpc/producer_engine.hpp"
 #include "simulations/workload/history.hpp"
+#include "simulations/workload/slow_worker.hpp"
 #include "simulations/workload/table_reader.hpp"
 #include "simulations/world/client_process.hpp"
 
@@ -21,12 +22,17 @@
 
 namespace pessoa::sim {
 
+// A reader for which compaction has to wait. With a group, the nodes' clocks jump ahead by days, so that tombstones grow old.
+enum class awaited_reader : uint8_t { none, group, queue };
+
 struct compacted_topic_options {
   std::string topic;
   int64_t keys = 12;
   world_time pause_mean = 20 * millisecond; // between two changes
   int64_t padding_max = 400;                // bytes of a value
   uint32_t deletions_percent = 10;
+  awaited_reader awaits = awaited_reader::none;
+  int32_t partitions = 0; // for a group
 };
 
 class compacted_topic {
@@ -40,7 +46,10 @@ public:
 
   // Writes from now on; inside the loop of `in`, which lives until end().
   void start(client_process& in);
-  void stop() { stopped_ = true; }
+  void stop();
+  [[nodiscard]] std::optional<std::string> open_job() const {
+    return worker_ ? worker_->open() : std::nullopt;
+  }
   [[nodiscard]] size_t open() const { return open_; } // changes without an answer
   void end();                                         // before the writer's process goes
 
@@ -60,6 +69,8 @@ private:
     std::map<std::string, std::map<int64_t, std::optional<std::string>>> seen; // by key
   };
 
+  void start_readers();
+  void pass_days();
   void go_on();
   void change_one();
   void replace_row();
@@ -81,6 +92,7 @@ private:
   std::shared_ptr<client::producer_engine> producer_;
   std::map<std::string, key> keys_;
   std::optional<table_reader> copy_;
+  std::optional<slow_worker> worker_;
   uint64_t next_ = 1, changes_ = 0, rows_ = 0;
   size_t open_ = 0;
   bool stopped_ = false;

@@ -1,5 +1,6 @@
 #include "simulations/workload/table_reader.hpp"
 
+#include "client/rpc/group_calls.hpp"
 #include "schema/base/joined.hpp"
 
 #include <utility>
@@ -13,8 +14,34 @@ constexpr world_time absence_max = 12'000 * millisecond; // four times the topic
 
 } // namespace
 
-table_reader::table_reader(client_process& in, std::string topic, deletion_finder find_deletion)
-    : process_(in), topic_(std::move(topic)), find_deletion_(std::move(find_deletion)) {}
+table_reader::table_reader(client_process& in, std::string topic, deletion_finder find_deletion,
+                           std::string group)
+    : process_(in), topic_(std::move(topic)), find_deletion_(std::move(find_deletion)),
+      group_(std::move(group)) {}
+
+void table_reader::join_group(int32_t partitions, const std::function<void()>& joined_group) {
+  std::vector<client::sought_offset> offsets(static_cast<size_t>(partitions));
+  for (int32_t index = 0; index < partitions; ++index)
+    offsets[static_cast<size_t>(index)].at = {topic_, index};
+  process_.run(client::seek_group(*process_.core(), group_, offsets)
+                   .then([this, partitions, joined_group](const client::result<bool>& done) {
+                     if (ended_) return;
+                     if (done) return joined_group();
+                     process_.after(look_interval, [this, partitions, joined_group] {
+                       join_group(partitions, joined_group);
+                     });
+                   }));
+}
+
+// A commit that fails leaves a lower offset, which holds more.
+void table_reader::commit() {
+  std::vector<client::sought_offset> offsets;
+  for (const auto& [at, kept] : copies_)
+    if (kept.position >= 0) offsets.push_back({at, kept.position, std::nullopt});
+  if (group_.empty() || offsets.empty()) return;
+  process_.run(
+      client::seek_group(*process_.core(), group_, offsets).then([](const client::result<bool>&) {}));
+}
 
 void table_reader::start() {
   if (ended_) return;
@@ -58,10 +85,14 @@ void table_reader::read(int64_t looks_left) {
       compare(at, kept);
     } else {
       kept = {};
+      group_.clear();
       static_cast<void>(consumer_->seek(at, client::at_start{}));
     }
   }
-  if (looks_left == 0) return stay_away();
+  if (looks_left == 0) {
+    commit();
+    return stay_away();
+  }
   process_.after(look_interval, [this, looks_left] { read(looks_left - 1); });
 }
 
@@ -69,6 +100,8 @@ bool table_reader::advance(const client::topic_partition& at, copy& kept) {
   auto got = consumer_->take_from(at);
   if (!got.ok()) return false;
   if (got->missed) {
+    if (!group_.empty())
+      group_violation_ = "a reader whose group has its offset was told that " + to_string(*got->missed);
     if (!got->missed->is_certain && !violation_)
       violation_ = "a reader with its mark was told only that " + to_string(*got->missed);
     return false;
