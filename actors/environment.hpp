@@ -177,7 +177,8 @@ struct environment {
   bool balances_load = true; // and not only the counts
   protocol::load_settings load;
   load_meters meters;
-  protocol::move_budget moves_in, moves_out; // the broker sets their rate
+  std::atomic<double> disk_full_in_seconds{-1}; // by the broker's forecast; -1: it foresees none
+  protocol::move_budget moves_in, moves_out;    // the broker sets their rate
   protocol::cold_read_pacer cold_reads;
   follower_read_budget follower_reads;
   leader_offsets offsets_of_leaders;

@@ -35,6 +35,12 @@ std::vector<protocol::replica_sample> load_meters::take_samples() {
   return out;
 }
 
+uint64_t load_meters::stored_bytes(const partition_key& key) const {
+  const std::lock_guard lock{mutex_};
+  const auto found = meters_.find(key);
+  return found != meters_.end() ? found->second->stored.load() : 0;
+}
+
 void load_meters::publish(std::shared_ptr<const load_report> report) {
   const std::lock_guard lock{mutex_};
   report_ = std::move(report);

@@ -27,6 +27,7 @@ public:
 
   // Of the replicas with traffic or records, by key. Their traffic begins again at 0.
   [[nodiscard]] std::vector<protocol::replica_sample> take_samples();
+  [[nodiscard]] uint64_t stored_bytes(const partition_key& key) const; // 0 without a meter
 
   void publish(std::shared_ptr<const load_report> report);
   [[nodiscard]] std::shared_ptr<const load_report> newest_report() const; // null before the first

@@ -45,6 +45,8 @@ pessoa_library(pessoa_protocol PLANTED
     hosting/hosted_replicas.cpp
     hosting/role_queue.cpp
     hosting/room_watch.cpp
+    hosting/disk_forecast.cpp
+    hosting/disk_warning.cpp
     hosting/disk_watch.cpp
     index/index_checks.cpp
     index/key_requests.cpp

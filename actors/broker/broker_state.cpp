@@ -537,6 +537,7 @@ void broker_state::look_after_node() {
   env_->commits->look_at_space();
   env_->commits->probe_disk();
   warn_of_disk();
+  forecast_disk();
   check_disk();
   expire_set_aside();
   collect_index_garbage();

@@ -10,6 +10,7 @@
 #include "actors/environment.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/peer/peer_monitor.hpp"
+#include "protocol/hosting/disk_forecast.hpp"
 #include "protocol/hosting/disk_watch.hpp"
 #include "protocol/hosting/hosted_replicas.hpp"
 #include "protocol/hosting/room_watch.hpp"
@@ -91,6 +92,8 @@ private:
   bool begin_rebuild(const replica_gone& closed);
   void end_rebuild(const partition_key& key, const std::optional<error>& failure);
   void warn_of_disk();
+  [[nodiscard]] protocol::disk_usage measure_topics() const;
+  void forecast_disk();
   void expire_set_aside();
   void collect_index_garbage();
   void make_room(uint64_t shortage);
@@ -161,6 +164,7 @@ private:
   bool polls_disk_ = false;
   std::weak_ptr<void> index_collection_; // while it runs
   protocol::room_watch room_;
+  protocol::disk_forecast forecast_;
   std::optional<partition_key> scrubbed_; // the last one of this round; none: the next round begins
   instant scrub_began_{};
 };

@@ -5,6 +5,7 @@
 #include "persistence/data_directory.hpp"
 #include "persistence/index/index_store.hpp"
 #include "persistence/log/set_aside.hpp"
+#include "protocol/hosting/disk_warning.hpp"
 #include "schema/base/joined.hpp"
 
 #include <caf/send.hpp>
@@ -38,6 +39,13 @@ private:
   std::mutex mutex_;
   std::vector<protocol::log_size> sizes_;
 };
+
+std::optional<protocol::disk_space> measured_space(const environment& env) {
+  const auto space = env.commits->space();
+  if (!space) return std::nullopt;
+  return protocol::disk_space{space->total_bytes, space->free_bytes, env.disk_reserve_bytes,
+                              env.commits->refusing().has_value()};
+}
 
 } // namespace
 
@@ -77,6 +85,43 @@ void broker_state::warn_of_disk() {
                         + disk.journal_off->message);
 }
 
+protocol::disk_usage broker_state::measure_topics() const {
+  protocol::disk_usage out;
+  for (const auto& [key, local] : local_) {
+    const auto* partition = image_.find(key);
+    if (partition == nullptr) continue;
+    const auto [entry, is_new] = out.try_emplace(key.topic);
+    auto& usage = entry->second;
+    if (is_new) {
+      const auto& topic = *image_.find(key.topic);
+      usage = {.name = topic.name,
+               .settings = topic.settings,
+               .is_evicted = !image_.bucket().archive.is_nil() && topic.settings.evicts(),
+               .is_restoring = topic.restore.running};
+    }
+    usage.bytes += env_->meters.stored_bytes(key);
+    ++usage.replicas;
+    usage.is_arriving = usage.is_arriving || !protocol::contains(partition->isr, env_->self);
+  }
+  return out;
+}
+
+void broker_state::forecast_disk() {
+  const auto space = measured_space(*env_);
+  if (!space || !hosting_->ready()) return;
+  const auto now = env_->time->now();
+  const auto usage = measure_topics();
+  forecast_.note(usage, now);
+  const auto outlook = forecast_.predict(usage, *space);
+  env_->disk_full_in_seconds = outlook ? std::chrono::duration<double>(outlook->full_in).count() : -1;
+  const std::string subject = "filling-disk";
+  if (auto warning = protocol::warn_of_filling_disk(env_->self, usage, *space, outlook))
+    env_->notices.note({subject, std::move(warning->message), std::move(warning->remedy)}, now,
+                       3 * env_->upkeep_interval + std::chrono::minutes{1});
+  else
+    env_->notices.clear(subject);
+}
+
 void broker_state::poll_disk() {
   polls_disk_ = false;
   check_disk();
@@ -86,11 +131,9 @@ void broker_state::poll_disk() {
 void broker_state::look_for_room() {
   if (stopping_) return;
   self->delayed_send(self, room_poll_interval, make_room_atom::value);
-  const auto space = env_->commits->space();
-  if (!space) return;
-  const protocol::disk_space disk{space->total_bytes, space->free_bytes, env_->disk_reserve_bytes,
-                                  env_->commits->refusing().has_value()};
-  if (const auto shortage = room_.check(disk, env_->time->now())) make_room(*shortage);
+  const auto disk = measured_space(*env_);
+  if (!disk) return;
+  if (const auto shortage = room_.check(*disk, env_->time->now())) make_room(*shortage);
   if (room_.is_short()) env_->commits->look_at_space();
 }
 

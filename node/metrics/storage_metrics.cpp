@@ -61,6 +61,9 @@ metric_handles storage_metrics(metrics_registry& registry, const actors::environ
             &persistence::space_info::free_bytes),
       space("pessoa_storage_disk_total_bytes", "Size of the data directory's file system.",
             &persistence::space_info::total_bytes),
+      registry.gauge("pessoa_storage_disk_full_in_seconds",
+                     "When the growth of the topics will have filled the disk; -1 if that is not foreseen.",
+                     {}, [&env] { return env.disk_full_in_seconds.load(); }),
       registry.gauge("pessoa_storage_disk_alert", "1 while writes are refused because the disk is full.", {},
                      [commits] { return commits->refusing() ? 1.0 : 0.0; }),
       registry.gauge(

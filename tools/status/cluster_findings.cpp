@@ -5,6 +5,7 @@
 #include "services/reports/bucket_json.hpp"
 #include "tools/status/connection_race.hpp"
 #include "tools/status/examination.hpp"
+#include "tools/status/next_command.hpp"
 
 #include <algorithm>
 #include <future>
@@ -73,8 +74,11 @@ part_findings examine_cluster(const examination& exam) {
   part_findings out;
   const auto add = [&](status_severity severity, const std::string& text, const command_words& next) {
     out.findings.push_back(exam.finding(severity, status_part::cluster, text, next));
-    if (health && health->remedies.contains(text))
-      out.findings.back().remedy = as_one_line(health->remedies.at(text));
+    if (!health || !health->remedies.contains(text)) return;
+    auto& finding = out.findings.back();
+    finding.remedy = as_one_line(health->remedies.at(text));
+    if (auto command = final_command(finding.remedy, exam.connection_flags))
+      finding.command = std::move(*command);
   };
   if (health)
     for (const auto node : health->nodes_down)

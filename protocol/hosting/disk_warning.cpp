@@ -1,0 +1,102 @@
+#include "protocol/hosting/disk_warning.hpp"
+
+#include "schema/base/shell_word.hpp"
+#include "schema/base/units.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <functional>
+
+namespace pessoa::protocol {
+
+namespace {
+
+constexpr duration notice_period = std::chrono::days{30};
+constexpr size_t named_max = 3;
+constexpr double seconds_per_day = 24 * 3600;
+
+// Whether it keeps all its records on the disk, and a retention could change that.
+bool is_unlimited(const topic_usage& topic) {
+  const auto& settings = topic.settings;
+  return settings.removes() && settings.retention_ms < 0 && settings.retention_bytes < 0
+         && !settings.is_internal && !settings.holds_schemas && !topic.is_evicted && topic.replicas > 0;
+}
+
+struct suspect {
+  const topic_usage* topic;
+  double bytes; // its size, or its growth in a day
+};
+
+std::string about(duration span) {
+  using namespace std::chrono;
+  if (span >= days{2}) return joined(round<days>(span).count(), " days");
+  if (span >= hours{2}) return joined(round<hours>(span).count(), " hours");
+  return span >= minutes{2} ? joined(round<minutes>(span).count(), " minutes") : "a minute";
+}
+
+std::string size_setting(const char* key, uint64_t bytes) {
+  return joined("-c ", key, '=', format_size(static_cast<int64_t>(bytes)));
+}
+
+// retention.bytes removes only closed segments, and only while that many bytes follow them.
+std::string remedy_for(const topic_usage& topic, uint64_t room) {
+  constexpr uint64_t kept_min = 256 << 10;
+  const auto segment = static_cast<uint64_t>(topic.settings.segment_bytes);
+  const bool has_many_segments = topic.bytes / topic.replicas >= 4 * segment;
+  const auto kept = std::bit_floor((room + (has_many_segments ? topic.bytes : 0)) / topic.replicas / 2);
+  if (!has_many_segments && kept < kept_min)
+    return joined("enlarge the disk, or delete all records of ", topic.name, ": ",
+                  command_for("topic truncate", topic.name, "--yes"));
+  auto flags = size_setting("retention.bytes", kept);
+  if (!has_many_segments && kept / 4 < segment) flags += ' ' + size_setting("segment.bytes", kept / 4);
+  return joined("enlarge the disk, or let ", topic.name, " delete its oldest records, read or not: ",
+                command_for("topic alter", topic.name, flags.c_str()));
+}
+
+disk_warning blame(std::string message, const char* heading, std::vector<suspect> suspects, const char* unit,
+                   uint64_t room) {
+  if (suspects.empty())
+    return {std::move(message), "enlarge the disk, add nodes, or lower a topic's retention"};
+  std::ranges::stable_sort(suspects, std::greater{}, &suspect::bytes);
+  for (size_t i = 0; i < std::min(suspects.size(), named_max); ++i)
+    message += joined(i == 0 ? heading : ", ", suspects[i].topic->name, " (", format_bytes(suspects[i].bytes),
+                      unit, ')');
+  if (suspects.size() > named_max) message += joined(", and ", suspects.size() - named_max, " more");
+  const auto& first = *suspects.front().topic;
+  if (first.is_restoring)
+    return {std::move(message), joined("enlarge the disk: ", first.name, " has the settings of its source")};
+  return {std::move(message), remedy_for(first, room)};
+}
+
+} // namespace
+
+std::optional<disk_warning> warn_of_filling_disk(node_id node, const disk_usage& usage,
+                                                 const disk_space& space,
+                                                 const std::optional<disk_outlook>& outlook) {
+  const auto room = room_on(space);
+  std::vector<suspect> suspects;
+  if (outlook && outlook->full_in <= notice_period) {
+    double rate = 0;
+    for (const auto& [id, share] : outlook->growth)
+      rate += share;
+    // A retention for a topic with less than a hundredth of the growth would lose records, and gain nothing.
+    for (const auto& [id, share] : outlook->growth)
+      if (is_unlimited(usage.at(id)) && share >= rate / 100)
+        suspects.push_back({&usage.at(id), share * seconds_per_day});
+    return blame(joined("the disk of node ", node, " will be full in about ", about(outlook->full_in)),
+                 "; topics that grow without a retention: ", std::move(suspects), " a day", room);
+  }
+  if (space.total_bytes == 0 || room > space.total_bytes / 10) return std::nullopt;
+  uint64_t held = 0;
+  for (const auto& [id, topic] : usage) {
+    if (!is_unlimited(topic) || topic.bytes == 0) continue;
+    suspects.push_back({&topic, static_cast<double>(topic.bytes)});
+    held += topic.bytes;
+  }
+  if (held <= std::max(room, space.total_bytes / 50)) return std::nullopt; // other files have filled it
+  return blame(joined("the disk of node ", node, " has ",
+                      room == 0 ? "no room" : "room for only " + format_bytes(static_cast<double>(room))),
+               "; topics without a retention: ", std::move(suspects), "", room);
+}
+
+} // namespace pessoa::protocol

@@ -1,0 +1,56 @@
+// pessoa topic truncate NAME --yes
+#include "tools/cli/topic/topic.hpp"
+
+#include "tools/cli/command/confirmation.hpp"
+
+namespace pessoa::cli {
+
+namespace {
+
+struct truncate_options {
+  program::connection_options connection;
+  std::string name;
+  bool yes = false;
+};
+
+// Up to the high watermark, so that an open transaction is an error, and does not leave records behind.
+client::result<void> delete_all_records(const client::admin& admin, const std::string& topic) {
+  PESSOA_TRY(const auto described, admin.describe_topic(topic));
+  for (const auto& each : described.partitions)
+    if (each.error) return *each.error;
+  for (const auto& each : described.partitions)
+    PESSOA_CHECK(admin.delete_records({topic, each.partition.index}, each.high_watermark));
+  return {};
+}
+
+int truncate_topic(program::console& term, const truncate_options& o) {
+  if (!o.yes && !term.input_is_terminal())
+    return term.usage("truncating " + o.name + " deletes its records: confirm with --yes",
+                      "pessoa topic truncate");
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
+  const auto question =
+      "this deletes all records of topic " + o.name + " for ever. Type its name to confirm:";
+  if (!o.yes && !confirmed_by_name(term, question, o.name)) {
+    term.say("nothing was deleted");
+    return program::exit_failed;
+  }
+  if (const auto deleted = delete_all_records(client::admin{*cluster}, o.name); !deleted)
+    return program::fail(term, deleted.error());
+  term.say("the records of topic " + o.name + " are deleted");
+  return program::exit_ok;
+}
+
+} // namespace
+
+void add_topic_truncate(program::command topic, program::invocation& inv) {
+  auto app = topic.add_subcommand("truncate", "Delete a topic's records, and keep the topic");
+  auto o = std::make_shared<truncate_options>();
+  add_topic_name(app, o->name);
+  app.add_flag("--yes", o->yes, "Do not ask");
+  program::add_connection(app, o->connection);
+  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return truncate_topic(term, *o); }; });
+}
+
+} // namespace pessoa::cli
