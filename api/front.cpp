@@ -5,6 +5,7 @@
 #include "api/user_listing.hpp"
 #include "schema/access/match_checks.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/default_retention.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/kafka_topic_config.hpp"
 
@@ -308,6 +309,7 @@ void front::request_abort(const partition_key& key, const producer_identity& pro
 kj::Promise<result<controller_outcome>> front::create_topic(create_topic_request request) {
   if (auto allowed = permit_change(*this, request); !allowed)
     return result<controller_outcome>{allowed.error()};
+  add_default_retention(request, default_retention_ms(), routes()->feature_level);
   if (request.restore_source != 0) { // with all the settings that the topic had, Kafka's too
     auto action =
         joined("began to ", request.mirror ? "mirror" : "restore", " topic ", pessoa::quoted(request.name));
@@ -335,6 +337,8 @@ kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request r
   if (auto checked = refuse_uploads_without_bucket(*this, request.name, request.config);
       !checked && request.restore_source == 0)
     return result<controller_outcome>{checked.error()};
+  if (const auto known = routes(); const auto* topic = known->find(request.name))
+    prevent_implied_retention(request, topic->chosen, known->feature_level);
   if (request.validate_only) return send_to_controller(std::move(request));
   if (const auto present = partitions_of(*routes(), request.name); present > 0)
     if (auto charged = charge_mutations(request.partitions - present); !charged)

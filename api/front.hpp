@@ -155,6 +155,8 @@ public:
   [[nodiscard]] virtual bool auto_create() const = 0;
   // Of a topic that is created without a number.
   [[nodiscard]] virtual int32_t default_partitions() const = 0;
+  // Of a topic that is created without retention.ms; -1: none.
+  [[nodiscard]] virtual int64_t default_retention_ms() const = 0;
   // The partitions of the topic for consumer groups, when it is created.
   [[nodiscard]] virtual int32_t offsets_partitions() const = 0;
   [[nodiscard]] virtual data_place data() const = 0;

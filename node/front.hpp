@@ -35,6 +35,7 @@ public:
   [[nodiscard]] node_id self() const override { return node_.env->self; }
   [[nodiscard]] bool auto_create() const override { return node_.auto_create; }
   [[nodiscard]] int32_t default_partitions() const override { return node_.default_partitions; }
+  [[nodiscard]] int64_t default_retention_ms() const override { return node_.default_retention_ms; }
   [[nodiscard]] api::data_place data() const override {
     api::data_place out{node_.data_path, std::nullopt};
     if (auto space = node_.env->commits->space()) out.room = {space->free_bytes, space->total_bytes};

@@ -39,6 +39,7 @@ struct services {
   cluster_id cluster;
   bool auto_create = false;
   int32_t default_partitions = 1;
+  int64_t default_retention_ms = -1;
   int32_t offsets_partitions = 8;
   std::string version;
   std::string data_path;

@@ -490,6 +490,7 @@ result<void> running_node::start_actors() {
   services_.cluster = directory_->identity().cluster;
   services_.auto_create = settings_.auto_create;
   services_.default_partitions = static_cast<int32_t>(settings_.default_partitions);
+  services_.default_retention_ms = settings_.default_retention_ms;
   services_.offsets_partitions = static_cast<int32_t>(settings_.offsets_partitions);
   services_.version = PESSOA_VERSION;
   services_.data_path = directory_->path();

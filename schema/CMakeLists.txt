@@ -30,6 +30,7 @@ pessoa_library(pessoa_schema
     host_port.cpp
     ids.cpp
     internal_topics.cpp
+    default_retention.cpp
     index_settings.cpp
     kafka_topic_config.cpp
     mirror_report.cpp

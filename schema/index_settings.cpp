@@ -14,10 +14,6 @@ result<void> check_index_settings(std::string_view name, const std::map<std::str
   if (wanted.index_due && wanted.compacts())
     return refuse("index.due cannot be combined with compaction, which would remove waiting jobs: use "
                   "cleanup.policy=delete");
-  if (wanted.index_keys && wanted.removes() && !config.contains("retention.ms"))
-    return refuse("index.keys needs cleanup.policy=compact or a retention.ms of its own, or keys would "
-                  "vanish after a week: "
-                  "retention.ms=-1 keeps every record");
   for (const auto* local : {"local.retention.ms", "local.retention.bytes"})
     if (const auto found = config.find(local); found != config.end() && !found->second.starts_with('-'))
       return refuse(local,

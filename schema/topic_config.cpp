@@ -250,9 +250,8 @@ const std::vector<row>& rows() {
            .about = "with index.due: how far in the future a record may be due",
            .kafka_type = k::int64,
            .broker_name = {}}),
-      switch_row<&t::index_keys>(
-          index_keys_setting,
-          "keys can be looked up, and appended to under a condition; it needs compaction or a retention"),
+      switch_row<&t::index_keys>(index_keys_setting,
+                                 "keys can be looked up, and appended to under a condition"),
       number<&t::index_keys_unchecked, -1, no_maximum>(
           {.name = keys_unchecked_setting,
            .type = "int",

@@ -30,12 +30,12 @@ inline constexpr std::string_view index_keys_setting = "index.keys", index_due_s
 
 struct topic_config {
   cleanup_policy cleanup = cleanup_policy::remove;
-  int64_t retention_ms = 7ll * 24 * 3600 * 1000; // -1: for ever
-  int64_t retention_bytes = -1;                  // per partition; -1: no limit
-  int64_t segment_bytes = 1ll << 30;             // a segment is rolled before it would exceed this
-  int64_t segment_ms = 7ll * 24 * 3600 * 1000;   // or when its first batch is older than this,
-  int64_t segment_jitter_ms = 0;                 // less a share of this, another for each segment
-  int64_t max_message_bytes = (1 << 20) + 12;    // of one batch, compressed as it comes; Kafka's default
+  int64_t retention_ms = -1;                   // -1: for ever
+  int64_t retention_bytes = -1;                // per partition; -1: no limit
+  int64_t segment_bytes = 1ll << 30;           // a segment is rolled before it would exceed this
+  int64_t segment_ms = 7ll * 24 * 3600 * 1000; // or when its first batch is older than this,
+  int64_t segment_jitter_ms = 0;               // less a share of this, another for each segment
+  int64_t max_message_bytes = (1 << 20) + 12;  // of one batch, compressed as it comes; Kafka's default
   timestamp_type message_timestamp_type = timestamp_type::create_time;
   int64_t message_timestamp_before_max_ms = INT64_MAX;  // how far in the past a record's time may lie
   int64_t message_timestamp_after_max_ms = 3600 * 1000; // how far in the future

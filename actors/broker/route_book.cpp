@@ -1,6 +1,7 @@
 #include "actors/broker/route_book.hpp"
 
 #include "actors/route_handles.hpp"
+#include "schema/default_retention.hpp"
 #include "schema/internal_topics.hpp"
 
 #include <algorithm>
@@ -131,7 +132,8 @@ void route_book::make_anew(const sources& from, const topic_id& id) {
   route->config = topic->settings;
   route->restore = topic->restore;
   route->columns = topic->columns;
-  route->chosen = effective_config(topic->name, topic->config);
+  route->chosen = effective_config(
+      topic->name, with_implied_retention(topic->name, topic->config, from.image.feature_level()));
   std::vector<partition_route> partitions;
   partitions.reserve(topic->partitions.size());
   for (size_t i = 0; i < topic->partitions.size(); ++i)

@@ -4,6 +4,7 @@
 #include "actors/type_ids.hpp"
 #include "protocol/metadata/balance.hpp"
 #include "protocol/metadata/controller_rules.hpp"
+#include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/maintenance_rules.hpp"
 #include "schema/feature_level.hpp"
 
@@ -145,6 +146,8 @@ void controller_state::propose(const records& proposed, std::vector<decided> ans
   auto end = raft().log_end() + static_cast<int64_t>(proposed.size());
   // The controller's own proposals have no request to answer, and a new leader's first may come while an answer is still open.
   if (!answers.empty()) proposed_ = proposal{end, raft().term(), std::move(answers)};
+  for (const auto& line : protocol::describe_written_retentions(proposed, image_))
+    env_->log->info("controller", line);
   react(consensus_->propose(proposed));
 }
 

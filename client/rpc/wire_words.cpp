@@ -168,6 +168,7 @@ cluster_info read_cluster_info(wire::ClusterInfo::Reader in) {
   cluster_info out;
   out.cluster_id = pessoa::to_string(wire::read<cluster_id>(in.getClusterId()));
   out.controller = in.getController();
+  out.default_retention_ms = in.getDefaultRetentionMs();
   for (auto node : in.getNodes())
     out.nodes.push_back(read_node(node));
   return out;

@@ -4,6 +4,7 @@
 #include "kafka/handlers/operator_calls.hpp"
 #include "kafka/handlers/topic_changes.hpp"
 #include "kafka/handlers/topic_settings.hpp"
+#include "schema/default_retention.hpp"
 #include "schema/limits.hpp"
 
 #include <set>
@@ -85,8 +86,10 @@ void describe(const open_request& r, const create_topic_request& made, topic_ent
     auto nodes =
         static_cast<int32_t>(std::min<size_t>(routes->nodes.size(), protocol::replicas_wanted_default));
     out.replication_factor = static_cast<int16_t>(made.replicas == by_default ? nodes : made.replicas);
-    if (auto parsed = topic_config::from(made.config)) config = *parsed;
-    chosen = made.config;
+    auto completed = made;
+    add_default_retention(completed, r.x.to().default_retention_ms(), routes->feature_level);
+    chosen = std::move(completed.config);
+    if (auto parsed = topic_config::from(chosen)) config = *parsed;
   }
   if (!api::may(r.x.to(), api::rights::see_settings, resource_kind::topic, made.name)) {
     out.topic_config_error_code = r.x.number_of(ec::topic_denied);

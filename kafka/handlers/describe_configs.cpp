@@ -151,10 +151,14 @@ void describe(const exchange& x, const describe_configs_request& asked, const re
         lag == service_options{}.replica_lag_max ? s::default_value : s::broker, t::int64,
         "how long a replica may be behind before it leaves the in-sync set");
   }
-  // The defaults of topics, the same for every node.
-  for (auto& setting : show_settings({}, {}, 1, x.to().has_bucket()))
+  // The defaults of new topics, the same for every node.
+  std::map<std::string, std::string> chosen;
+  if (const auto kept = x.to().default_retention_ms(); kept >= 0)
+    chosen["retention.ms"] = std::to_string(kept);
+  for (auto& setting : show_settings({}, chosen, 1, x.to().has_bucket()))
     if (!setting.broker_name.empty())
-      add(setting.broker_name, setting.default_value, s::default_value, setting.type, setting.about);
+      add(setting.broker_name, setting.value, setting.chosen ? s::broker : s::default_value, setting.type,
+          setting.about);
 }
 
 result<void> describe_node(const exchange& x, const describe_configs_request& asked,

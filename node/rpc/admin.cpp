@@ -189,6 +189,7 @@ public:
     wire::write(routes->cluster, out.initClusterId());
     auto controller = api::live_controller(view);
     out.setController(controller.value());
+    out.setDefaultRetentionMs(caller_->to.default_retention_ms());
     auto nodes = out.initNodes(static_cast<unsigned>(routes->nodes.size()));
     write_nodes(*routes, caller_->node.listener, nodes);
     // Not in write_nodes(): clients route by those states, and may well reach a node that this one cannot.

@@ -91,7 +91,8 @@ result<void> check_offsets_taken(const result<protocol::group_answer>& answer, c
                  pessoa::quoted(group) + " is a queue (a share group), not a consumer group",
                  error_reason::group_is_queue};
   if (why == protocol::group_error::group_max_size_reached)
-    return error{ec::overloaded, "the coordinator has too many groups"};
+    return error{ec::overloaded, "the coordinator has too many groups: delete unused ones, or start the "
+                                 "nodes with --offsets-retention"};
   return error{ec::transaction_aborted,
                "other members of consumer group " + pessoa::quoted(group) + " read these partitions by now"};
 }

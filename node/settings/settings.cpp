@@ -10,6 +10,7 @@
 #include "schema/files/small_file.hpp"
 #include "schema/topic_config.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <iterator>
 
@@ -70,6 +71,27 @@ result<void> set_duration(node_settings& s, std::string_view text) {
   return {};
 }
 constexpr int64_t second_ms = 1000, minute_ms = 60 * second_ms, day_ms = 24 * 60 * minute_ms;
+
+result<void> set_default_retention(node_settings& s, std::string_view text) {
+  s.default_retention_ms = -1;
+  if (text == "unlimited") return {};
+  PESSOA_TRY(const auto kept, parse_duration(text, std::chrono::seconds{1}, std::chrono::days{36500}));
+  s.default_retention_ms = kept / std::chrono::milliseconds{1};
+  return {};
+}
+template <int64_t UnitMs>
+result<void> set_kafka_retention(node_settings& s, std::string_view text) {
+  s.default_retention_ms = -1;
+  if (text == "-1") return {};
+  PESSOA_TRY(const auto units, parse_count(text, 0, INT64_MAX / UnitMs));
+  s.default_retention_ms = static_cast<int64_t>(units) * UnitMs;
+  return {};
+}
+result<void> set_offsets_retention(node_settings& s, std::string_view text) {
+  s.offsets_retention.reset();
+  if (text == "unlimited") return {};
+  return set_duration<&node_settings::offsets_retention, minute_ms, 3650 * day_ms>(s, text);
+}
 
 result<void> set_data(node_settings& s, std::string_view text) {
   if (text.empty()) return error{ec::invalid_argument, "an empty path"};
@@ -248,13 +270,23 @@ const std::vector<row>& rows() {
       {{"default-partitions", "count", "1 to 10000", "1", "Partitions of a new topic, if none are given.",
         "1", "7"},
        set_count<&s::default_partitions, 1, 10'000>},
+      {{"default-retention", "duration", "1s to 36500d, or unlimited", "unlimited",
+        "The retention.ms of a new topic, if none is given. Set it alike on all nodes.", "7d", "36500d"},
+       set_default_retention},
+      {{"log.retention.ms", "count", "or -1", "", "Kafka's name for default-retention, in milliseconds."},
+       set_kafka_retention<1>},
+      {{"log.retention.minutes", "count", "or -1", "",
+        "The same in minutes, unless log.retention.ms is set."},
+       set_kafka_retention<minute_ms>},
+      {{"log.retention.hours", "count", "or -1", "", "The same in hours, unless one of those two is set."},
+       set_kafka_retention<60 * minute_ms>},
       // More spread the groups over more nodes. The number stays for the life of the cluster.
       {{"offsets-partitions", "count", "1 to 1000", "8",
         "Partitions of the internal topic for consumer groups, when it is created.", "1", "50"},
        set_count<&s::offsets_partitions, 1, 1000>},
-      {{"offsets-retention", "duration", "1m to 3650d", "7d",
+      {{"offsets-retention", "duration", "1m to 3650d, or unlimited", "unlimited",
         "How long the offsets of a consumer group are kept after its last member has left.", "1m", "3650d"},
-       set_duration<&s::offsets_retention, minute_ms, 3650 * day_ms>},
+       set_offsets_retention},
       {{"coordinator-log-records", "count", "1 to 1000000000", "10000",
         "Records in a partition of an internal topic above which outdated ones are removed.", "20",
         "1000000"},
@@ -502,7 +534,9 @@ result<void> apply_environment(loaded_settings& loaded,
     std::string key = name.substr(prefix.size());
     for (auto& c : key)
       c = c == '_' ? '-' : static_cast<char>(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
-    if (auto* r = find(key); r != nullptr && environment_name(key) == name) {
+    const auto r =
+        std::ranges::find(rows(), name, [](const row& each) { return environment_name(each.info.name); });
+    if (r != rows().end()) {
       PESSOA_CHECK(apply(loaded, *r, variable.second, name));
       continue;
     }
@@ -525,6 +559,18 @@ result<void> apply_file(loaded_settings& loaded, const std::string& path) {
     auto* r = find(entry.first);
     if (r == nullptr) return unknown_key(path, entry.first);
     PESSOA_CHECK(apply(loaded, *r, entry.second, path + ": " + entry.first));
+  }
+  return {};
+}
+
+// Among Kafka's names the finest unit wins, as it does there.
+result<void> choose_default_retention(loaded_settings& loaded) {
+  for (const auto* name : {"log.retention.ms", "log.retention.minutes", "log.retention.hours"}) {
+    if (!loaded.given.contains(name)) continue;
+    if (loaded.given.contains("default-retention"))
+      return {ec::invalid_argument,
+              std::string{"both default-retention and "} + name + " are set: give one of them"};
+    return find(name)->apply(loaded.settings, loaded.given.at(name));
   }
   return {};
 }
@@ -587,7 +633,7 @@ const std::vector<setting_info>& setting_table() {
 std::string environment_name(std::string_view setting) {
   std::string name = "PESSOA_";
   for (char c : setting)
-    name.push_back(c == '-' ? '_' : static_cast<char>(c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c));
+    name.push_back(c == '-' || c == '.' ? '_' : static_cast<char>(c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c));
   return name;
 }
 
@@ -618,6 +664,7 @@ result<loaded_settings> load_settings(const settings_sources& sources) {
                  "secret-file is empty: name a file, or leave the setting out for an open cluster"};
   if (out.rejoin && out.join.empty())
     return {ec::invalid_argument, "rejoin needs join: name the peer addresses of other nodes"};
+  PESSOA_CHECK(choose_default_retention(loaded));
   PESSOA_CHECK(check_security(out));
   PESSOA_CHECK(check_bucket_directory(out));
   PESSOA_CHECK(check_bucket_login(out));

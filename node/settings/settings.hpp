@@ -53,15 +53,16 @@ struct node_settings {
   std::string kafka_api_max; // as kafka::advertised_apis::limited() reads it, and has read it
   std::optional<host_port> http_listen = host_port{"127.0.0.1", 18882}; // nullopt: off
   std::string rack;
-  std::string leader_rack;         // the default of the topics' leader.rack
-  duration round_trip{0};          // the longest between two sites
-  std::string log_level = "info";  // error, warning, info, debug
-  bool auto_create = false;        // topics come into being when first written to
-  uint32_t default_partitions = 1; // of a topic that is created without a number
+  std::string leader_rack;           // the default of the topics' leader.rack
+  duration round_trip{0};            // the longest between two sites
+  std::string log_level = "info";    // error, warning, info, debug
+  bool auto_create = false;          // topics come into being when first written to
+  uint32_t default_partitions = 1;   // of a topic that is created without a number
+  int64_t default_retention_ms = -1; // of a topic that is created without retention.ms; -1: none
   uint32_t coordinator_log_records = 10'000;
   uint32_t offsets_partitions = 8; // of the topic that holds consumer groups, when the first group begins
-  duration offsets_retention = std::chrono::hours{24 * 7}; // Kafka's offsets.retention.minutes
-  duration group_session = std::chrono::seconds{45};       // Kafka's group.consumer.session.timeout.ms
+  std::optional<duration> offsets_retention;         // Kafka's offsets.retention.minutes; nullopt: for ever
+  duration group_session = std::chrono::seconds{45}; // Kafka's group.consumer.session.timeout.ms
   // For bytes in flight: requests, replies, batches on their way to disk. nullopt: see node_size.hpp
   std::optional<uint64_t> memory_budget_bytes;
   uint64_t disk_reserve_bytes = 256ull << 20; // below this much free space writes are refused

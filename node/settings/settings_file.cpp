@@ -4,6 +4,8 @@
 #include "schema/files/toml_file.hpp"
 #include "schema/topic_config.hpp"
 
+#include <algorithm>
+
 namespace pessoa::node {
 
 namespace {
@@ -50,12 +52,20 @@ std::string as_toml(const setting_info& info, std::string_view text) {
   return out + "]";
 }
 
-} // namespace
-
-result<std::map<std::string, std::string>> parse_settings_file(std::string_view text, std::string_view name) {
-  PESSOA_TRY(const auto table, parse_toml(text, std::string{name}));
-  std::map<std::string, std::string> out;
+// NOLINTNEXTLINE(misc-no-recursion): no deeper than the names of settings
+result<void> add_entries(const toml::table& table, const std::string& prefix, std::string_view name,
+                         std::map<std::string, std::string>& out) {
   for (auto&& [key, value] : table) {
+    const auto whole_key = prefix + std::string{key.str()};
+    const auto begins_with_key = [&](const setting_info& info) {
+      return info.name.starts_with(whole_key + '.');
+    };
+    // TOML reads log.retention.ms as tables within tables.
+    if (const auto* inner = value.as_table();
+        inner != nullptr && std::ranges::any_of(setting_table(), begins_with_key)) {
+      PESSOA_CHECK(add_entries(*inner, whole_key + '.', name, out));
+      continue;
+    }
     std::string joined;
     if (auto* list = value.as_array()) {
       for (auto& element : *list) {
@@ -69,11 +79,20 @@ result<std::map<std::string, std::string>> parse_settings_file(std::string_view 
       joined = *one;
     } else {
       return error{ec::invalid_argument,
-                   place(name, value.source()) + ": " + pessoa::quoted(key.str())
+                   place(name, value.source()) + ": " + pessoa::quoted(whole_key)
                        + " must be a string, a whole number, true or false, or a list of strings"};
     }
-    out.emplace(std::string{key.str()}, std::move(joined));
+    out.emplace(whole_key, std::move(joined));
   }
+  return {};
+}
+
+} // namespace
+
+result<std::map<std::string, std::string>> parse_settings_file(std::string_view text, std::string_view name) {
+  PESSOA_TRY(const auto table, parse_toml(text, std::string{name}));
+  std::map<std::string, std::string> out;
+  PESSOA_CHECK(add_entries(table, "", name, out));
   return out;
 }
 

@@ -308,13 +308,14 @@ void consumer_group::note_unsubscribed_topics(const context& at) {
 }
 
 void consumer_group::clean_up(timestamp cutoff, const std::set<topic_id>& deleted, const context& at) {
-  note_unsubscribed_topics(at);
-  const auto grace = std::min(at.settings.unsubscribed_grace, at.settings.offsets_retention);
+  const auto retention = at.settings.offsets_retention;
+  if (retention) note_unsubscribed_topics(at);
   auto is_unused = [&](const topic_id& topic) {
-    if (!pending_.empty()) return false;
+    if (!retention || !pending_.empty()) return false;
     if (!has_members()) return header_.emptied <= cutoff;
     auto since = unsubscribed_since_.find(topic);
-    return since != unsubscribed_since_.end() && at.now - since->second >= grace;
+    return since != unsubscribed_since_.end()
+           && at.now - since->second >= std::min(at.settings.unsubscribed_grace, *retention);
   };
   decide_any(offsets_.remove_if([&](const partition_key& partition, timestamp committed) {
     return (committed <= cutoff && is_unused(partition.topic)) || deleted.contains(partition.topic);

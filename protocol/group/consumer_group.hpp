@@ -70,8 +70,8 @@ public:
   [[nodiscard]] bool is_unstable(const fetch_offsets& asked) const;
   void fetch(request_id id, const fetch_offsets& asked, const context& at) const;
   void remove(request_id id, const delete_offsets& asked, const context& at);
-  // Removes the offsets in `deleted` topics, and those committed until `cutoff` if the group has been empty since then or
-  // no longer subscribes to their topic.
+  // Removes the offsets in `deleted` topics. With an offsets_retention also those committed until `cutoff`, if the group
+  // has been empty since then or no longer subscribes to their topic.
   void clean_up(timestamp cutoff, const std::set<topic_id>& deleted, const context& at);
   // Returns the records that make the log forget the group. Requires: !has_members().
   std::vector<group_record> remove_all();

@@ -65,7 +65,7 @@ void group_coordinator::evict() {
     evictable_after_.erase(newest);
     auto which = groups_.find(name);
     if (!which->second.is_idle()) continue;
-    if (!which->second.is_blank()) idle_.add(which->second);
+    if (!which->second.is_blank()) idle_.add(which->second, settings_);
     forget_due(name);
     groups_.erase(which);
   }
@@ -102,7 +102,7 @@ void group_coordinator::on_read(const stored_groups& found, instant now, timesta
   reading_ = false;
   for (size_t i = 0; i < found.records.size(); ++i)
     restore(found.query.names[i], found.records[i], now, wall);
-  if (found.query.survey) idle_.on_survey(found, groups_, retention_cutoff(wall));
+  if (found.query.survey) idle_.on_survey(found, groups_, retention_cutoff(wall), settings_);
   if (found.query.list) answer_lists(found.summaries, now);
   // A successor may have later offsets.
   if (found.query.page) decisions_.answer_proven(found.query.page->first, found.page);
@@ -200,7 +200,9 @@ void group_coordinator::tick(instant now, timestamp wall) {
 }
 
 timestamp group_coordinator::retention_cutoff(timestamp wall) const {
-  return wall - settings_.offsets_retention / std::chrono::milliseconds{1};
+  return wall
+         - settings_.offsets_retention.value_or(settings_.empty_group_retention)
+               / std::chrono::milliseconds{1};
 }
 
 void group_coordinator::clean_up(const std::function<bool(const topic_id&)>& is_deleted, instant now,

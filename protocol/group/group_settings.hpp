@@ -4,6 +4,7 @@
 #include "schema/seams/clock.hpp"
 
 #include <cstddef>
+#include <optional>
 
 namespace pessoa::protocol {
 
@@ -12,7 +13,10 @@ struct group_settings {
   duration session_timeout_max = std::chrono::minutes{30};
   // The first members of a group are often started together: so long it waits for one more.
   duration first_join_delay = std::chrono::milliseconds{500};
-  duration offsets_retention = std::chrono::hours{24 * 7}; // after the last member went
+  // Both count from the moment when the last member went.
+  std::optional<duration> offsets_retention = {}; // nullopt: they go with their group or topic
+  duration empty_group_retention =
+      std::chrono::hours{24 * 7}; // of a group without offsets, unless the other is set
   // A topic that a group with members no longer subscribes to keeps its offsets at least this long, or for the retention
   // if that is shorter: its only subscriber may just be restarting.
   duration unsubscribed_grace = std::chrono::hours{24};

@@ -5,15 +5,25 @@
 
 namespace pessoa::protocol {
 
-void idle_groups::add(const consumer_group& group) {
+namespace {
+
+// The time from which the group's retention counts. None: it has offsets, and they never expire.
+std::optional<timestamp> retained_since(timestamp emptied, timestamp oldest_commit,
+                                        const group_settings& settings) {
+  if (!settings.offsets_retention && oldest_commit != no_timestamp) return std::nullopt;
+  return std::max(emptied, oldest_commit);
+}
+
+} // namespace
+
+void idle_groups::add(const consumer_group& group, const group_settings& settings) {
   ++count_;
-  note_retention(group.emptied(), group.offsets().oldest_commit());
+  note_retention(retained_since(group.emptied(), group.offsets().oldest_commit(), settings));
   topics_.merge(group.offsets().topics());
 }
 
-void idle_groups::note_retention(timestamp emptied, timestamp oldest_commit) {
-  auto since = std::max(emptied, oldest_commit);
-  retained_since_ = std::min(since, retained_since_.value_or(since));
+void idle_groups::note_retention(std::optional<timestamp> since) {
+  if (since) retained_since_ = std::min(*since, retained_since_.value_or(*since));
 }
 
 bool idle_groups::needs_survey(timestamp cutoff, const std::set<topic_id>& deleted) const {
@@ -23,17 +33,19 @@ bool idle_groups::needs_survey(timestamp cutoff, const std::set<topic_id>& delet
 }
 
 void idle_groups::on_survey(const stored_groups& found,
-                            const std::map<std::string, consumer_group>& in_memory, timestamp cutoff) {
+                            const std::map<std::string, consumer_group>& in_memory, timestamp cutoff,
+                            const group_settings& settings) {
   *this = {};
   surveyed_ = true;
   topics_ = found.topics;
   for (auto& [name, group] : found.summaries) {
     if (in_memory.contains(name)) continue;
     ++count_;
-    if (group.has_surveyed_topic || std::max(group.emptied, group.oldest_commit) <= cutoff)
+    const auto since = retained_since(group.emptied, group.oldest_commit, settings);
+    if (group.has_surveyed_topic || (since && *since <= cutoff))
       due_.push_back(name); // add() notes what is left of it
     else
-      note_retention(group.emptied, group.oldest_commit);
+      note_retention(since);
   }
 }
 

@@ -19,14 +19,14 @@ namespace pessoa::protocol {
 class idle_groups {
 public:
   // A group with records has left the memory, or has come back.
-  void add(const consumer_group& group);
+  void add(const consumer_group& group, const group_settings& settings);
   void remove() { count_ -= count_ > 0 ? 1 : 0; }
 
   // Whether a group may have offsets that expired at `cutoff` or lie in `deleted` topics.
   [[nodiscard]] bool needs_survey(timestamp cutoff, const std::set<topic_id>& deleted) const;
   // Replaces all that is known. The table's version of the groups `in_memory` does not count.
   void on_survey(const stored_groups& found, const std::map<std::string, consumer_group>& in_memory,
-                 timestamp cutoff);
+                 timestamp cutoff, const group_settings& settings);
   // The next groups that the survey has found to need a clean-up.
   std::vector<std::string> take_due(size_t count_max);
 
@@ -34,7 +34,7 @@ public:
   [[nodiscard]] const std::set<topic_id>& topics() const { return topics_; } // of their offsets; maybe more
 
 private:
-  void note_retention(timestamp emptied, timestamp oldest_commit);
+  void note_retention(std::optional<timestamp> since);
 
   bool surveyed_ = false;
   size_t count_ = 0;

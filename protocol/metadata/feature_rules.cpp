@@ -1,6 +1,7 @@
 #include "protocol/metadata/feature_rules.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/default_retention.hpp"
 #include "schema/feature_level.hpp"
 
 #include <algorithm>
@@ -30,6 +31,27 @@ metadata_records raise_feature_level(const metadata_image& image, const node_reg
   }
   if (lowest <= image.feature_level() || (coming == nullptr && image.nodes().empty())) return {};
   return {feature_level_raised{lowest}};
+}
+
+std::vector<std::string> describe_written_retentions(const metadata_records& proposed,
+                                                     const metadata_image& image) {
+  constexpr size_t line_bytes_max = 1000;
+  const auto ends_the_week = [](const metadata_record& record) {
+    const auto* raised = std::get_if<feature_level_raised>(&record);
+    return raised != nullptr && raised->level >= level_with_safe_defaults;
+  };
+  std::vector<std::string> out;
+  if (image.feature_level() >= level_with_safe_defaults || std::ranges::none_of(proposed, ends_the_week))
+    return out;
+  for (const auto& [id, topic] : image.topics()) {
+    if (!lacks_retention(topic.name, topic.config)) continue;
+    if (out.empty() || out.back().size() > line_bytes_max)
+      out.push_back("the upgrade writes retention.ms=7d into these topics, which had it by default: "
+                    + topic.name);
+    else
+      out.back() += ", " + topic.name;
+  }
+  return out;
 }
 
 result<void> check_feature_level(const node_registered& coming, const metadata_image& image) {

@@ -13,6 +13,10 @@ namespace pessoa::protocol {
 metadata_records raise_feature_level(const metadata_image& image, const node_registered* coming = nullptr,
                                      const std::set<node_id>& lost = {});
 
+// Lines for the log that name the topics into which the `proposed` records write the retention of release 0.6.
+[[nodiscard]] std::vector<std::string> describe_written_retentions(const metadata_records& proposed,
+                                                                   const metadata_image& image);
+
 // A node that cannot read what the others write stays out. Error: unsupported_version, with the remedy.
 result<void> check_feature_level(const node_registered& coming, const metadata_image& image);
 

@@ -2,6 +2,7 @@
 
 #include "protocol/forming/founding.hpp"
 #include "protocol/metadata/partition_deltas.hpp"
+#include "schema/default_retention.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
@@ -313,6 +314,10 @@ result<void> metadata_image::take(const cluster_recovered& r, metadata_index) {
 
 result<void> metadata_image::take(const feature_level_raised& r, metadata_index) {
   if (r.level <= feature_level_) return wrong("feature level ", r.level, " follows level ", feature_level_);
+  // In one step with the level, so that no topic's retention changes at any index. A snapshot has the level before its topics.
+  if (r.level >= level_with_safe_defaults)
+    for (auto& [id, topic] : topics_)
+      topic.config = with_implied_retention(topic.name, std::move(topic.config), feature_level_);
   feature_level_ = r.level;
   return {};
 }
@@ -405,7 +410,8 @@ result<void> metadata_image::take(const topic_created& r, metadata_index) {
   if (r.partitions.empty() || r.partitions.size() > static_cast<size_t>(partitions_per_topic_max)) {
     return wrong("topic ", pessoa::quoted(r.name), " has ", r.partitions.size(), " partitions");
   }
-  PESSOA_TRY(auto settings, settings_in_force(r.name, r.config));
+  PESSOA_TRY(auto settings,
+             settings_in_force(r.name, with_implied_retention(r.name, r.config, feature_level_)));
   settings.note_partitions(r.partitions.size());
   PESSOA_TRY(auto partitions, first_states(r.partitions, settings));
   count(partitions, true);
@@ -485,7 +491,8 @@ leader_epoch metadata_image::last_epoch_of_deleted(std::string_view name) const 
 result<void> metadata_image::take(const topic_config_changed& r, metadata_index) {
   auto found = topics_.find(r.topic);
   if (found == topics_.end()) return wrong("topic ", r.topic, " is configured and does not exist");
-  PESSOA_TRY(auto settings, settings_in_force(found->second.name, r.config));
+  const auto& name = found->second.name;
+  PESSOA_TRY(auto settings, settings_in_force(name, with_implied_retention(name, r.config, feature_level_)));
   settings.held_for_backup = found->second.settings.held_for_backup;
   settings.note_partitions(found->second.partitions.size());
   found->second.config = r.config;

@@ -1,6 +1,7 @@
 // The invariants between any two records. Costs a pass over the whole image: for tests and simulations.
 #include "protocol/metadata/metadata_image.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/default_retention.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
 
@@ -30,7 +31,8 @@ std::optional<std::string> metadata_image::check_invariants() const {
     auto name = names_.find(topic.name);
     if (topic.id != id || name == names_.end() || name->second != id)
       return joined("topic ", id, " is not found by its name, ", pessoa::quoted(topic.name));
-    auto settings = settings_in_force(topic.name, topic.config);
+    auto settings =
+        settings_in_force(topic.name, with_implied_retention(topic.name, topic.config, feature_level_));
     if (settings)
       settings->held_for_backup = std::ranges::any_of(
           holds_, [held = id](const auto& each) { return each.second.topics.contains(held); });

@@ -196,7 +196,8 @@ void group_churn::look(client_process& in, std::function<void()> done) {
                for (auto& offset : got->offsets)
                  stored[{offset.at.topic, offset.at.partition}] = offset.committed;
                auto forgets = [](auto& node) {
-                 return node.settings().offsets_retention < std::chrono::hours{1};
+                 const auto retention = node.settings().offsets_retention;
+                 return retention && *retention < std::chrono::hours{1};
                };
                bool expired = std::any_of(world_.nodes().begin(), world_.nodes().end(), forgets);
                for (auto& at : history_.places()) {

@@ -65,7 +65,8 @@ TEST_CASE("settings: every default in the table is what an empty configuration m
 // A new setting is in the swarm by being declared: one that simulated nodes do not draw is a hole in it.
 TEST_CASE("settings: every number has the ends between which simulated nodes draw it", "[node][settings]") {
   for (auto& info : setting_table()) {
-    if (info.name == "round-trip") continue; // it is drawn with the sites, for all nodes
+    if (info.name == "round-trip") continue;               // it is drawn with the sites, for all nodes
+    if (info.name.starts_with("log.retention.")) continue; // other names of default-retention
     bool number = info.type == "bytes" || info.type == "count" || info.type == "duration";
     INFO(info.name);
     CHECK((!number || (!info.tiny.empty() && !info.huge.empty())));

@@ -82,6 +82,7 @@ public:
   node_id self() const override { return node_id{1}; }
   bool auto_create() const override { return s->creates; }
   int32_t default_partitions() const override { return 1; }
+  int64_t default_retention_ms() const override { return -1; }
   int32_t offsets_partitions() const override { return 2; }
   std::map<node_id, instant> broken_links() const override { return s->broken_links; }
   api::node_view view() const override { return {s->table, self(), s->table->controller, std::nullopt}; }

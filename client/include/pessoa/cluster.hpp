@@ -44,6 +44,7 @@ struct cluster_info {
   std::string cluster_id;
   int32_t controller = -1;
   std::vector<node_info> nodes;
+  int64_t default_retention_ms = -1; // that a new topic gets if it is given no retention.ms; -1: none
 };
 
 struct cluster_health {

@@ -21,6 +21,7 @@ public:
 
   client::result<void> read() {
     PESSOA_TRY(const auto info, cluster_.info());
+    out_.default_retention_ms = info.default_retention_ms;
     for (const auto& node : info.nodes)
       if (std::ranges::count(node.marks, "leaving") == 0) ++out_.nodes;
     PESSOA_CHECK(read_topics());

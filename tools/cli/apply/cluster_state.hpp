@@ -11,10 +11,11 @@
 namespace pessoa::cli::apply {
 
 struct cluster_state {
-  int32_t nodes = 0;      // without those that are leaving
-  bool is_open = false;   // it has no secret, and so neither users nor rules
-  bool has_bucket = true; // asked only if a topic needs one
-  std::string login;      // the user whose password this connection has; may be empty
+  int32_t nodes = 0;                 // without those that are leaving
+  bool is_open = false;              // it has no secret, and so neither users nor rules
+  bool has_bucket = true;            // asked only if a topic needs one
+  int64_t default_retention_ms = -1; // of new topics
+  std::string login;                 // the user whose password this connection has; may be empty
   std::map<std::string, client::topic_info> topics;
   std::map<std::string, setting_map> chosen_configs; // of the topics that the file lists
   std::map<std::string, client::queue_description> queues;

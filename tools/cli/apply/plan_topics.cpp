@@ -1,5 +1,6 @@
 // Plans topics, and finds the changes that can delete records or move keys.
 #include "schema/base/joined.hpp"
+#include "schema/default_retention.hpp"
 #include "schema/index_settings.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/setting_units.hpp"
@@ -78,6 +79,9 @@ void plan_new_topic(planner& p, const std::string& name, const wanted_topic& top
   if (topic.replicas) next.details.push_back(count_of(*topic.replicas, "replica"));
   for (const auto& [key, value] : topic.config)
     next.details.push_back(key + '=' + setting_with_unit(key, value));
+  if (const auto kept = p.found.default_retention_ms; kept >= 0 && lacks_retention(name, topic.config))
+    next.details.push_back("the nodes' default of retention.ms="
+                           + setting_with_unit(retention_setting, std::to_string(kept)));
   p.out.changes.push_back(std::move(next));
 }
 
@@ -102,6 +106,16 @@ void compare_settings(const setting_map& chosen, const setting_map& wanted, clie
   std::ranges::move(risks_of_settings(before, after), std::back_inserter(next.risks));
 }
 
+// A node writes its default into a new topic, and -1 during an upgrade. Neither differs from a file without retention.ms.
+setting_map with_written_retention(const planner& p, const std::string& name, setting_map wanted) {
+  const auto& chosen = p.found.chosen_configs.at(name);
+  const auto written = chosen.find(std::string{retention_setting});
+  if (written != chosen.end() && lacks_retention(name, wanted)
+      && (written->second == "-1" || written->second == std::to_string(p.found.default_retention_ms)))
+    wanted.insert(*written);
+  return wanted;
+}
+
 void plan_present_topic(planner& p, const client::topic_info& present, const wanted_topic& topic) {
   const auto& name = present.name;
   client::topic_change request{name, {}, {}};
@@ -123,7 +137,8 @@ void plan_present_topic(planner& p, const client::topic_info& present, const wan
                             [&](const auto& each) { return std::ssize(each.replicas) > *topic.replicas; }))
       next.risks.emplace_back("copies of the records are deleted");
   }
-  compare_settings(p.found.chosen_configs.at(name), topic.config, request, next);
+  compare_settings(p.found.chosen_configs.at(name), with_written_retention(p, name, topic.config), request,
+                   next);
   if (next.details.empty()) return;
   if (present.restoring && (request.partitions || !request.config.empty()))
     p.refuse(topic.lines.first,

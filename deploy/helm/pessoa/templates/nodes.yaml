@@ -151,7 +151,7 @@ spec:
             {{- /* YAML reads on and off as booleans, and Helm prints large numbers with an exponent. */}}
             {{- if kindIs "bool" $value }}{{ $value = ternary "on" "off" $value }}{{ end }}
             {{- if not (kindIs "string" $value) }}{{ $value = int64 $value | toString }}{{ end }}
-            - {name: PESSOA_{{ upper $key | replace "-" "_" }}, value: {{ include "pessoa.literal" $value }}}
+            - {name: PESSOA_{{ upper $key | replace "-" "_" | replace "." "_" }}, value: {{ include "pessoa.literal" $value }}}
             {{- end }}
           ports:
             - {name: rpc, containerPort: 18880}
