@@ -47,7 +47,7 @@ batch_bytes without_transactions(byte_view batches) {
     if (header->transactional() && !batch_crc_matches(batch)) break;
     batches = batches.subspan(batch.size());
     if (header->control()) {
-      const auto gap = make_gap(header->base_offset, header->base_offset + 1, header->epoch);
+      const auto gap = make_lossless_gap(header->base_offset, header->base_offset + 1, header->epoch);
       out.insert(out.end(), gap.begin(), gap.end());
       continue;
     }

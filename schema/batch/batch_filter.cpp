@@ -13,6 +13,7 @@ namespace {
 
 constexpr int16_t codec_bits = 0x07;
 constexpr int16_t horizon_bit = 0x40;
+constexpr int16_t lossless_bit = 0x4000; // of a gap; far from the bits that Kafka uses
 
 // A record as a filter sees it.
 struct seen_record {
@@ -251,6 +252,20 @@ std::vector<uint8_t> make_gap(offset begin, offset end, leader_epoch epoch) {
   write_batch_header(out.data(), header);
   seal_batch(out);
   return out;
+}
+
+std::vector<uint8_t> make_lossless_gap(offset begin, offset end, leader_epoch epoch) {
+  auto out = make_gap(begin, end, epoch);
+  auto header = parse_batch_header(out).value();
+  header.attributes = lossless_bit;
+  write_batch_header(out.data(), header);
+  seal_batch(out);
+  return out;
+}
+
+bool has_lost_records(const batch_header& header) {
+  const bool is_lossless = header.control() || (is_gap(header) && (header.attributes & lossless_bit) != 0);
+  return !is_lossless && header.record_count <= header.last_offset_delta;
 }
 
 bool is_gap(const batch_header& header) {

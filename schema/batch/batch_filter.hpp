@@ -89,6 +89,10 @@ result<std::vector<uint8_t>> without_front(byte_view batch, offset from,
 // A gap over [begin, end). Requires: 0 < end - begin <= gap_offsets_max.
 inline constexpr int64_t gap_offsets_max = INT32_MAX;
 std::vector<uint8_t> make_gap(offset begin, offset end, leader_epoch epoch);
+// A gap in place of a marker or an aborted batch, which had no record for any reader.
+std::vector<uint8_t> make_lossless_gap(offset begin, offset end, leader_epoch epoch);
+// Whether one of its offsets may have had a record for readers that is gone.
+[[nodiscard]] bool has_lost_records(const batch_header& header);
 // Nothing is lost when a part of it is left out, or when it is joined with its neighbour.
 [[nodiscard]] bool is_gap(const batch_header& header);
 

@@ -76,7 +76,7 @@ bytes without_aborted(bytes batches, std::span<const aborted_range> ranges) {
         || header->base_offset > offset{INT64_MAX / 2})
       break;
     if (aborted.contains(*header)) {
-      const auto gap = make_gap(header->base_offset, header->next_offset(), header->epoch);
+      const auto gap = make_lossless_gap(header->base_offset, header->next_offset(), header->epoch);
       kept.insert(kept.end(), gap.begin(), gap.end());
     } else {
       kept.insert(kept.end(), rest.begin(), rest.begin() + static_cast<std::ptrdiff_t>(header->size()));

@@ -72,6 +72,12 @@ client::result<void> add_committed(backup::restore_requests& requests, const sto
   return requests.add({header, changed});
 }
 
+client::result<void> add_lossless_gap(backup::restore_requests& requests, const batch_header& batch,
+                                      offset from) {
+  const auto gap = make_lossless_gap(std::max(batch.base_offset, from), batch.next_offset(), no_epoch);
+  return requests.add({parse_batch_header(gap).value(), gap});
+}
+
 client::result<void> add_fetched(const source_fetched& fetched, backup::restore_requests& requests,
                                  copied_batches& out) {
   aborted_producers aborted{fetched.aborted};
@@ -82,6 +88,8 @@ client::result<void> add_fetched(const source_fetched& fetched, backup::restore_
     const auto next = batch.header.next_offset().value();
     if (next <= out.end) continue;
     if (is_committed) PESSOA_CHECK(add_committed(requests, batch, offset{out.end}));
+    if (!is_committed && !lacks_records(batch.header))
+      PESSOA_CHECK(add_lossless_gap(requests, batch.header, offset{out.end}));
     out.has_holes |= batch.header.base_offset.value() > out.end || lacks_records(batch.header);
     out.end = next;
     out.last_epoch = batch.header.epoch.value();
