@@ -11,6 +11,8 @@
 namespace pessoa {
 
 inline constexpr std::string_view due_header = "pessoa-due";
+// Workers give the header this name in a topic without index.due, which would refuse it. It delays nothing.
+inline constexpr std::string_view inactive_due_header = "pessoa.due";
 
 // Milliseconds since 1970, or RFC 3339, whose fraction is rounded up. Error: invalid_record, whose message follows the text.
 result<timestamp> parse_due_time(std::string_view text);

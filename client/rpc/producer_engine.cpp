@@ -121,6 +121,7 @@ result<void> producer_engine::append(std::string_view topic, const record_ref& r
                                        + std::to_string(config_.request_bytes_max) + " bytes"};
 
   PESSOA_TRY(auto sink_of_topic, find(topic));
+  if (passes_on_due_times_) adapt_due_headers(view.headers, sink_of_topic->due_horizon_ms >= 0);
   std::string due_text;
   if (record.delay || record.due_ms) {
     PESSOA_TRY(due_text, due_header_of(record, topic, sink_of_topic->due_horizon_ms, cluster_->wall()));

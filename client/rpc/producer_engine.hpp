@@ -30,6 +30,9 @@ class producer_engine final : public engine_part, public std::enable_shared_from
 public:
   producer_engine(std::shared_ptr<engine> cluster, client_config config);
 
+  // The records come from other topics, as for adapt_due_headers(). Before the first append().
+  void pass_on_due_times() { passes_on_due_times_ = true; }
+
   // -- any thread ---
   // Errors of producer::try_send. `overloaded` means: try again after a change.
   result<void> append(std::string_view topic, const record_ref& record, delivery_callback&& done);
@@ -155,6 +158,7 @@ private:
 
   std::shared_ptr<engine> cluster_;
   client_config config_;
+  bool passes_on_due_times_ = false;
   queue_settings queue_settings_;
   random_source& random_;
   std::mutex random_mutex_; // the source may not be thread-safe

@@ -30,6 +30,8 @@ class transaction_writer {
 public:
   transaction_writer(cluster_access& cluster, const std::string& transactional_id);
 
+  // As in producer_engine.
+  void pass_on_due_times() { producer_->pass_on_due_times(); }
   // Fences former writers of this id, and ends their open transaction.
   pending<bool> fence();
   pending<bool> begin();

@@ -2,6 +2,7 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/due_time.hpp"
 
 namespace pessoa::connect {
 
@@ -33,6 +34,8 @@ client::record context::dead_letter(client::record bad, const std::string& origi
     bad.headers.push_back({"pessoa.cut.from.bytes", std::to_string(bad.value->size())});
     bad.value->resize(value_bytes_max);
   }
+  for (auto& header : bad.headers)
+    if (header.key == due_header) header.key = inactive_due_header;
   bad.headers.push_back({"pessoa.origin", origin});
   bad.headers.push_back({"pessoa.reason", reason});
   bad.partition = 0;

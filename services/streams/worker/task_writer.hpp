@@ -12,7 +12,9 @@ namespace pessoa::streams {
 class task_writer {
 public:
   task_writer(cluster_access& cluster, const std::string& transactional_id)
-      : cluster_(cluster), writer_(cluster, transactional_id) {}
+      : cluster_(cluster), writer_(cluster, transactional_id) {
+    writer_.pass_on_due_times();
+  }
 
   // Fences the task's former owner, and ends its open transaction.
   pending<bool> fence() { return writer_.fence(); }
