@@ -67,6 +67,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     leader/leader_bucket.cpp
     leader/leader_followers.cpp
     leader/leader_index.cpp
+    leader/leader_index_notices.cpp
     leader/leader_state.cpp
     leader/leader_state_invariants.cpp
     leader/leader_transactions.cpp

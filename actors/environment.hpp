@@ -4,7 +4,6 @@
 
 #include "actors/direct_delivery.hpp"
 #include "actors/follower_read_budget.hpp"
-#include "actors/index/stray_due_times.hpp"
 #include "actors/leader_offsets.hpp"
 #include "actors/load_meters.hpp"
 #include "actors/notices.hpp"
@@ -188,7 +187,6 @@ struct environment {
   mutable notice_board notices{log};
   transaction_watch open_transactions;
   mutable damage_watch damage;
-  stray_due_times stray_due;
   upkeep_schedule upkeeps;
   std::shared_ptr<node_queues> queues;         // actors/queue/node_queues.hpp; null in tests without queues
   std::shared_ptr<node_bucket> bucket;         // actors/archive/node_bucket.hpp; null without --bucket

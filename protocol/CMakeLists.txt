@@ -48,6 +48,7 @@ pessoa_library(pessoa_protocol PLANTED
     hosting/disk_forecast.cpp
     hosting/disk_warning.cpp
     hosting/disk_watch.cpp
+    index/expiry.cpp
     index/index_checks.cpp
     index/key_requests.cpp
     index/recent_keys.cpp

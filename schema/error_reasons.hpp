@@ -25,6 +25,7 @@
   REASON(index_missing) \
   REASON(index_behind) \
   REASON(key_misplaced) \
+  REASON(leader_cut_off) \
   /* records and schemas */ \
   /* stream applications and connectors */ \
   REASON(record_not_decodable) \

@@ -53,6 +53,18 @@ void describe_evicted(const persistence::partition_log& log, offset start, peer:
     if (begun.start < start) diverged.epochs.push_back({begun.epoch, begun.start});
 }
 
+// The batches of one answer, which the follower takes to be of one age.
+result<persistence::read_batches> read_of_one_age(const persistence::partition_log& log,
+                                                  const protocol::read_for_follower& read,
+                                                  const protocol::key_retention& retention, timestamp wall) {
+  PESSOA_TRY(auto data, log.read(read.fetch.from, read.limit, read.bytes_max));
+  const auto time_limit = retention.answer_limit(data.first_append_time, wall);
+  if (data.append_time < time_limit) return data;
+  PESSOA_TRY(const auto end, log.first_appended_since(time_limit, read.fetch.from, data.next));
+  // Compaction may have joined the first batch with a later one since.
+  return end > read.fetch.from ? log.read(read.fetch.from, end, read.bytes_max) : std::move(data);
+}
+
 protocol::sent_batches extent_of(const persistence::read_batches& data) {
   return {data.next, data.data.size()};
 }
@@ -134,7 +146,8 @@ offset leader_state::copied_end() const {
 }
 
 void leader_state::send_to_follower(const protocol::read_for_follower& read, bool moves) {
-  if (auto cached = moves ? std::nullopt : tail_.read(read.fetch.from, read.limit, read.bytes_max)) {
+  const auto cached = moves ? std::nullopt : tail_.read(read.fetch.from, read.limit, read.bytes_max);
+  if (cached && protocol::key_retention{config_}.is_one_age(cached->first_append_time, cached->append_time)) {
     if (auto room = env_->follower_reads.try_take_first(read.to, cached->data.size())) {
       env_->peers->send(read.to, answer_to(read, *cached, std::move(room)));
       return perform(leader_->follower_read(read.to, extent_of(*cached), env_->time->now()));
@@ -154,8 +167,8 @@ void leader_state::read_for_follower(follower_read_admitted admitted) {
   used_since_upkeep_ = files_open_ = true;
   env_->reads->post([log = log_, read = admitted.read, moves = admitted.moves,
                      room = std::move(admitted.room), env = env_, replica = replica_,
-                     me = leader_actor{self}]() mutable {
-    auto data = log->read(read.fetch.from, read.limit, read.bytes_max);
+                     retention = protocol::key_retention{config_}, me = leader_actor{self}]() mutable {
+    auto data = read_of_one_age(*log, read, retention, env->time->wall());
     auto& asked = read.fetch;
     if (data) {
       auto answer = answer_to(read, *data, std::move(room));

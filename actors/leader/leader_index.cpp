@@ -4,7 +4,8 @@
 #include "actors/type_ids.hpp"
 #include "protocol/index/index_checks.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/error_reasons.hpp"
+#include "schema/due_time.hpp"
+#include "schema/index_errors.hpp"
 
 #include <caf/send.hpp>
 
@@ -21,6 +22,22 @@ error index_is_behind(const partition_key& key, const replica_index* index, offs
           error_reason::index_behind};
 }
 
+error leader_is_cut_off(const partition_key& key) {
+  return {ec::leader_not_available,
+          joined("the leader of partition ", key.index,
+                 " reaches neither a controller nor all its in-sync replicas, so another node may have newer "
+                 "records"),
+          error_reason::leader_cut_off};
+}
+
+error due_time_is_stray(const std::string& topic) {
+  auto why = index_is_missing(topic, index_due_setting);
+  why.code = ec::invalid_record;
+  why.message = joined("a record has the header ", due_header, ", and its job would run at once, because ",
+                       why.message, ", or leave the header out");
+  return why;
+}
+
 // The log may lose its start, and the node its index, during a lookup.
 error as_lookup_error(const error& why) {
   const bool passes =
@@ -30,20 +47,39 @@ error as_lookup_error(const error& why) {
                 : why;
 }
 
+bool tells_of_absence(const index_answer& answer) {
+  if (const auto* newest = std::get_if<newest_records>(&answer))
+    return std::ranges::any_of(newest->records, [](const auto& record) { return !record; });
+  return std::holds_alternative<key_history>(answer);
+}
+
+error is_too_large(const std::string& topic, partition_id partition, offset at) {
+  const auto flags = joined("-p ", partition, " -o ", at, " -n 1");
+  return {ec::message_too_large, joined("the record at offset ", at, " has more than the ",
+                                        rpc_part_bytes_max, " bytes that a lookup returns: read it with ",
+                                        cited(command_for("consume", topic, flags.c_str())))};
+}
+
 } // namespace
 
 void leader_state::set_index(std::shared_ptr<replica_index> index) {
   const bool had_keys = index_ != nullptr && index_->kinds().keys;
+  if (index != index_) placement_question_ = 0;
   index_ = std::move(index);
-  if (index_ == nullptr) return;
+  examined_start_ = no_offset;
+  if (index_ == nullptr) return note_index_obstacle({});
   if (config_.index_keys && keyed_ == nullptr)
     keyed_ = std::make_unique<keyed_state>(keyed_state{protocol::key_requests{*leader_}});
   if (config_.index_keys && !had_keys) keyed_->checked_from = leader_->log_end();
   index_->advance(log_, leader_->high_watermark());
+  examine_index();
 }
 
 void leader_state::follow_index() {
-  if (index_ != nullptr) index_->advance(log_, leader_->high_watermark());
+  if (index_ != nullptr) {
+    index_->advance(log_, leader_->high_watermark());
+    examine_index();
+  }
   if (keyed_ != nullptr) take(keyed_->rules.advance(env_->time->now()));
 }
 
@@ -55,7 +91,7 @@ offset leader_state::compactable_end() const {
 
 result<void> leader_state::check_for_index(produce_command& command) {
   const bool has_due_time = command.facts.has_due_header && !command.dead_letters;
-  if (has_due_time && !config_.index_due) env_->stray_due.note(leader_->key(), env_->time->now());
+  if (has_due_time && !config_.index_due && !command.restored) return due_time_is_stray(topic_name());
   if (command.restored || !(config_.index_keys || (config_.index_due && has_due_time))) return {};
   PESSOA_TRY(auto hashes, protocol::check_indexed_batch({command.batch.get(), command.facts.header.size()},
                                                         config_, {leader_->key().index, config_.partitions},
@@ -115,7 +151,7 @@ void leader_state::query(const ptr<index_query>& query) {
     return query->reply->answer(
         error{ec::overloaded, "records from before index.keys are not committed yet"});
   const auto id = next_id_++;
-  keyed_->open.emplace(id, key_request{nullptr, query});
+  keyed_->open.emplace(id, key_request{nullptr, query, std::nullopt, env_->time->wall()});
   take(keyed_->rules.read(id, query->deadline));
   carry_out({});
 }
@@ -151,35 +187,60 @@ void leader_state::take(const protocol::key_steps& steps) {
       look_up(step, found->second);
     } else if (step.what == step_kind::deliver) {
       auto request = std::move(keyed_->open.extract(found).mapped());
+      const auto* newest = std::get_if<newest_records>(&*request.answer);
+      env_->counters->index_lookups.fetch_add(newest != nullptr ? newest->records.size() : 1,
+                                              std::memory_order_relaxed);
       request.read->reply->answer(std::move(*request.answer));
     } else if (step.what == step_kind::append) {
       env_->counters->conditions_met.fetch_add(1, std::memory_order_relaxed);
       submit(std::move(keyed_->open.extract(found).mapped().append));
     } else if (step.what == step_kind::refuse) {
       refuse(std::move(keyed_->open.extract(found).mapped().append), step.position);
-    } else if (step.what == step_kind::index_is_behind) {
-      env_->counters->index_timeouts.fetch_add(1, std::memory_order_relaxed);
-      fail_key_request(step.id, index_is_behind(leader_->key(), index_.get(), step.position));
-    } else if (step.what == step_kind::transaction_is_open) {
-      fail_key_request(step.id,
-                       {ec::overloaded, joined("the key's record at offset ", step.position,
-                                               " is in an open transaction; 'pessoa txn list' shows those")});
+    } else if (step.what == step_kind::expire) {
+      expiry_ = std::max(expiry_.value_or(offset{0}), step.position);
+      perform(leader_->remove_before(step.position, env_->time->now()));
     } else {
-      fail_key_request(step.id, {ec::leader_not_available,
-                                 joined("the replicas of partition ", leader_->key().index,
-                                        " have not confirmed its leader or its newest records in time")});
+      if (step.what == step_kind::index_is_behind)
+        env_->counters->index_timeouts.fetch_add(1, std::memory_order_relaxed);
+      fail_key_request(step.id, time_out_error(step));
     }
   }
+}
+
+error leader_state::time_out_error(const protocol::key_step& step) const {
+  const auto partition = leader_->key().index;
+  if (step.what == step_kind::index_is_behind)
+    return index_is_behind(leader_->key(), index_.get(), step.position);
+  if (leader_->cut_off()) return leader_is_cut_off(leader_->key());
+  if (step.what == step_kind::transaction_is_open)
+    return {ec::overloaded, joined("the key's record at offset ", step.position,
+                                   " is in an open transaction; 'pessoa txn list' shows those")};
+  if (step.what == step_kind::expiry_is_held)
+    return {
+        ec::overloaded,
+        joined("a record of the key is beyond retention.ms, and expires when the transaction has ended that "
+               "is open from offset ",
+               step.position, " of partition ", partition, " on; 'pessoa txn list' shows those")};
+  if (step.what == step_kind::expiry_is_unsettled)
+    return {
+        ec::leader_not_available,
+        joined("the records of partition ", partition, " below offset ", step.position,
+               " are gone only when enough in-sync replicas have removed them, and they have not in time; "
+               "'pessoa status' shows what fails")};
+  return {ec::leader_not_available, joined("the replicas of partition ", partition,
+                                           " have not confirmed its leader or its newest records in time")};
 }
 
 void leader_state::look_up(const protocol::key_step& step, const key_request& request) {
   if (index_ == nullptr || !config_.index_keys) return fail_key_request(step.id, check_key_request().error());
   note_log_used();
   auto what = request.read != nullptr ? request.read->what
-                                      : index_request{find_newest{{request.append->condition->key}}};
+                                      : index_request{find_newest{{request.append->condition->key}, false}};
+  // A read of many keys would never end if more of them expired with each attempt.
+  const auto wall = request.read != nullptr ? request.arrival : env_->time->wall();
   index_->ask(
       {std::move(what),
-       {leader_->undecided(), step.awaited_below, env_->time->wall(), config_.compacts()},
+       {leader_->undecided(), step.awaited_below, wall, protocol::key_retention{config_}.cutoff(wall)},
        step.position,
        step.deadline,
        [me = leader_actor{self}, env = env_, id = step.id](result<index_answer> answer, offset position) {
@@ -189,7 +250,8 @@ void leader_state::look_up(const protocol::key_step& step, const key_request& re
 }
 
 void leader_state::answer(key_request_id request, const result<void>& confirmed) {
-  confirmed ? take(keyed_->rules.confirmed(request.id)) : fail_key_request(request.id, confirmed.error());
+  if (confirmed) return take(keyed_->rules.confirmed(request.id));
+  fail_key_request(request.id, leader_->cut_off() ? leader_is_cut_off(leader_->key()) : confirmed.error());
 }
 
 void leader_state::fail_key_request(protocol::request_id id, const error& why) {
@@ -205,25 +267,32 @@ void leader_state::answered(index_answered done) {
     retention_question_ = 0;
     const auto floor = done.answer ? std::get<offset>(*done.answer) : due_floor_;
     upkeep_due_ = std::exchange(due_floor_, floor) < floor || upkeep_due_;
+  } else if (done.id == placement_question_) {
+    placement_answered(done.answer);
   } else if (keyed_ == nullptr || !keyed_->open.contains(done.id)) {
     return;
   } else if (!done.answer) {
     fail_key_request(done.id, as_lookup_error(done.answer.error()));
   } else {
-    auto& request = keyed_->open.at(done.id);
-    protocol::lookup_outcome outcome{done.position};
-    const auto* newest = std::get_if<newest_records>(&*done.answer);
-    if (const auto* awaited = std::get_if<awaited_transaction>(&*done.answer))
-      outcome.awaited = awaited->record;
-    if (request.append != nullptr && newest != nullptr && newest->records.front())
-      outcome.present = newest->records.front()->at;
-    if (request.read != nullptr && !outcome.awaited)
-      env_->counters->index_lookups.fetch_add(newest != nullptr ? newest->records.size() : 1,
-                                              std::memory_order_relaxed);
-    request.answer = std::move(*done.answer);
-    take(keyed_->rules.looked_up(done.id, outcome));
+    looked_up(done.id, std::move(*done.answer), done.position);
   }
   carry_out({});
+}
+
+void leader_state::looked_up(protocol::request_id id, index_answer answer, offset position) {
+  if (const auto* oversized = std::get_if<oversized_record>(&answer))
+    return fail_key_request(id, is_too_large(topic_name(), leader_->key().index, oversized->at));
+  auto& request = keyed_->open.at(id);
+  protocol::lookup_outcome outcome{position};
+  const auto* newest = std::get_if<newest_records>(&answer);
+  if (const auto* awaited = std::get_if<awaited_transaction>(&answer)) outcome.awaited = awaited->record;
+  if (const auto* expired = std::get_if<awaited_expiry>(&answer)) outcome.expired = *expired;
+  if (request.append != nullptr && newest != nullptr && newest->records.front())
+    outcome.present = newest->records.front()->at;
+  // The start is read after the lookup, which may have seen it move.
+  if (tells_of_absence(answer)) outcome.relied_start = log_->log_start();
+  request.answer = std::move(answer);
+  take(keyed_->rules.looked_up(id, outcome));
 }
 
 // -- retention ---

@@ -471,6 +471,8 @@ void leader_state::next_job() {
   if (!waiting_deletes_.empty() && !log_->failed()) delete_waiting();
   if (!upkeep_running_ && retention_ && *retention_ <= leader_->removable() && !log_->failed())
     retire_records();
+  if (!upkeep_running_ && is_expiry_due() && !log_->failed())
+    move_start(*std::exchange(expiry_, std::nullopt), nullptr);
   if (!upkeep_running_ && has_eviction_work() && !log_->failed()) evict();
   if (!upkeep_running_ && std::exchange(upkeep_due_, false)) look_after();
   if (!upkeep_running_ && compactor_->wants_to_be_alone() && !log_->failed()) compact_alone();
@@ -479,8 +481,8 @@ void leader_state::next_job() {
 
 // Not while other work waits for the log, or that would never get its turn.
 bool leader_state::may_write_on() const {
-  return !refusal_ && !new_config_ && waiting_deletes_.empty() && !retention_ && !upkeep_due_
-         && !compactor_->wants_to_be_alone() && !has_eviction_work();
+  return !refusal_ && !new_config_ && waiting_deletes_.empty() && !retention_ && !is_expiry_due()
+         && !upkeep_due_ && !compactor_->wants_to_be_alone() && !has_eviction_work();
 }
 
 std::vector<persistence::frame_input> leader_state::take_waiting() {
@@ -552,6 +554,7 @@ void leader_state::upkeep() {
   upkeep_due_ = true;
   upkeep_requested_ = false;
   has_tail_readers_ = false;
+  examined_start_ = no_offset;
   tail_.drop_below(leader_->high_watermark());
   if (archiver_ != nullptr) {
     archiver_->retry_eviction();
@@ -760,6 +763,7 @@ void leader_state::schedule_tick() {
 
 void leader_state::retire() {
   perform(leader_->end());
+  note_index_obstacle({});
   if (archiver_ != nullptr) self->send(archiver_->actor(), retire_atom::value);
   self->quit();
 }

@@ -179,6 +179,7 @@ private:
     ptr<produce_command> append; // one of the two
     ptr<index_query> read;
     std::optional<index_answer> answer = {};
+    timestamp arrival = no_timestamp; // of a read
   };
   void set_index(std::shared_ptr<replica_index> index);
   // Sets its key_hashes.
@@ -188,13 +189,23 @@ private:
   void follow_index();
   void take(const protocol::key_steps& steps);
   void look_up(const protocol::key_step& step, const key_request& request);
+  void looked_up(protocol::request_id id, index_answer answer, offset position);
+  [[nodiscard]] error time_out_error(const protocol::key_step& step) const;
   void refuse(ptr<produce_command> command, offset present);
+  [[nodiscard]] bool is_expiry_due() const { return expiry_ && *expiry_ <= leader_->removable(); }
   void answer(key_request_id request, const result<void>& confirmed);
   void fail_key_request(protocol::request_id id, const error& why);
   void ask_index(const ptr<index_query>& query);
   // At most `wanted`: retention by time keeps the jobs that are not due for long enough yet.
   offset limit_by_due_times(offset wanted);
   [[nodiscard]] offset compactable_end() const;
+
+  // -- leader_index_notices.cpp ---
+  [[nodiscard]] std::string topic_name() const;
+  // Does nothing while `examined_start_` is the log start. Requires: an index.
+  void examine_index();
+  void placement_answered(const result<index_answer>& answer);
+  void note_index_obstacle(const std::string& obstacle); // empty: there is none
 
   void start_archiver();
   [[nodiscard]] error no_bucket() const;
@@ -224,6 +235,7 @@ private:
   bool upkeep_running_ = false;
   std::deque<waiting_deletion> waiting_deletes_;
   std::optional<offset> retention_;        // removes what lies below, once the in-sync replicas have
+  std::optional<offset> expiry_;           // likewise, for a lookup that waits
   std::optional<topic_config> new_config_; // for the log, which takes no settings beside a writer
   bool upkeep_due_ = false;
   topic_config config_;
@@ -239,6 +251,9 @@ private:
   offset due_floor_{0};                // no job below it is retained for its due time
   protocol::request_id retention_question_ = 0;
   instant retention_asked_at_{};
+  protocol::request_id placement_question_ = 0;
+  offset examined_start_ = no_offset;
+  bool has_index_notice_ = false;
   std::optional<compactor> compactor_;
   std::optional<late_sync> late_sync_;
   std::optional<transaction_watch::reporter> reporter_;

@@ -43,6 +43,7 @@ void tail_cache::add(const std::vector<persistence::frame_input>& frames, offset
   if (!fits()) return;
   auto& commit = commits_.emplace_back();
   commit.first = parse_batch_header(frames.front().batch).value().base_offset;
+  commit.first_append_time = frames.front().append_time;
   // A copy, because a batch pins its whole request and that request's share of the memory budget.
   const auto data = std::make_shared_for_overwrite<uint8_t[]>(size);
   auto* end = data.get();
@@ -64,6 +65,7 @@ std::optional<persistence::read_batches> tail_cache::read(offset from, offset li
   if (begin == commits_.end() || from >= limit) return std::nullopt;
   auto last = begin;
   persistence::read_batches out{{}, from, limit, last->append_time};
+  out.first_append_time = begin->first_append_time;
   size_t size_before_last = 0;
   while (last->next < limit) {
     const auto& before = *last++;

@@ -36,10 +36,6 @@ bool routed_cluster::has_due_times(const topic_id& topic) const {
   return found != nullptr && found->config.index_due;
 }
 
-bool routed_cluster::ignores_due_times(const partition_key& partition) const {
-  return env_->stray_due.contains(partition, env_->time->now());
-}
-
 result<topic_id> routed_cluster::dead_letter_target(const std::string& name) const {
   const auto* topic = routes_->find(name);
   if (topic == nullptr)

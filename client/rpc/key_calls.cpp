@@ -22,6 +22,32 @@ uint32_t wait_ms_of(const engine& core) {
           .count());
 }
 
+// Ends a call whose leader stays cut off. Where a majority of the nodes is up, the client finds a successor long before.
+template <class T, class Ask>
+auto until_cut_off(engine& core, Ask ask) {
+  return [&core, ask = std::move(ask), since = std::make_shared<std::optional<instant>>()](
+             link& at, const known_topic& topic) -> kj::Promise<result<T>> {
+    return ask(at, topic).then([&core, since](result<T> answer) -> result<T> {
+      constexpr duration patience = std::chrono::seconds{4};
+      const auto began = std::exchange(*since, std::nullopt).value_or(core.now());
+      if (answer || answer.error().reason != error_reason::leader_cut_off) return answer;
+      *since = began;
+      auto why = answer.error();
+      core.leave_if_isolated(why);
+      if (core.now() - began < patience) return why;
+      why.category = error_category::environment;
+      why.hint = "start the nodes that are down; 'pessoa status' names them";
+      return why;
+    });
+  };
+}
+
+error lookup_error(wire::Error::Reader in) {
+  auto why = error_of(in);
+  if (why.code == ec::message_too_large) why.hint.clear(); // no setting helps, and the message has the way on
+  return why;
+}
+
 keyed_record read_keyed_record(wire::FetchedRecord::Reader in, int32_t partition) {
   const auto copy = [](auto data) {
     return data.isSome() ? std::optional{std::string{data.getSome().begin(), data.getSome().end()}}
@@ -152,7 +178,7 @@ kj::Promise<result<void>> key_calls::get_in_partition(engine& core, const std::s
     for (unsigned i = 0; i < list.size(); ++i)
       list.set(i, text(all->keys[first[i]]).asBytes());
     return call.send().then([all, first](auto&& answer) -> result<size_t> {
-      if (answer.hasError()) return error_of(answer.getError());
+      if (answer.hasError()) return lookup_error(answer.getError());
       size_t count = 0;
       for (const auto entry : answer.getEntries()) {
         if (entry.isOmitted() || count == first.size()) break;
@@ -165,7 +191,9 @@ kj::Promise<result<void>> key_calls::get_in_partition(engine& core, const std::s
     });
   };
   const auto at = place_of(all->keys[places.front()]);
-  return core.ask_leader<size_t>("looking up a key of " + name_, link_role::consume, at, std::move(ask))
+  return core
+      .ask_leader<size_t>("looking up a key of " + name_, link_role::consume, at,
+                          until_cut_off<size_t>(core, std::move(ask)))
       .then([self = shared_from_this(), &core, all,
              places = std::move(places)](const result<size_t>& count) mutable -> kj::Promise<result<void>> {
         if (!count) return result<void>{count.error()};
@@ -191,7 +219,7 @@ kj::Promise<result<history_page>> key_calls::history(engine& core, const std::st
     call.setWaitMs(wait_ms_of(core));
     call.setAtLeast(core.metadata().index().value());
     return call.send().then([](auto&& answer) -> result<history_page> {
-      if (answer.hasError()) return error_of(answer.getError());
+      if (answer.hasError()) return lookup_error(answer.getError());
       const auto page = answer.getPage();
       history_page out{{}, page.getNext(), page.getMore(), page.getMayLackRecords()};
       for (const auto record : page.getRecords())
@@ -200,7 +228,7 @@ kj::Promise<result<history_page>> key_calls::history(engine& core, const std::st
     });
   };
   return core.ask_leader<history_page>("reading a key's history in " + name_, link_role::consume,
-                                       place_of(key), std::move(ask));
+                                       place_of(key), until_cut_off<history_page>(core, std::move(ask)));
 }
 
 // -- conditional appends ---
@@ -285,7 +313,8 @@ kj::Promise<result<delivery>> key_calls::send_append(engine& core, const std::sh
     return call.send().then([append](auto&& answer) { return append->take(answer); });
   };
   return core.ask_leader<delivery>("appending to a key of " + name_, link_role::produce,
-                                   place_of(append->asked->key), std::move(ask));
+                                   place_of(append->asked->key),
+                                   until_cut_off<delivery>(core, std::move(ask)));
 }
 
 kj::Promise<result<delivery>> key_calls::append_if(engine& core,

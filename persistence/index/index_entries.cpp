@@ -9,23 +9,26 @@ namespace pessoa::persistence {
 
 namespace {
 
-constexpr uint8_t index_format = 1;
+constexpr uint8_t index_format = 1, format_with_loss_end = 2;
 
 } // namespace
 
 std::string index_source::encode() const {
-  field_writer out{index_format};
+  field_writer out{kinds.keys ? format_with_loss_end : index_format};
   out.put_all(instance, kinds.keys, kinds.due, kinds.partitions, position, epoch, crc, key_entries,
               swept_start, swept_compacted);
+  if (kinds.keys) out.put_all(loss_end);
   return std::string{as_text(out.finish())};
 }
 
 std::optional<index_source> index_source::decode(std::string_view data) {
   field_reader in{as_bytes(data)};
-  if (in.byte() != index_format) return std::nullopt;
+  const auto format = in.byte();
   index_source out;
   in.get_all(out.instance, out.kinds.keys, out.kinds.due, out.kinds.partitions, out.position, out.epoch,
              out.crc, out.key_entries, out.swept_start, out.swept_compacted);
+  if (format != (out.kinds.keys ? format_with_loss_end : index_format)) return std::nullopt;
+  if (out.kinds.keys) in.get_all(out.loss_end);
   return in.ended() ? std::optional{out} : std::nullopt;
 }
 

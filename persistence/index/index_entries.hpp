@@ -27,8 +27,10 @@ struct index_source {
   int64_t key_entries = 0;
   offset swept_start{0},
       swept_compacted{0}; // the log's start and compacted end when the key entries were last swept
+  offset loss_end{0};     // with `keys`: after the last batch that lacked records when it was folded
 
   [[nodiscard]] std::string encode() const;
+  // nullopt also for an index of keys without a `loss_end`, which has to be built again.
   static std::optional<index_source> decode(std::string_view data);
 };
 

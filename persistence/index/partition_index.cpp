@@ -2,6 +2,7 @@
 
 #include "persistence/index/index_store.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/batch/batch_filter.hpp"
 #include "schema/due_time.hpp"
 #include "schema/index_errors.hpp"
 #include "schema/probes.hpp"
@@ -152,6 +153,7 @@ result<int64_t> partition_index::add_entries(byte_view batches, index_source& ne
       if (!entry) break;
       if (entry->at >= next.position) add(header, *entry);
     }
+    if (next.kinds.keys && has_lost_records(header)) next.loss_end = header.next_offset();
     next.position = header.next_offset();
     next.epoch = header.epoch;
     next.crc = header.crc;

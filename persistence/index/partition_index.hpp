@@ -20,7 +20,7 @@ struct lookup_context {
   undecided_transactions undecided = {};
   offset awaited_below{0}; // a lookup waits for the undecided records below it, and passes over the others
   timestamp now = no_timestamp;
-  bool is_compacted = false; // the topic
+  timestamp expiry_cutoff = no_timestamp; // records that were appended before it are beyond the retention
 };
 
 class partition_index {
@@ -53,6 +53,21 @@ private:
     std::optional<uint64_t> covered; // the last hash that had an entry in the compacted part
   };
 
+  struct visible_record {
+    offset at;
+    record_finder::found_record found;
+  };
+  // The state of one lookup.
+  struct key_search {
+    const indexed_log& log;
+    const lookup_context& context;
+    offset start;
+    bool wants_content = true;
+    record_finder records{log};
+    bool is_expiry_held = false; // nothing can expire, whatever its age
+    std::optional<index_answer> instead = {};
+  };
+
   static result<log_bounds> bounds_of(const indexed_log& log);
   result<void> write(table_batch& batch, const index_source& next);
   [[nodiscard]] std::string prefix_of(entry_kind kind) const { return kind_prefix(source_.instance, kind); }
@@ -70,10 +85,13 @@ private:
                                const lookup_context& context);
   result<index_answer> look_up(const indexed_log& log, const find_misplaced& asked,
                                const lookup_context& context);
-  // `awaited` is set instead, if the answer depends on a transaction.
-  result<std::optional<decoded_record>> newest_of(const std::string& key, offset start,
-                                                  const lookup_context& context, record_finder& records,
-                                                  std::optional<transactional_record>& awaited);
+  // The offsets of the key's newest entries below `below`, descending.
+  result<std::vector<offset>> entries_below(const std::string& key, offset below, size_t wanted);
+  // The key's newest record, unless `search` gets another answer. `offsets` has its newest entry, if any.
+  result<std::optional<visible_record>> newest_of(const std::string& key, std::vector<offset> offsets,
+                                                  key_search& search);
+  // Whether the record can be a part of an answer. If not, `search` has the answer to give instead.
+  result<bool> admit(const visible_record& record, key_search& search);
   result<bool> sweep_keys(const indexed_log& log, const log_bounds& bounds);
   result<bool> sweep_misplaced(offset start);
 

@@ -1,7 +1,6 @@
 // The part of a partition's index that goes by keys.
 #include "persistence/index/index_store.hpp"
 #include "persistence/index/partition_index.hpp"
-#include "schema/base/joined.hpp"
 #include "schema/limits.hpp"
 #include "schema/probes.hpp"
 
@@ -11,12 +10,8 @@ namespace {
 
 constexpr size_t swept_keys_max = 4096; // at a time
 
-// Error: message_too_large.
-result<decoded_record> copy_found_record(offset at, const record_finder::found_record& found) {
+decoded_record copy_found_record(offset at, const record_finder::found_record& found) {
   const auto& record = found.record;
-  if (page_bytes(record) > rpc_part_bytes_max)
-    return error{ec::message_too_large, joined("the record at offset ", at, " has more than ",
-                                               rpc_part_bytes_max, " bytes: read it with a consumer")};
   const auto copy = [](const std::optional<byte_view>& data) {
     return data ? std::optional{std::string{as_text(*data)}} : std::nullopt;
   };
@@ -41,59 +36,96 @@ std::optional<transactional_record> if_undecided(const record_finder::found_reco
 
 // -- lookups ---
 
-result<std::optional<decoded_record>>
-partition_index::newest_of(const std::string& key, offset start, const lookup_context& context,
-                           record_finder& records, std::optional<transactional_record>& awaited) {
-  const std::optional<decoded_record> absent;
+// Records expire in the order of the log. So a clock that was behind at one append removes no earlier record before its time.
+result<bool> partition_index::admit(const visible_record& record, key_search& search) {
+  const auto cutoff = search.context.expiry_cutoff;
+  if (record.found.append_time < cutoff && !search.is_expiry_held) {
+    PESSOA_TRY(auto held, hold_log(search.log));
+    PESSOA_TRY(auto end, held->first_appended_since(cutoff, search.start, source_.position));
+    held.reset();
+    if (source_.kinds.due) {
+      PESSOA_TRY(const auto retained, look_up(search.log, find_retained{cutoff, end}, search.context));
+      end = std::get<offset>(retained);
+    }
+    // Also if this record stays, so that the next lookup need not pass those again.
+    if (end > search.start) search.instead = awaited_expiry{std::min(record.at, end - 1), end};
+    search.is_expiry_held = true;
+  }
+  if (!search.instead && search.wants_content && page_bytes(record.found.record) > rpc_part_bytes_max)
+    search.instead = oversized_record{record.at};
+  return !search.instead;
+}
+
+result<std::vector<offset>> partition_index::entries_below(const std::string& key, offset below,
+                                                           size_t wanted) {
+  std::vector<offset> out;
+  const auto collect = [&](std::string_view entry, std::string_view /*flags*/) {
+    out.push_back(descending_offset_in(entry));
+    return out.size() < wanted;
+  };
   const auto prefix = with_number(prefix_of(entry_kind::key), index_hash_of(as_bytes(key)));
+  if (below > offset{0})
+    PESSOA_CHECK(store_.scan(generation_, prefix, collect, with_number(prefix, descending(below - 1))));
+  return out;
+}
+
+result<std::optional<partition_index::visible_record>>
+partition_index::newest_of(const std::string& key, std::vector<offset> offsets, key_search& search) {
+  const std::optional<visible_record> absent;
   std::optional<transactional_record> passed;
-  auto below = source_.position;
   // Mostly the first entry is the answer.
-  for (size_t wanted = 1;; wanted = std::min<size_t>(4 * wanted, 1024)) {
-    std::vector<offset> offsets;
-    const auto collect = [&](std::string_view entry, std::string_view /*flags*/) {
-      offsets.push_back(descending_offset_in(entry));
-      return offsets.size() < wanted;
-    };
-    if (below > start)
-      PESSOA_CHECK(store_.scan(generation_, prefix, collect, with_number(prefix, descending(below - 1))));
+  for (size_t wanted = 1;;) {
     for (const auto at : offsets) {
-      if (at < start) return absent;
-      below = at;
-      PESSOA_TRY(const auto found, records.find(at));
+      if (at < search.start) return absent;
+      PESSOA_TRY(auto found, search.records.find(at));
       // Compaction may have removed it for the record that was passed over, whose transaction has ended since.
       if (!found && passed) {
-        awaited = passed;
+        search.instead = awaited_transaction{*passed};
         return absent;
       }
       if (!is_visible_record_of(found, key)) continue;
-      if (const auto undecided = if_undecided(*found, at, context)) {
+      if (const auto undecided = if_undecided(*found, at, search.context)) {
         passed = undecided;
-        if (at >= context.awaited_below) continue;
-        awaited = undecided;
+        if (at >= search.context.awaited_below) continue;
+        search.instead = awaited_transaction{*undecided};
         return absent;
       }
       if (!found->record.value) return absent;
-      PESSOA_TRY(auto record, copy_found_record(at, *found));
-      return std::optional{std::move(record)};
+      visible_record newest{at, std::move(*found)};
+      PESSOA_TRY(const bool is_admitted, admit(newest, search));
+      return is_admitted ? std::optional{std::move(newest)} : absent;
     }
     if (offsets.size() < wanted) return absent;
+    wanted = std::min<size_t>(4 * wanted, 1024);
+    PESSOA_TRY(offsets, entries_below(key, offsets.back(), wanted));
   }
 }
 
+// The keys are visited in the order of the log, so that each batch is read and unpacked once.
 result<index_answer> partition_index::look_up(const indexed_log& log, const find_newest& asked,
                                               const lookup_context& context) {
   PESSOA_TRY(const auto bounds, bounds_of(log));
-  record_finder records{log};
+  std::vector<std::pair<std::vector<offset>, size_t>> visits;
+  for (size_t place = 0; place < asked.keys.size(); ++place) {
+    PESSOA_TRY(auto newest, entries_below(asked.keys[place], source_.position, 1));
+    visits.emplace_back(std::move(newest), place);
+  }
+  std::ranges::sort(visits);
+  key_search search{log, context, bounds.start, asked.wants_content};
   newest_records out;
+  out.records.resize(asked.keys.size());
   size_t bytes = 0;
-  for (const auto& key : asked.keys) {
-    if (bytes >= fetch_bytes_max) break;
-    std::optional<transactional_record> awaited;
-    PESSOA_TRY(auto record, newest_of(key, bounds.start, context, records, awaited));
-    if (awaited) return index_answer{awaited_transaction{*awaited}};
-    if (record) bytes += page_bytes(*record);
-    out.records.push_back(std::move(record));
+  for (auto& [offsets, place] : visits) {
+    if (place >= out.records.size()) continue;
+    PESSOA_TRY(const auto newest, newest_of(asked.keys[place], std::move(offsets), search));
+    if (search.instead) return std::move(*search.instead);
+    if (!newest) continue;
+    auto& record = out.records[place].emplace();
+    record.at = newest->at;
+    if (asked.wants_content) record = copy_found_record(newest->at, newest->found);
+    bytes += page_bytes(record);
+    for (; bytes > fetch_bytes_max && out.records.size() > 1; out.records.pop_back())
+      if (out.records.back()) bytes -= page_bytes(*out.records.back());
   }
   return index_answer{std::move(out)};
 }
@@ -102,7 +134,7 @@ result<index_answer> partition_index::look_up(const indexed_log& log, const find
                                               const lookup_context& context) {
   PESSOA_TRY(const auto bounds, bounds_of(log));
   const auto prefix = with_number(prefix_of(entry_kind::key), index_hash_of(as_bytes(asked.key)));
-  record_finder records{log};
+  key_search search{log, context, bounds.start};
   key_history out{.next = asked.from};
   size_t bytes = 0;
   auto from = std::max(asked.from, bounds.start);
@@ -117,7 +149,9 @@ result<index_answer> partition_index::look_up(const indexed_log& log, const find
     goes_on = offsets.size() > asked.records_max;
     for (const auto at : offsets) {
       from = at + 1;
-      PESSOA_TRY(const auto found, records.find(at));
+      PESSOA_TRY(const auto found, search.records.find(at));
+      // The log has lost it after the fold: by a round of compaction that has not ended, or by a salvage.
+      out.may_lack_records = out.may_lack_records || !found;
       if (!is_visible_record_of(found, asked.key)) continue;
       const auto undecided = if_undecided(*found, at, context);
       if (undecided && at < context.awaited_below) return index_answer{awaited_transaction{*undecided}};
@@ -128,13 +162,14 @@ result<index_answer> partition_index::look_up(const indexed_log& log, const find
         goes_on = false;
         break;
       }
-      PESSOA_TRY(out.records.emplace_back(), copy_found_record(at, *found));
+      PESSOA_TRY(const bool is_admitted, admit({at, *found}, search));
+      if (!is_admitted) return std::move(*search.instead);
+      out.records.push_back(copy_found_record(at, *found));
       out.next = at + 1;
     }
   }
-  // A follower copies what its leader has compacted, so the log's own compacted end says too little.
   PESSOA_TRY(const auto after, bounds_of(log));
-  out.may_lack_records = asked.from < after.compacted_end || context.is_compacted;
+  out.may_lack_records = out.may_lack_records || asked.from < std::max(after.compacted_end, source_.loss_end);
   return index_answer{std::move(out)};
 }
 

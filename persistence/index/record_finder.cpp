@@ -38,7 +38,8 @@ result<std::optional<record_finder::found_record>> record_finder::find(offset at
   if (!entry_ || entry_->at != at || header.control()) return gone;
   const auto transaction = header.transactional() ? header.producer : no_producer;
   return std::optional{found_record{entry_->record, header.epoch, transaction,
-                                    header.transactional() && is_aborted(batch_.aborted, transaction, at)}};
+                                    header.transactional() && is_aborted(batch_.aborted, transaction, at),
+                                    batch_.append_time}};
 }
 
 } // namespace pessoa::persistence

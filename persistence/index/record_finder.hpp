@@ -22,6 +22,7 @@ public:
     leader_epoch epoch = no_epoch;
     producer_id transaction = no_producer; // its producer, if it is transactional
     bool is_aborted = false;
+    timestamp append_time = no_timestamp;
   };
 
   explicit record_finder(indexed_log log) : log_(std::move(log)) {}

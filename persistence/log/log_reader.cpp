@@ -211,7 +211,10 @@ result<read_batches> log_reader::read_batches_from(offset from, offset limit, si
         view.next_offset() > at.facts.end || (first && !crosses && view.header.base > from);
     if (defect == frame_defect::none && misplaced) defect = frame_defect::wrong_offset;
     if (defect != frame_defect::none || crosses) break;
-    if (first) out.first = view.header.base;
+    if (first) {
+      out.first = view.header.base;
+      out.first_append_time = view.header.append_time;
+    }
     frames.keep(view.header);
     if (view.batch.record_count == 0) out.all_have_records = false;
     out.next = view.next_offset();
@@ -305,6 +308,35 @@ result<std::optional<partition_log::time_position>> log_reader::offset_for_time(
     keep_few_open({entry.file, entry.facts, 0, &entry == &segments.active()});
   }
   return std::optional<partition_log::time_position>{};
+}
+
+result<offset> log_reader::first_appended_since(timestamp time, offset from, offset limit) {
+  const shared_lock files{log_.files_mutex};
+  const auto segments = log_.current_segments();
+  const auto& key = log_.directory.key();
+  for (const auto& entry : segments) {
+    if (entry.facts.last_append < time || entry.facts.end <= from) continue;
+    if (entry.base() >= limit) break;
+    PESSOA_TRY(const auto file, entry.file->file());
+    auto& index = entry.file->index();
+    walk_start begin{0, entry.base(), std::nullopt};
+    for (const auto& indexed : {index.find(from), index.find_append_time(time)}) {
+      if (!indexed || indexed->position <= begin.position || indexed->position >= entry.facts.size) continue;
+      PESSOA_TRY(const auto head, read_frame_head(*file, key, indexed->position, indexed->at));
+      if (head.view) begin = {indexed->position, indexed->at, std::nullopt};
+    }
+    std::optional<offset> found;
+    const auto pass = [&](const frame_view& view, uint64_t /*position*/, byte_view /*frame*/) {
+      if (view.header.base >= limit || (view.next_offset() > from && view.header.append_time >= time))
+        found = std::min(std::max(view.header.base, from), limit);
+      return !found;
+    };
+    PESSOA_TRY(const auto walked, walk_frames(*file, key, begin, entry.facts.size, walk_depth::heads, pass));
+    keep_few_open({entry.file, entry.facts, 0, &entry == &segments.active()});
+    if (found) return *found;
+    if (walked.position < entry.facts.size) return damage_in(*entry.file, walked.position, walked.defect);
+  }
+  return limit;
 }
 
 } // namespace pessoa::persistence

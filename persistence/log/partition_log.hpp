@@ -156,6 +156,7 @@ struct read_batches {
   std::vector<aborted_range> aborted = {}; // of read_with_aborted(), by marker
   bool cold = false;                       // from behind the page cache's budget
   bool all_have_records = false;           // true: no batch is empty; false: some may be
+  timestamp first_append_time = no_timestamp;
 };
 
 // How far partition_log::verify() has come.
@@ -316,6 +317,11 @@ public:
     leader_epoch epoch;
   };
   virtual result<std::optional<time_position>> offset_for_time(timestamp at, offset limit) const = 0;
+  // The first offset in [from, limit) whose batch was appended at `time` or later; `limit` if there is none. Reads heads of
+  // frames only. Errors: corrupt_data, storage_failed.
+  virtual result<offset> first_appended_since(timestamp /*time*/, offset from, offset /*limit*/) const {
+    return from;
+  }
   // Verifies every byte of the next frames, about `bytes_max` of them, and leaves no file open. The log may change between
   // two calls. Errors: corrupt_data (damaged, missing or unreadable), storage_failed (a file cannot be opened or written).
   virtual result<void> verify(verify_cursor& cursor, uint64_t bytes_max, const batch_visitor& visit) const;

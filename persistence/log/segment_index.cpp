@@ -167,11 +167,17 @@ std::optional<index_entry> segment_index::find(offset at) {
 }
 
 std::optional<index_entry> segment_index::find_time(timestamp at) {
-  std::lock_guard lock{mutex_};
+  return find_last_before(at, &index_entry::max_time_before);
+}
+
+std::optional<index_entry> segment_index::find_append_time(timestamp at) {
+  return find_last_before(at, &index_entry::max_append_before);
+}
+
+std::optional<index_entry> segment_index::find_last_before(timestamp at, timestamp index_entry::*time) {
+  const std::lock_guard lock{mutex_};
   load_locked();
-  auto next =
-      std::lower_bound(entries_.begin(), entries_.end(), at,
-                       [](const index_entry& e, timestamp wanted) { return e.max_time_before < wanted; });
+  const auto next = std::ranges::lower_bound(entries_, at, {}, time);
   if (next == entries_.begin()) return std::nullopt;
   return *std::prev(next);
 }

@@ -48,6 +48,8 @@ public:
   // The newest entry with offset <= `at`, resp. such that every record before it is older than `at`.
   [[nodiscard]] std::optional<index_entry> find(offset at);
   [[nodiscard]] std::optional<index_entry> find_time(timestamp at);
+  // As find_time(), by the times of the appends.
+  [[nodiscard]] std::optional<index_entry> find_append_time(timestamp at);
   // The `end` entry that a sealed segment has, read without loading the rest.
   [[nodiscard]] std::optional<index_entry> sealed_end();
 
@@ -80,6 +82,7 @@ private:
   segment_file* file();
   // Null also when there is none yet. Closed behind the reader, unless it is open to write: most are never written again.
   std::shared_ptr<segment_file> file_to_read();
+  std::optional<index_entry> find_last_before(timestamp at, timestamp index_entry::*time);
   void load_locked();
   void flush_locked();
   segment_file* file_to_write();

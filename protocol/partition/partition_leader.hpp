@@ -331,6 +331,8 @@ public:
   [[nodiscard]] leader_epoch epoch() const { return epoch_; }
   [[nodiscard]] offset begin() const { return begin_; } // where the epoch began to append
   [[nodiscard]] offset log_start() const { return log_start_; }
+  // The log start, once the removals that are under way have ended.
+  [[nodiscard]] offset wanted_start() const { return wanted_start_; }
   [[nodiscard]] offset local_start() const { return std::max(local_start_, log_start_); }
   // Every other member of the in-sync set has removed what is to go below this offset. 0 while the set is too small.
   [[nodiscard]] offset removable() const;

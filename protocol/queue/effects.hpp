@@ -24,8 +24,6 @@ public:
   [[nodiscard]] virtual offset log_start(const partition_key& partition) const = 0; // 0: not known
   [[nodiscard]] virtual std::string name_of(const topic_id& topic) const = 0;       // empty: there is none
   [[nodiscard]] virtual bool has_due_times(const topic_id& /*topic*/) const { return false; } // index.due
-  // It has lately taken a record with a due time, although it lacks that setting.
-  [[nodiscard]] virtual bool ignores_due_times(const partition_key& /*partition*/) const { return false; }
   // Errors: unknown_topic, invalid_config.
   [[nodiscard]] virtual result<topic_id> dead_letter_target(const std::string& name) const = 0;
 };

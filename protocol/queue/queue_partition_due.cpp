@@ -1,8 +1,6 @@
 // A partition's cursor follows the index of due times, and opens the jobs that have waited. docs/internals/protocols/index.md
 #include "protocol/queue/queue_partition.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/base/shell_word.hpp"
-#include "schema/due_time.hpp"
 
 namespace pessoa::protocol {
 
@@ -91,9 +89,6 @@ void queue_partition::note_due_trouble() {
   else if (timing && timing->cursor.due - context_.wall > cursor_lead_ms_max)
     say(" has passed jobs that are due in ", (timing->cursor.due - context_.wall) / 1000,
         " s, so a clock was ahead or is behind: check the nodes' clocks");
-  else if (!timing && cluster.ignores_due_times(key_))
-    say(" has delivered records with the header ", due_header, " at once: run ",
-        cited(command_for("topic alter", cluster.name_of(key_.topic), "-c index.due=true")));
   else
     due_trouble_.clear();
 }

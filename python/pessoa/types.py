@@ -83,7 +83,7 @@ class HistoryPage(NamedTuple):
     records: list[KeyedRecord]  # oldest first
     next: int  # the `start` of the following page, or of a later look
     has_more: bool
-    may_lack_records: bool  # retention, a deletion or compaction may have removed some from `start` on
+    may_lack_records: bool  # retention, a deletion, compaction or a loss may have removed some from `start` on
 
 
 class OffsetGap(NamedTuple):

@@ -38,6 +38,7 @@ struct undecided_transactions {
 
 struct find_newest {
   std::vector<std::string> keys;
+  bool wants_content = true; // else the records have only their offsets
 };
 // Of the first keys: fewer than were asked for if their records are large. nullopt: the key is absent.
 struct newest_records {
@@ -53,7 +54,7 @@ struct key_history {
   std::vector<decoded_record> records; // ascending, with tombstones
   offset next{0};
   bool has_more = false;
-  bool may_lack_records = false; // retention, a deletion or compaction has been at work from `from` on
+  bool may_lack_records = false; // from `from` on, the log has lost records of some key
 };
 
 // The first record whose key belongs into another partition.
@@ -68,6 +69,17 @@ struct awaited_transaction {
   transactional_record record;
 };
 
+// A lookup has met a record beyond the retention, and has to wait until the log start has passed it.
+struct awaited_expiry {
+  offset at{0};
+  offset end{0}; // all records below it are beyond the retention
+};
+
+// A record that no answer has room for.
+struct oversized_record {
+  offset at{0};
+};
+
 // -- due times ---
 
 // The first offset whose due time is after `cutoff`; or a place below `below` up to which none is.
@@ -79,6 +91,6 @@ struct find_retained {
 using index_request =
     std::variant<find_newest, find_history, find_misplaced, list_due_jobs, count_jobs, find_retained>;
 using index_answer = std::variant<newest_records, key_history, misplaced_record, awaited_transaction,
-                                  due_jobs, job_counts_by_time, offset>;
+                                  awaited_expiry, oversized_record, due_jobs, job_counts_by_time, offset>;
 
 } // namespace pessoa

@@ -13,7 +13,7 @@ std::optional<key_reader> key_reader::open(const client::cluster& cluster, const
   if (!index || index->id() != topic.id) return std::nullopt;
   auto first = index->history(key);
   if (!first) return std::nullopt;
-  return key_reader{std::move(*index), topic, std::move(key), std::move(ranges), std::move(*first)};
+  return key_reader{cluster, std::move(*index), topic, std::move(key), std::move(ranges), std::move(*first)};
 }
 
 bool key_reader::is_beyond_end(const client::keyed_record& record) const {
@@ -32,8 +32,13 @@ client::result<void> key_reader::read(const std::function<void(const client::rec
   }
   is_done_ = !page_.has_more;
   if (is_done_) return {};
-  PESSOA_TRY(page_, index_.history(key_, page_.next));
-  if (page_.may_lack_records && !client::is_compacted(topic_))
+  const auto from = page_.next;
+  const client::topic_partition partition{topic_.name, page_.records.back().partition};
+  PESSOA_TRY(page_, index_.history(key_, from));
+  if (!page_.may_lack_records || client::is_compacted(topic_)) return {};
+  // A scan passes over gaps too, and fails only if the log start overtakes it.
+  PESSOA_TRY(const auto logs, client::find_readable_logs(cluster_, {partition}));
+  if (logs.ranges.front().start > from)
     return client::with_remedy(ec::offset_out_of_range, "topic " + topic_.name + " has lost records",
                                "records were deleted before the query had read them: start it again");
   return {};

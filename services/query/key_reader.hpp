@@ -17,12 +17,13 @@ public:
   client::result<void> read(const std::function<void(const client::received&)>& visit);
 
 private:
-  key_reader(client::keyed_topic index, client::topic_info topic, std::string key,
+  key_reader(client::cluster cluster, client::keyed_topic index, client::topic_info topic, std::string key,
              std::optional<client::partition_ranges> ranges, client::history_page first)
-      : index_(std::move(index)), topic_(std::move(topic)), key_(std::move(key)), ranges_(std::move(ranges)),
-        page_(std::move(first)) {}
+      : cluster_(std::move(cluster)), index_(std::move(index)), topic_(std::move(topic)),
+        key_(std::move(key)), ranges_(std::move(ranges)), page_(std::move(first)) {}
   [[nodiscard]] bool is_beyond_end(const client::keyed_record& record) const;
 
+  client::cluster cluster_;
   client::keyed_topic index_;
   client::topic_info topic_;
   std::string key_;

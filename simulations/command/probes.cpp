@@ -36,6 +36,7 @@ const named_list& probes() {
       {"index_did_not_fit_its_log", "an index was built again, because its log had changed"},
       {"index_entry_swept", "the entry of a record that is gone was removed"},
       {"lookup_awaited_transaction", "a lookup waited for a transaction that was open on its key"},
+      {"lookup_met_expired_record", "a lookup waited for the removal of a record beyond the retention"},
       {"key_changed_during_lookup", "a conditional append was decided again, because its key got a record"},
       {"job_deferred", "a queue passed a job that was not due"},
       {"job_became_due", "a queue's cursor opened a job"},

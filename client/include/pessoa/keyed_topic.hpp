@@ -37,7 +37,8 @@ struct history_page {
   std::vector<keyed_record> records = {}; // oldest first
   int64_t next = 0;                       // the `from` of the following page, or of a later look
   bool has_more = false;
-  bool may_lack_records = false; // retention, a deletion or compaction may have removed some from `from` on
+  bool may_lack_records =
+      false; // retention, a deletion, compaction or a loss may have removed some from `from` on
 };
 
 class key_calls;

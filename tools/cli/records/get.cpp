@@ -92,7 +92,7 @@ public:
     for (client::history_page page{.next = o_.from.value_or(0), .has_more = true}; page.has_more;) {
       PESSOA_TRY(page, topic.history(key, page.next));
       if (page.may_lack_records && !std::exchange(has_warned, true))
-        term_.warn("retention, a deletion or compaction may have removed older records of this key");
+        term_.warn("retention, a deletion, compaction or a loss may have removed records of this key");
       for (const auto& record : page.records)
         PESSOA_CHECK(print_record(key, record));
       has_any = has_any || !page.records.empty();
