@@ -98,6 +98,8 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/compacted_topic.cpp
     workload/key_clients.cpp
     workload/key_operations.cpp
+    workload/lease_clients.cpp
+    workload/lease_operations.cpp
     workload/slow_worker.cpp
     workload/timed_jobs.cpp
     workload/connect_application.cpp

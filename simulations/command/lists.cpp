@@ -32,6 +32,7 @@
 #include "simulations/workload/group_churn.hpp"
 #include "simulations/workload/kafka_cluster.hpp"
 #include "simulations/workload/key_operations.hpp"
+#include "simulations/workload/lease_operations.hpp"
 #include "simulations/workload/mirror_client.hpp"
 #include "simulations/workload/queue_history.hpp"
 #include "simulations/workload/stream_application.hpp"
@@ -149,6 +150,8 @@ const named_list& checkers() {
         {column_publishers::check, column_publishers::about},
         {key_operations::linearizable, key_operations::about_linearizable},
         {key_operations::one_winner, key_operations::about_one_winner},
+        {lease_operations::linearizable, lease_operations::about_linearizable},
+        {lease_operations::punctual, lease_operations::about_punctual},
         {timed_jobs::check, timed_jobs::about},
         {table_reader::group_check, table_reader::group_about},
         {slow_worker::check, slow_worker::about},

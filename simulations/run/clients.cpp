@@ -64,6 +64,10 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     accounts_.emplace(world_);
     to_create_.emplace_back(key_clients::topic);
   }
+  if (what_.lease_clients > 0) {
+    leases_.emplace(world_);
+    to_create_.emplace_back(lease_clients::topic);
+  }
   if (what_.timed_workers > 0) to_create_.emplace_back(timed_jobs::topic);
   if (!what_.has_transactions()) return;
   to_create_.insert(to_create_.end(), {kept_topic, compacted_transactions_topic, trimmed_topic});
@@ -133,6 +137,7 @@ void clients::create_topic(size_t index) {
   if (topic.name == trimmed_log::topic) topic.config["retention.ms"] = "-1";
   queue_clients::adjust_topic(topic.name, topic.config);
   if (topic.name == key_clients::topic) accounts_->adjust_topic(topic.config);
+  if (topic.name == lease_clients::topic) leases_->adjust_topic(topic.config);
   if (topic.name == timed_jobs::topic) timed_jobs::adjust_topic(topic.config);
   if (auto own = streams_ ? stream_application::topic_settings(topic.name) : std::nullopt)
     topic.config = *own;
@@ -305,10 +310,11 @@ void clients::work() {
   if (streams_) streams_->start();
   if (tables_) tables_->start();
   if (connectors_) connectors_->start();
-  if (accounts_)
-    accounts_->start(what_.key_clients, [this](const std::string& name, auto settings) -> client_process& {
-      return add(name, std::move(settings));
-    });
+  const auto add_key_client = [this](const std::string& name, auto settings) -> client_process& {
+    return add(name, std::move(settings));
+  };
+  if (accounts_) accounts_->start(what_.key_clients, add_key_client);
+  if (leases_) leases_->start(what_.lease_clients, add_key_client);
   if (what_.timed_workers > 0)
     timers_.emplace(world_, add("timer writer", {{"acks", "all"}, {"enable.idempotence", "true"}}),
                     [this](const std::string& name) { return settings_of(name); });
@@ -391,6 +397,7 @@ void clients::stop() {
   if (connectors_) connectors_->stop();
   if (queue_) queue_->stop();
   if (accounts_) accounts_->stop();
+  if (leases_) leases_->stop();
   if (timers_) timers_->stop();
 }
 
@@ -403,6 +410,7 @@ std::optional<std::string> clients::open() const {
   if (auto moving = connectors_ ? connectors_->open() : std::nullopt) return moving;
   if (auto undrained = queue_ ? queue_->open() : std::nullopt) return undrained;
   if (auto unread = accounts_ ? accounts_->open() : std::nullopt) return unread;
+  if (auto unanswered = leases_ ? leases_->open() : std::nullopt) return unanswered;
   if (auto waiting = timers_ ? timers_->open() : std::nullopt) return waiting;
   for (const auto& one : compacted_)
     if (auto job = one->open_job()) return job;
@@ -432,9 +440,11 @@ void clients::end() {
   if (queue_) own_records_ += queue_->acknowledged_records();
   if (timers_) own_records_ += timers_->accepted();
   if (accounts_) own_records_ += accounts_->acknowledged();
+  if (leases_) own_records_ += leases_->acknowledged();
   queue_.reset();
   timers_.reset();
   if (accounts_) accounts_->end();
+  if (leases_) leases_->end();
   if (transactions_) transactions_->end();
   searchers_.clear();
   readers_.clear();

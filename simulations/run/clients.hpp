@@ -12,6 +12,7 @@
 #include "simulations/workload/foreign_clients.hpp"
 #include "simulations/workload/group_churn.hpp"
 #include "simulations/workload/key_clients.hpp"
+#include "simulations/workload/lease_clients.hpp"
 #include "simulations/workload/mirror_client.hpp"
 #include "simulations/workload/queue_clients.hpp"
 #include "simulations/workload/reader.hpp"
@@ -112,6 +113,7 @@ private:
   std::optional<connect_application> connectors_;
   std::optional<queue_clients> queue_;
   std::optional<key_clients> accounts_;
+  std::optional<lease_clients> leases_;
   std::optional<timed_jobs> timers_;
   uint64_t own_records_ = 0; // of the workloads that keep no history, once they have gone
   std::vector<std::string> to_create_;

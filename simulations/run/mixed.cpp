@@ -68,6 +68,7 @@ void mix_workload(const mixed_draws& draws, scenario& into) {
   into.connect_workers = draws.count("connect_workers", 15, 2);
   into.queue_workers = draws.count("queue_workers", 33, 2);
   into.key_clients = 2 * draws.count("key_clients", 20);
+  into.lease_clients = 3 * draws.count("lease_clients", 10);
   into.timed_workers = draws.count("timed_workers", 15);
   into.mirrors = draws.count("mirrors", 20);
   if (draws.has("transactions", 60)) {

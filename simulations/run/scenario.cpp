@@ -284,6 +284,7 @@ const std::vector<client_count>& client_counts() {
       {"group_newer_members", &scenario::group_newer_members, 100},
       {"queue_workers", &scenario::queue_workers, 20},
       {"key_clients", &scenario::key_clients, 20},
+      {"lease_clients", &scenario::lease_clients, 20},
       {"timed_workers", &scenario::timed_workers, 1},
       {"slow_readers", &scenario::slow_readers, 1},
       {"mirrors", &scenario::mirrors, 1},

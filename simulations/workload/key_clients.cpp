@@ -18,20 +18,24 @@ key_clients::key_clients(world& of)
     : world_(of), is_compacted_(chance(of.random().knobs, 50)),
       is_indexed_later_(chance(of.random().knobs, 25)) {}
 
-void key_clients::adjust_topic(std::map<std::string, std::string>& settings) const {
+void key_clients::suit_index(std::map<std::string, std::string>& settings, bool is_compacted) {
   std::erase_if(settings, [](const auto& each) {
     return each.first.starts_with("local.retention.") || each.first.starts_with("flush.")
            || each.first.starts_with("retention.");
   });
-  settings["retention.ms"] = "-1";
-  settings["cleanup.policy"] = is_compacted_ ? "compact" : "delete";
   for (const auto* key : {"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"})
     settings[key] = std::to_string(INT64_MAX);
-  if (is_compacted_) {
+  if (is_compacted) {
     settings["segment.ms"] = "1000";
     settings["min.cleanable.dirty.ratio"] = "0.1";
     settings["delete.retention.ms"] = "3000";
   }
+}
+
+void key_clients::adjust_topic(std::map<std::string, std::string>& settings) const {
+  suit_index(settings, is_compacted_);
+  settings["retention.ms"] = "-1";
+  settings["cleanup.policy"] = is_compacted_ ? "compact" : "delete";
   if (is_indexed_later_)
     settings.erase("remote.storage.enable");
   else

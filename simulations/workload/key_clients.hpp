@@ -17,6 +17,8 @@ public:
 
   explicit key_clients(world& of);
 
+  // Removes the drawn settings that an index or its clients cannot have, and makes compaction come soon.
+  static void suit_index(std::map<std::string, std::string>& settings, bool is_compacted);
   // Changes the settings that were drawn for the topic.
   void adjust_topic(std::map<std::string, std::string>& settings) const;
   void start(int32_t clients, const process_maker& add_process);
