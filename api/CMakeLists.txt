@@ -11,6 +11,7 @@ pessoa_library(pessoa_api
     front_access.cpp
     front_backup.cpp
     front_bucket.cpp
+    front_growth.cpp
     front_index.cpp
     front_queues.cpp
     front_quota.cpp

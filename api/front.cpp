@@ -339,6 +339,15 @@ kj::Promise<result<controller_outcome>> front::alter_topic(alter_topic_request r
     return result<controller_outcome>{checked.error()};
   if (const auto known = routes(); const auto* topic = known->find(request.name))
     prevent_implied_retention(request, topic->chosen, known->feature_level);
+  if (request.partitions == -1) return send_alteration(std::move(request));
+  return check_can_grow(request).then(
+      [this, request](const result<void>& can) -> kj::Promise<result<controller_outcome>> {
+        if (!can) return result<controller_outcome>{can.error()};
+        return send_alteration(request);
+      });
+}
+
+kj::Promise<result<controller_outcome>> front::send_alteration(alter_topic_request request) {
   if (request.validate_only) return send_to_controller(std::move(request));
   if (const auto present = partitions_of(*routes(), request.name); present > 0)
     if (auto charged = charge_mutations(request.partitions - present); !charged)

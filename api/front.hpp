@@ -352,6 +352,12 @@ private:
   kj::Promise<result<void>> check_older_keys(const actors::topic_route& topic);
   // Error: invalid_config, if the change turns an index on, and records of the topic are only in the bucket.
   kj::Promise<result<void>> check_can_be_indexed(const alter_topic_request& request);
+  // Errors: invalid_partitions, if the change adds partitions to a compacted topic with records; leader_not_available.
+  kj::Promise<result<void>> check_can_grow(const alter_topic_request& request,
+                                           std::optional<instant> deadline = {});
+  // The partition_bounds of each partition, from its leader.
+  kj::Promise<kj::Array<result<peer::queue_answer>>> find_all_bounds(const actors::topic_route& topic);
+  kj::Promise<result<controller_outcome>> send_alteration(alter_topic_request request);
 
   // -- delivery of requests that have passed the rules ---
   virtual void send_batch(const actors::routing_snapshot& routes, const actors::topic_route& topic,

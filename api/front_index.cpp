@@ -95,27 +95,30 @@ kj::Promise<result<job_counts_by_time>> front::count_waiting_jobs(const partitio
       });
 }
 
+kj::Promise<partition_answers> front::find_all_bounds(const actors::topic_route& topic) {
+  auto asked = kj::heapArrayBuilder<kj::Promise<result<peer::queue_answer>>>(topic.partitions.size());
+  for (int32_t i = 0; i < std::ssize(topic.partitions); ++i)
+    asked.add(send_queue_call({{}, peer::find_bounds{{topic.id, partition_id{i}}}}));
+  return kj::joinPromises(asked.finish());
+}
+
 kj::Promise<result<void>> front::check_can_be_indexed(const alter_topic_request& request) {
   const auto snapshot = routes();
   const auto* topic = snapshot->find(request.name);
   if (topic == nullptr || !turns_index_on(request, topic->config)) return result<void>{};
-  auto asked = kj::heapArrayBuilder<kj::Promise<result<peer::queue_answer>>>(topic->partitions.size());
-  for (int32_t i = 0; i < std::ssize(topic->partitions); ++i)
-    asked.add(send_queue_call({{}, peer::find_bounds{{topic->id, partition_id{i}}}}));
-  return kj::joinPromises(asked.finish())
-      .then([name = topic->name](const partition_answers& answers) -> result<void> {
-        for (size_t i = 0; i < answers.size(); ++i) {
-          if (!answers[i])
-            return error{ec::overloaded, joined("it is not known whether all of ", name, '[', i,
-                                                "] is on the disks: ", answers[i].error().message)};
-          if (const auto& bounds = std::get<peer::partition_bounds>(*answers[i]);
-              bounds.local_start > bounds.log_start)
-            return error{ec::invalid_config, joined("an index needs all records on the disks, and those of ",
-                                                    name, '[', i, "] below offset ", bounds.local_start,
-                                                    " are only in the bucket: ", copy_remedy)};
-        }
-        return {};
-      });
+  return find_all_bounds(*topic).then([name = topic->name](const partition_answers& answers) -> result<void> {
+    for (size_t i = 0; i < answers.size(); ++i) {
+      if (!answers[i])
+        return error{ec::overloaded, joined("it is not known whether all of ", name, '[', i,
+                                            "] is on the disks: ", answers[i].error().message)};
+      if (const auto& bounds = std::get<peer::partition_bounds>(*answers[i]);
+          bounds.local_start > bounds.log_start)
+        return error{ec::invalid_config,
+                     joined("an index needs all records on the disks, and those of ", name, '[', i,
+                            "] below offset ", bounds.local_start, " are only in the bucket: ", copy_remedy)};
+    }
+    return {};
+  });
 }
 
 } // namespace pessoa::api

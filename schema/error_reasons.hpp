@@ -21,6 +21,8 @@
   REASON(unknown_topic_setting) \
   REASON(invalid_api_argument) \
   REASON(described_by_another) \
+  REASON(table_cannot_grow) \
+  REASON(partitioner_unknown) \
   /* reading */ \
   REASON(index_missing) \
   REASON(index_behind) \

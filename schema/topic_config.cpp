@@ -204,6 +204,10 @@ const std::vector<row>& rows() {
   using t = topic_config;
   using k = config_type;
   static const std::vector<row> all = {
+      switch_row<&t::allows_more_partitions>(more_partitions_setting,
+                                             "a compacted topic may gain partitions although it has records, "
+                                             "which can leave a key in two of them",
+                                             level_with_safe_defaults),
       {{.name = "cleanup.policy",
         .type = "some of compact, delete",
         .about = "what is deleted: whole old segments, all but the newest record of each key, or both",

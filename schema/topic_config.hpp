@@ -24,6 +24,8 @@ enum class timestamp_type : uint8_t { create_time, log_append_time };
 inline constexpr std::string_view index_keys_setting = "index.keys", index_due_setting = "index.due",
                                   keys_unchecked_setting = "index.keys.unchecked";
 
+inline constexpr std::string_view more_partitions_setting = "allow.more.partitions";
+
 [[nodiscard]] inline bool is_index_setting(std::string_view name) {
   return name.starts_with("index.keys") || name.starts_with("index.due");
 }
@@ -50,6 +52,7 @@ struct topic_config {
   int64_t min_compaction_lag_ms = 0;         // younger records stay
   // A record without a value stays that long after compaction has first seen it.
   int64_t delete_retention_ms = 24ll * 3600 * 1000;
+  bool allows_more_partitions = false; // although it has records
   // Clients' keys and values must be null, or begin with one of these schema ids.
   std::optional<schema_guard> key_guard = {}, value_guard = {};
   std::string leader_rack = {}; // its replicas lead if they can; empty: the nodes' --leader-rack
