@@ -87,6 +87,7 @@ struct fetch_command {
   uint64_t reader = 0; // whose share of the block cache evicted records take; 0: the node's own
   // The caller passes on only so many bytes of a larger batch, and then fetches it again for the next part.
   size_t part_end = SIZE_MAX;
+  bool is_for_writer = false; // the caller sees no record, and needs the right to write instead
 
   [[nodiscard]] bool lists_aborted() const { return committed || with_aborted; }
 };

@@ -23,6 +23,7 @@ pessoa_library(pessoa_client PLANTED
     core/fetch_plan.cpp
     core/fetch_plan_invariants.cpp
     core/metadata_cache.cpp
+    core/key_placement.cpp
     core/partition_queue.cpp
     core/replica_choice.cpp
     core/work_plan.cpp
@@ -47,7 +48,9 @@ pessoa_library(pessoa_client PLANTED
     rpc/guarded_stream.cpp
     rpc/link.cpp
     rpc/place_questions.cpp
+    rpc/key_samples.cpp
     rpc/producer_engine.cpp
+    rpc/producer_engine_keys.cpp
     rpc/producer_engine_requests.cpp
     rpc/producer_engine_transactions.cpp
     rpc/queue_calls.cpp

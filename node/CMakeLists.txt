@@ -53,6 +53,7 @@ pessoa_library(pessoa_node_rpc
     rpc/access_calls.cpp
     rpc/actors.cpp
     rpc/key_calls.cpp
+    rpc/key_samples.cpp
     rpc/admin.cpp
     rpc/backup_cut.cpp
     rpc/bucket_restore.cpp

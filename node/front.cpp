@@ -183,7 +183,8 @@ void front::refuse_as_leader(const actors::topic_route& topic, partition_id part
 
 kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partition_id partition,
                                                   std::shared_ptr<actors::fetch_command> command) {
-  if (auto allowed = api::permit(*this, api::rights::fetch, topic); !allowed)
+  const auto* right = command->is_for_writer ? &api::rights::produce : &api::rights::fetch;
+  if (auto allowed = api::permit(*this, *right, topic); !allowed)
     return result<actors::fetched>{allowed.error()};
   const auto leader = local_leader(topic, partition);
   const auto follower = !leader && leader.error().code == ec::not_leader && command->locality.in_rack
@@ -202,11 +203,10 @@ kj::Promise<result<actors::fetched>> front::fetch(const topic_id& topic, partiti
   auto watch = leader ? send_fetch(*node_.env, *leader, std::move(command))
                       : send_fetch(*node_.env, follower->actor, std::move(command));
   return kj::mv(made.promise)
-      .then([this, watch = std::move(watch), may_redirect, topic,
+      .then([this, watch = std::move(watch), may_redirect, right, topic,
              partition](result<actors::fetched> outcome) mutable -> result<actors::fetched> {
         watch.answered();
-        PESSOA_CHECK(
-            api::permit(*this, api::rights::fetch, topic)); // the rules may have changed while it was parked
+        PESSOA_CHECK(api::permit(*this, *right, topic)); // the rules may have changed while it was parked
         if (outcome && (!may_redirect || !outcome->batches.empty())) return outcome;
         if (!cut_off(topic, partition)) return outcome;
         note_cut_off_request();

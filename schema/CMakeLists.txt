@@ -51,6 +51,7 @@ pessoa_library(pessoa_schema
     seams/seams_posix.cpp
     schema_guard.cpp
     setting_units.cpp
+    partitioners.cpp
     topic_config.cpp
     topic_text.cpp
     reason_names.cpp

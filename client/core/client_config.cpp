@@ -133,6 +133,14 @@ const std::vector<row>& table() {
       {{"enable.idempotence", "bool", "true", "producer",
         "Stored at most once and in order, however often it is retried; needs acks=all."},
        kind::boolean},
+      {{"partitioner", "one of auto, murmur2, crc32, fnv1a", "auto", "producer",
+        "The hash that gives a key its partition; auto is the one that a compacted topic's keys fit, and "
+        "otherwise murmur2."},
+       kind::choice,
+       0,
+       0,
+       {"auto", "murmur2", "crc32", "fnv1a", "murmur2_random=murmur2", "consistent=crc32",
+        "consistent_random=crc32", "fnv1a_random=fnv1a"}},
       {{"linger.ms", "ms", "0", "producer",
         "How long a batch waits to fill; 0 sends at once if its node has answered the last request, "
         "else with that answer or after 15 ms."},
@@ -474,6 +482,7 @@ result<client_config> client_config::from(const settings& settings) {
       return {ec::invalid_config, "enable.idempotence needs acks=all, but acks is " + acks};
     c.idempotent = false; // only the default: an explicit acks disables it, as in Kafka's client
   }
+  c.partitioner = partitioner_named(in.text("partitioner"));
   c.linger = in.ms("linger.ms");
   c.request_bytes_max = in.bytes("max.request.size");
   c.batch_bytes = std::min(in.bytes("batch.size"), c.request_bytes_max);

@@ -6,6 +6,7 @@
 
 #include "pessoa/settings.hpp"
 #include "schema/batch/record_batch.hpp"
+#include "schema/partitioners.hpp"
 #include "schema/seams/clock.hpp"
 
 #include <cstdint>
@@ -32,6 +33,7 @@ struct client_config {
   // -- producer ---
   ack_level acks = ack_level::all;
   bool idempotent = true;
+  std::optional<key_partitioner> partitioner = {}; // none: a table's own, and otherwise murmur2
   duration linger{};
   size_t batch_bytes = 0;
   size_t request_bytes_max = 0;

@@ -1,10 +1,8 @@
-// Chooses the partition of a record: by its key with Kafka's murmur2; without a key one partition for a
-// batch's worth of bytes, then another at random, so that batches are full (KIP-480, KIP-794).
+// Chooses the partition of a record without a key: one partition for a batch's worth of bytes, then another at random, so
+// that batches are full (KIP-480, KIP-794).
 #pragma once
 
 #include "pessoa/cluster.hpp"
-#include "schema/base/bytes.hpp"
-#include "schema/base/murmur2.hpp"
 #include "schema/seams/random.hpp"
 
 #include <optional>
@@ -15,11 +13,6 @@ namespace pessoa::client {
 class partitioner {
 public:
   explicit partitioner(size_t sticky_bytes) : sticky_bytes_(sticky_bytes) {}
-
-  // Requires: partitions > 0. The answer for a key depends on the key and on `partitions` alone.
-  [[nodiscard]] static int32_t by_key(byte_view key, int32_t partitions) {
-    return partition_of_key(key, partitions).value();
-  }
 
   // For a record without a key of about `bytes`. Partitions without a leader are left out while others have
   // one. Requires: !partitions.empty().

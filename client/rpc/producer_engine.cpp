@@ -82,7 +82,7 @@ result<producer_engine::sink_ptr> producer_engine::choose(topic_sink& topic, con
       return {ec::unknown_partition, "topic " + topic.name + " has no partition " + std::to_string(index)
                                          + ", it has " + std::to_string(count)};
   } else if (record.key) {
-    index = partitioner::by_key(as_bytes(*record.key), count);
+    PESSOA_TRY(index, place_key(topic, as_bytes(*record.key)));
   } else if (count > 1) {
     bool has_open_batch = false;
     if (const auto current = topic.sticky.due_to_leave()) {
@@ -584,6 +584,7 @@ void producer_engine::update_topic(topic_sink& topic, const known_topic& known) 
     settings.request_bytes_max = std::min(settings.request_bytes_max, known.message_bytes_max);
   std::lock_guard lock{topic.mutex};
   auto before = std::exchange(topic.infos, known.info.partitions);
+  update_placement(topic);
   for (auto& p : topic.partitions) {
     std::lock_guard sink_lock{p->mutex};
     p->queue.set_request_bytes_max(settings.request_bytes_max);

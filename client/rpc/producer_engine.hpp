@@ -4,6 +4,7 @@
 // Nothing here blocks. producer.cpp waits with wait_for_change().
 #pragma once
 
+#include "client/core/key_placement.hpp"
 #include "client/core/partition_queue.hpp"
 #include "client/core/partitioner.hpp"
 #include "client/core/send_gate.hpp"
@@ -92,7 +93,14 @@ private:
     std::set<int64_t> ids;             // producer ids used here
     bool wants_id = false;
   };
-  struct topic_sink {
+  // Under the mutex of its topic.
+  struct table_keys {
+    key_placement placement;
+    bool is_sampling = false;
+    std::string trouble = {};          // of the last round, as the end of a message
+    std::optional<error> refusal = {}; // of the last round; the next record gets it
+  };
+  struct topic_sink : std::enable_shared_from_this<topic_sink> {
     explicit topic_sink(size_t sticky_bytes) : sticky(sticky_bytes) {}
     std::string name;
     known_topic known; // of the loop
@@ -102,6 +110,7 @@ private:
     partitioner sticky;                                      // under mutex
     std::vector<partition_info> infos;                       // under mutex
     std::vector<std::shared_ptr<partition_sink>> partitions; // under mutex
+    std::shared_ptr<table_keys> table;                       // under mutex; null: the partitioner is known
   };
   using sink_ptr = std::shared_ptr<partition_sink>;
 
@@ -114,6 +123,11 @@ public:
 private:
   result<std::shared_ptr<topic_sink>> find(std::string_view topic);
   result<sink_ptr> choose(topic_sink& topic, const record_ref& record, size_t bytes);
+  // -- keys (producer_engine_keys.cpp). The first two require the topic's mutex ---
+  result<int32_t> place_key(topic_sink& topic, byte_view key);
+  void update_placement(topic_sink& topic) const;
+  void sample(const std::shared_ptr<topic_sink>& topic, const std::shared_ptr<table_keys>& table);
+
   void wake(const sink_ptr& sink);
   void changed();
 

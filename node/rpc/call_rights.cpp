@@ -44,6 +44,7 @@ call_table make_call_table() {
       {"Producer.produceRecords", by_front},
       {"Producer.produceMany", by_front},
       {"Producer.appendIf", by_front},
+      {"Producer.sampleKeys", {rights::produce, {"topic"}}},
       {"Consumer.fetch", {rights::fetch, {"request.position.topic"}}},
       {"Consumer.offset", {rights::see_topic, {"request.topic"}}},
       {"Consumer.fetchRecords", {rights::fetch, {"request.position.topic"}}},

@@ -2,6 +2,7 @@
 
 #include "node/rpc/call_rights.hpp"
 #include "node/rpc/key_calls.hpp"
+#include "node/rpc/key_samples.hpp"
 #include "node/rpc/pending_outcomes.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
@@ -72,6 +73,7 @@ public:
   }
 
   kj::Promise<void> appendIf(AppendIfContext context) override { return append_if(*caller_, context); }
+  kj::Promise<void> sampleKeys(SampleKeysContext context) override { return sample_keys(*caller_, context); }
 
 private:
   template <class Context>

@@ -174,13 +174,6 @@ TEST_CASE("metadata cache: a topic that was deleted is gone with its reason", "[
   CHECK(cache.missing("t") == nullptr);
 }
 
-TEST_CASE("partitioner: keys go where Kafka's clients put them", "[client][partitioner]") {
-  // kafka-clients 3.x: Utils.toPositive(Utils.murmur2(key)) % partitions
-  CHECK(partitioner::by_key(as_bytes("21"), 1'000) == (murmur2(as_bytes("21")) & 0x7fffffff) % 1'000);
-  CHECK(murmur2(as_bytes("21")) == -973932308);
-  CHECK(murmur2(as_bytes("foobar")) == -790332482);
-}
-
 TEST_CASE("partitioner: without a key it stays for a batch's worth and avoids partitions without a leader",
           "[client][partitioner]") {
   seeded_random random{1};

@@ -14,6 +14,8 @@
 // - Without it, a request is repeated only when it was certainly not carried out; order holds while nothing
 //   is repeated.
 // - An answer with acks=all means: synced to disk on the in-sync replicas.
+// - In a compacted topic, keys are placed by the partitioner that its keys fit. If none does, send() refuses
+//   a record with a key and without a partition (invalid_config).
 // - Memory is bounded by "buffer.memory": send() waits for room, try_send() returns an error.
 //
 // Any thread may call; a producer is a handle, copies are the same producer.
@@ -59,8 +61,8 @@ public:
   result<void> send(std::string_view topic, const record_ref& record, delivery_callback done);
   result<void> send(std::string_view topic, const record& record, delivery_callback done);
 
-  // Never waits. Errors: overloaded (buffer full, or the topic's metadata is still on its way: retry a little
-  // later), message_too_large, unknown_topic, ... When it returns an error, `done` is not called.
+  // Never waits. Errors: overloaded (buffer full, or the topic's metadata or a sample of its keys is still on its
+  // way: retry a little later), message_too_large, unknown_topic, ... When it returns an error, `done` is not called.
   result<void> try_send(std::string_view topic, const record_ref& record, delivery_callback done = {});
   result<void> try_send(std::string_view topic, const record& record, delivery_callback done = {});
 
