@@ -12,7 +12,7 @@
 namespace pessoa {
 
 inline constexpr std::string_view copy_remedy =
-    "copy the topic to a new one with the index, as docs/reference/index.md shows";
+    "copy the topic to a new one with 'pessoa topic copy', as docs/reference/index.md shows";
 
 inline error index_is_missing(std::string_view topic, std::string_view setting) {
   const auto* retention =

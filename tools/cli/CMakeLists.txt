@@ -97,6 +97,10 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_alter.cpp
     topic/description_file.cpp
     topic/topic_columns.cpp
+    topic/copy_order.cpp
+    topic/copy_target.cpp
+    topic/copy_writer.cpp
+    topic/topic_copy.cpp
     topic/topic_create.cpp
     topic/topic_delete.cpp
     topic/topic_describe.cpp

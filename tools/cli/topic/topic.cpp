@@ -82,13 +82,14 @@ void warn_of_missing_bucket(program::console& term, const std::map<std::string, 
 }
 
 void add_topic(program::command root, program::invocation& inv) {
-  auto app = root.add_subcommand("topic", "Create, list, describe, alter, move and delete topics");
+  auto app = root.add_subcommand("topic", "Create, list, describe, alter, copy, move and delete topics");
   app.require_subcommand();
   add_topic_create(app, inv);
   add_topic_list(app, inv);
   add_topic_describe(app, inv);
   add_topic_columns(app, inv);
   add_topic_alter(app, inv);
+  add_topic_copy(app, inv);
   add_topic_move(app, inv);
   add_topic_elect(app, inv);
   add_topic_accept_loss(app, inv);
