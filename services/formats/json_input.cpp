@@ -122,11 +122,17 @@ result<void> decode_member(json_record& record, const json_member& member, remed
     auto index = program::parse_integer(member.text, 0, INT32_MAX, "a partition");
     if (!index) return invalid_json(index.error().message);
     record.partition = static_cast<int32_t>(*index);
+  } else if (name == "partitions") {
+    const auto count = program::parse_integer(member.text, 1, INT32_MAX, "a number of partitions");
+    if (!count) return invalid_json(count.error().message);
+    record.exported_partitions = static_cast<int32_t>(*count);
+  } else if (name == "offset") {
+    record.exported_partitions = record.exported_partitions.value_or(0);
   } else if (name == "keyError" || name == "valueError") {
     return invalid_json("the export could not decode this record, as its " + name
                         + " says; copy it from an export that is not decoded");
-  } else if (name != "topic" && name != "offset" && name != "keyWarning" && name != "valueWarning"
-             && !names_schema(name, true) && !names_schema(name, false)) {
+  } else if (name != "topic" && name != "keyWarning" && name != "valueWarning" && !names_schema(name, true)
+             && !names_schema(name, false)) {
     auto guess = nearest(name, {"topic", "partition", "offset", "timestamp", "key", "value", "headers"});
     return invalid_json("unknown field " + pessoa::quoted(name)
                         + (guess.empty() ? "" : " (did you mean " + guess + "?)") + plain_json_hint(wording));

@@ -22,12 +22,14 @@ struct json_record {
   std::optional<std::string> value;
   std::vector<header> headers;
   std::optional<int32_t> partition;
+  // It has an offset, so its partition is where it was, and not a choice: the partitions of that topic, or 0 if not told.
+  std::optional<int32_t> exported_partitions = {};
   timestamp time = no_timestamp;
   bool has_string_key = false, has_string_value = false; // the input had a string there, and not other JSON
 };
 
-// Reads {"key","value","headers","timestamp","partition"}; "topic" and "offset" are ignored. A key or value is a
-// string, null, {"base64":"..."}, or any other JSON, which keeps its bytes. Strict, so that a slip ("vlaue") does
+// Reads {"key","value","headers","timestamp","partition"}, and what an export adds: "topic", "offset" and "partitions". A key
+// or value is a string, null, {"base64":"..."}, or any other JSON, which keeps its bytes. Strict, so that a slip ("vlaue") does
 // not become a null: unknown fields and a missing value are errors. It also reads a line of `kcat -J`.
 // Error: invalid_record.
 result<json_record> parse_json_record(std::string_view text,

@@ -34,6 +34,7 @@ struct placed_record {
   offset at{0};
   const record_view* record = nullptr;
   bool has_decoded_key = false, has_decoded_value = false; // such a part is one line of JSON
+  int32_t partitions = 0;                                  // of its topic; 0: not known
 };
 
 // The part of a record that a verb stands for.

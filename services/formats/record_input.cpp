@@ -297,6 +297,7 @@ result<std::optional<input_record>> record_input::next_owned() {
   json_ = std::move(*record);
   input_record out;
   out.partition = json_.partition;
+  out.exported_partitions = json_.exported_partitions;
   out.record.time = json_.time;
   out.has_string_key = json_.has_string_key;
   out.has_string_value = json_.has_string_value;

@@ -24,6 +24,7 @@ struct input_record {
   record_view record;
   std::optional<int32_t> partition;
   bool has_string_key = false, has_string_value = false; // as in json_record
+  std::optional<int32_t> exported_partitions = {};       // likewise
 };
 
 class record_input {

@@ -43,6 +43,7 @@ void append_json_record(std::string& out, const placed_record& placed, bool embe
   out.append("{\"topic\":");
   append_json_string(out, placed.topic);
   append_field(out, ",\"partition\":", placed.partition.value());
+  if (placed.partitions > 1) append_field(out, ",\"partitions\":", placed.partitions);
   append_field(out, ",\"offset\":", placed.at.value());
   append_field(out, ",\"timestamp\":", record.time.value());
   out.append(",\"key\":");

@@ -1,5 +1,6 @@
 // A record as one JSON object per line (services/formats/json_input.hpp reads it):
 // {"topic","partition","offset","timestamp","key","value","headers":[{"key","value"}]}
+// For a replay, "partitions" follows "partition" if the topic is known to have several.
 //
 // A null is null; bytes that are not UTF-8 are {"base64":"..."}. The output can be read back byte for byte.
 #pragma once

@@ -19,6 +19,7 @@ pessoa_library(pessoa_program PRECOMPILED pessoa_cli_headers
     files.cpp
     interrupt.cpp
     options.cpp
+    replay_placement.cpp
     profile.cpp
     program.cpp
     status.cpp

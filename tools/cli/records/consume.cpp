@@ -52,6 +52,7 @@ public:
 
   // Decides where each partition begins and ends.
   client::result<void> prepare(const opened_topics& opened, const program::interrupts& signals) {
+    printer_.note_topics(opened.topics);
     for (auto& topic : opened.topics)
       sizes_.push_back(topic.partitions.size());
     const client::cancel_check is_cancelled = [&signals] { return signals.raised(); };

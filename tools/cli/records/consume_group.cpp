@@ -30,7 +30,9 @@ public:
              const schemas::decoding_setup& decoding)
       : term_(term), o_(o), signals_(signals), cluster_(opened.cluster), consumer_(std::move(member)),
         topics_(opened.topics), printer_(term, o.output, decoding), output_(term.output()),
-        wait_(opened.cluster, *o.group, o.topics) {}
+        wait_(opened.cluster, *o.group, o.topics) {
+    printer_.note_topics(opened.topics);
+  }
   member_run(const member_run&) = delete;
   member_run& operator=(const member_run&) = delete;
   ~member_run() { cluster_.close(); } // ends a request of wait_

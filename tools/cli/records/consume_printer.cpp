@@ -45,6 +45,12 @@ consume_printer::consume_printer(program::console& term, const print_options& o,
                    o.exact_cells ? formats::csv_cells::exact : formats::csv_cells::guarded);
 }
 
+void consume_printer::note_topics(const std::vector<client::topic_info>& topics) {
+  if (!o_.format.printer.json()) return;
+  for (const auto& topic : topics)
+    partitions_[topic.name] = static_cast<int32_t>(topic.partitions.size());
+}
+
 void consume_printer::add_sample(const client::received& record) {
   if (!table_ || !record.value) return;
   const auto text = decoding_.to_text(registry::record_part::of(record, false));
@@ -87,6 +93,8 @@ client::result<bool> consume_printer::append(std::string& out, const client::rec
   for (auto& h : r.headers)
     view.headers.push_back({h.key, bytes_or(h.value, std::nullopt)});
   formats::placed_record placed{r.topic, partition_id{r.partition}, offset{r.offset}, &view};
+  if (const auto known = partitions_.find(r.topic); known != partitions_.end())
+    placed.partitions = known->second;
   if (decoding_.parts().any())
     if (const auto decoded = decode(r, view, placed); !decoded) return locate(decoded.error(), r);
   const auto appended = append_view(out, placed);

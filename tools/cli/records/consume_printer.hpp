@@ -1,6 +1,7 @@
 // Turns the records of `consume` into text, in any of its formats, and reports the records and fields that it leaves out.
 #pragma once
 
+#include "pessoa/cluster.hpp"
 #include "pessoa/error.hpp"
 #include "pessoa/record.hpp"
 #include "services/formats/value_output.hpp"
@@ -28,6 +29,9 @@ class consume_printer {
 public:
   consume_printer(program::console& term, const print_options& o, const schemas::decoding_setup& decoding);
 
+  // JSON then tells the number of their partitions.
+  void note_topics(const std::vector<client::topic_info>& topics);
+
   // Waits for the record's schemas, unless `goes_on` ends the wait. Call it before a record is sampled or appended.
   bool await(const client::received& record, const std::function<bool()>& goes_on) {
     return decoding_.await(record, goes_on);
@@ -53,8 +57,9 @@ private:
   const print_options& o_;
   schemas::record_decoding decoding_;
   std::optional<formats::csv_writer> table_;
-  bool explain_tombstone_; // the first one that looks like an empty value
-  bool explain_frame_;     // the first value with a schema id that is not decoded
+  std::map<std::string, int32_t, std::less<>> partitions_; // by topic
+  bool explain_tombstone_;                                 // the first one that looks like an empty value
+  bool explain_frame_; // the first value with a schema id that is not decoded
   bool has_printed_ = false;
   uint64_t omitted_tombstones_ = 0;
 };

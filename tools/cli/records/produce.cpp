@@ -8,6 +8,7 @@
 #include "services/formats/input_source.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/program/json.hpp"
+#include "services/program/replay_placement.hpp"
 #include "services/program/values.hpp"
 #include "services/schemas/record_schemas.hpp"
 #include "services/schemas/text_encoder.hpp"
@@ -72,8 +73,8 @@ public:
   produce_run(program::console& term, const produce_options& o, const client::cluster& cluster,
               client::producer producer, const client::topic_info& topic, schemas::topic_encoders encoders)
       : term_(term), o_(o), producer_(std::move(producer)), partitions_(topic.partitions.size()),
-        spread_(topic), log_(term, o.topic, o.report), encoders_(std::move(encoders)),
-        description_(term, cluster, topic, o.input.declared) {}
+        replay_(cluster, topic), spread_(topic), log_(term, o.topic, o.report),
+        encoders_(std::move(encoders)), description_(term, cluster, topic, o.input.declared) {}
 
   // Sends everything. The error: of the input; failures of records are in log().
   result<void> send_all(const program::interrupts& signals) {
@@ -228,6 +229,8 @@ private:
     if (o_.due) out.due_ms = o_.due->value();
     if (o_.partition)
       out.partition = static_cast<int32_t>(*o_.partition);
+    else if (from.partition && from.exported_partitions)
+      out.partition = replay_.place(*from.partition, *from.exported_partitions, out.key.has_value());
     else if (from.partition)
       out.partition = place(*from.partition);
     ++records_;
@@ -272,7 +275,7 @@ private:
     return {};
   }
 
-  // A copied record stays in its partition where the topic has that one; a partition that %p names must be there.
+  // A record of JSON gets its partition where the topic has that one; a partition that %p names must be there.
   std::optional<int32_t> place(int32_t wanted) {
     if (!o_.format->is(formats::input_format::syntax::json) || static_cast<size_t>(wanted) < partitions_)
       return wanted;
@@ -286,6 +289,7 @@ private:
   const produce_options& o_;
   client::producer producer_;
   size_t partitions_;
+  program::replay_placement replay_;
   keyless_spread spread_;
   delivery_log log_;
   std::optional<conditional_write> conditional_;

@@ -5,6 +5,7 @@
 #include "schema/id_headers.hpp"
 #include "schema/topic_config.hpp"
 #include "services/formats/record_input.hpp"
+#include "services/program/replay_placement.hpp"
 #include "services/program/values.hpp"
 #include "services/reports/mirror_status.hpp"
 #include "services/schemas/schema_options.hpp"
@@ -36,8 +37,9 @@ private:
 };
 
 struct posted_record : client::record_ref {
-  bool has_string_key = false; // the JSON had a string there
-  bool has_json_value = false; // and other JSON here
+  bool has_string_key = false;                     // the JSON had a string there
+  bool has_json_value = false;                     // and other JSON here
+  std::optional<int32_t> exported_partitions = {}; // as in formats::json_record
 };
 using record_sink = std::function<void(const posted_record&)>;
 
@@ -97,6 +99,7 @@ result<warning_list> for_each_parsed_record(const request& from, const record_si
     record.value = text_of(next->record.value);
     record.headers = headers;
     record.partition = next->partition;
+    if (next->partition) record.exported_partitions = next->exported_partitions;
     if (next->record.time != no_timestamp) record.timestamp_ms = next->record.time.value();
     take(record);
   }
@@ -270,10 +273,13 @@ reply produce_records(const call& c) {
                           "write to its source, or make it writable with 'pessoa mirror promote'");
   PESSOA_TRY(auto producer, c.caller->producer());
   const auto report = std::make_shared<delivery_report>(count);
+  program::replay_placement replay{c.caller->cluster, topic};
   size_t next = 0;
   bool stalled = false; // each further record would wait as long
-  PESSOA_CHECK(for_each_encoded_record(c.http, encoders, [&](const client::record_ref& record) {
+  PESSOA_CHECK(for_each_encoded_record(c.http, encoders, [&](posted_record record) {
     const auto index = next++;
+    if (record.partition && record.exported_partitions)
+      record.partition = replay.place(*record.partition, *record.exported_partitions, record.key.has_value());
     const auto accepted =
         stalled ? client::result<void>{ec::overloaded, "not sent, because an earlier record has timed out"}
                 : producer.send(c.name(), record,

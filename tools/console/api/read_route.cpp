@@ -32,6 +32,7 @@ struct read_options {
   std::optional<size_t> preview_bytes;
   std::string format;        // "page", "jsonl", "csv" or "events"
   std::string on_bad_record; // "stop", "skip" or "report"
+  int32_t partitions = 0;    // of the topic, in an export
 };
 
 // A plus sign arrives as a space if it is not encoded. Only the space between a date and its time is meant as one.
@@ -122,7 +123,7 @@ client::result<verdict> judge_record(read_options& options, const decoded_record
 
 shown_record to_shown(const decoded_record& record, const read_options& options) {
   return {options.keeps_bytes ? record.stored : record.readable, record.stored.value.value_or("").size(),
-          options.keeps_bytes ? "" : record.schema_members()};
+          options.keeps_bytes ? "" : record.schema_members(), options.partitions};
 }
 
 size_t size_of(const client::received& record) {
@@ -323,6 +324,8 @@ reply read_records(const call& c) {
   PESSOA_TRY(auto options, parse_read_options(c, wanted.follow));
   PESSOA_TRY(auto scan, record_scan::open(c.caller->cluster, wanted));
   if (options.format == "page") return read_page(scan, options, c);
+  PESSOA_TRY(const auto topic, c.caller->cluster.topic(wanted.topic));
+  options.partitions = static_cast<int32_t>(topic.partitions.size());
   response out;
   out.content_type = options.format == "csv"      ? "text/csv; charset=utf-8"
                      : options.format == "events" ? "text/event-stream"

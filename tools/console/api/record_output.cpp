@@ -44,8 +44,9 @@ void append_record_line(std::string& out, const shown_record& line, std::optiona
     if (header_bytes > bytes_max) break;
     view.headers.push_back({header.key, shown(header.value)});
   }
-  formats::append_json_record(out,
-                              {record.topic, partition_id{record.partition}, offset{record.offset}, &view});
+  formats::placed_record placed{record.topic, partition_id{record.partition}, offset{record.offset}, &view};
+  placed.partitions = line.partitions;
+  formats::append_json_record(out, placed);
   out.resize(out.size() - 2); // reopens the object
   out += line.more_members;
   if (preview_bytes)
@@ -61,7 +62,7 @@ bool write_record_line(const shown_record& line, const body_writer& write) {
   auto without_value = record;
   without_value.value.reset();
   std::string frame;
-  append_record_line(frame, {without_value, 0, line.more_members}, std::nullopt);
+  append_record_line(frame, {without_value, 0, line.more_members, line.partitions}, std::nullopt);
   const auto at =
       frame.find(before_value) + before_value.size(); // within the key, the quotes would be escaped
   const bool is_text = is_utf8(*record.value);

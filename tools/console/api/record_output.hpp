@@ -10,6 +10,7 @@ struct shown_record {
   const client::received& record;
   size_t stored_value_bytes = 0;
   std::string more_members; // each behind a comma
+  int32_t partitions = 0;   // of its topic; 0: not told
 };
 
 // One line. With `preview_bytes`, the key, the value and the headers are each cut to that size, and the object gains
