@@ -90,6 +90,7 @@ void decode_json_line(source_record& line, bool keep_partition) {
     line.record.headers.push_back({std::move(header.key), std::move(header.value)});
   if (parsed->time.value() >= 0) line.record.timestamp_ms = parsed->time.value();
   if (keep_partition) line.record.partition = parsed->partition;
+  line.is_replayed = keep_partition;
 }
 
 } // namespace pessoa::connect

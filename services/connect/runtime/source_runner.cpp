@@ -128,6 +128,7 @@ struct source_runner::session {
   std::map<std::string, int32_t> key_ids;
   bool had_positions = false;
   std::set<std::string> compacted_topics;
+  std::set<std::string> wider_topics; // they have more partitions than the source has asked for
   std::optional<client::partition_reader> own_positions; // for requests
   std::optional<table_topics> tables;
   std::unique_ptr<key_sweep> sweep;
@@ -428,6 +429,14 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   const auto needed = wanted.partitions.value_or(1);
   if (!wanted.partitions) wanted.partitions = context_.of().partitions;
   wanted.replicas = context_.of().replicas;
+  const auto unsplittable = batch.unsplittable.find(name);
+  if (unsplittable != batch.unsplittable.end()) {
+    PESSOA_AWAIT(const auto present, find_topic(context_.cluster, name));
+    if (!present && present.error().code != ec::unknown_topic) co_return present.error();
+    if (!present && wanted.partitions.value_or(1) > 1)
+      co_return needs_one_partition(name, unsplittable->second, false);
+    wanted.partitions = 1;
+  }
   PESSOA_AWAIT_TRY(const auto found, ensure_topic(context_.cluster, wanted));
   const auto partitions = found.topic.info.partitions.size();
   if (found.created)
@@ -462,6 +471,10 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
                                                !is_refilled && !at.written_ids[name].empty(), at.positions));
   if (const auto warning = at.tables ? at.tables->note_topic(info, is_refilled, at.positions) : std::nullopt)
     context_.options.log("warning: " + *warning);
+  if (unsplittable != batch.unsplittable.end()
+      && (at.tables ? at.tables->partitions_used(name) > 1 : partitions > 1))
+    co_return needs_one_partition(name, unsplittable->second, true);
+  if (partitions > static_cast<size_t>(needed)) at.wider_topics.insert(name);
   if (at.written_ids[name] != info.id) {
     const source_history history{context_.state_topic.info, at.written_ids[name], at.had_positions};
     PESSOA_CO_TRY(const auto warning, check_written_topic(context_.of().name, history, info));
@@ -485,6 +498,8 @@ routine<void> source_runner::append_all(session& at, source_batch& batch) {
     if ((checked == nullptr || *checked != record.topic) && !at.topics.contains(record.topic))
       PESSOA_AWAIT_CHECK(ensure_topic_for(at, batch, record.topic));
     checked = &record.topic;
+    if (record.is_replayed && record.record.key && at.wider_topics.contains(record.topic))
+      record.record.partition.reset();
     if (at.tables) at.tables->choose_partition(record);
     PESSOA_CO_TRY(const bool taken, append(at, batch, record));
     if (taken) ++next;

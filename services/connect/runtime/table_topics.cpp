@@ -1,7 +1,10 @@
 #include "services/connect/runtime/table_topics.hpp"
 
+#include "client/scan.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/murmur2.hpp"
+#include "schema/base/shell_word.hpp"
+#include "schema/topic_config.hpp"
 
 #include <charconv>
 
@@ -26,6 +29,16 @@ std::string name_key_schema(int32_t id) { return id == 0 ? "no schema" : joined(
 
 } // namespace
 
+error needs_one_partition(const std::string& topic, const std::string& why, bool exists) {
+  return blocked(
+      joined("topic ", topic, " must have one partition, because ", why,
+             ", and the changes of such a row would lose their order in several"),
+      joined(exists ? "empty the topic's copies, and run " + command_for("topic delete", topic) + " and "
+                    : "run ",
+             command_for("topic create", topic, "-p 1 -c cleanup.policy=compact"),
+             "; the source then fills it"));
+}
+
 table_topics::table_topics(const positions& committed)
     : partitions_(numbers_under(committed, partitions_prefix)),
       key_ids_(numbers_under(committed, key_schema_prefix)) {}
@@ -39,6 +52,10 @@ std::optional<std::string> table_topics::note_topic(const client::topic_info& to
     changes[joined(partitions_prefix, topic.name)] = std::to_string(used);
   }
   if (was_created_again) changes[joined(refill_prefix, topic.name)] = topic.id;
+  const auto growth = topic.config.find(std::string{more_partitions_setting});
+  if (used == present && client::is_compacted(topic)
+      && (growth == topic.config.end() || growth->second != "true"))
+    fixed_.insert(topic.name);
   if (used == present) return std::nullopt;
   return joined(
       "topic ", topic.name, " has ", present, " partitions, and the connector keeps to the first ", used,
@@ -62,7 +79,7 @@ result<void> table_topics::note_key_schema(const std::string& topic, int32_t id,
 
 void table_topics::choose_partition(source_record& written) const {
   auto& record = written.record;
-  if (record.partition || !record.key) return;
+  if (record.partition || !record.key || fixed_.contains(written.topic)) return;
   if (const auto used = partitions_.find(written.topic); used != partitions_.end())
     record.partition = partition_of_key(as_bytes(*record.key), used->second).value();
 }

@@ -3,10 +3,15 @@
 
 #include "pessoa/connect/connector.hpp"
 
+#include <set>
+
 namespace pessoa::connect {
 
 // The value of a request under refill_prefix for a topic that is older than the source's positions, as after a reset.
 inline constexpr std::string_view earlier_rows_request = "earlier rows";
+
+// For source_batch::unsplittable.
+error needs_one_partition(const std::string& topic, const std::string& why, bool exists);
 
 class table_topics {
 public:
@@ -18,12 +23,15 @@ public:
   // Likewise; `id` is 0 for keys without a schema. Error: blocked, if the topic was written with another id.
   result<void> note_key_schema(const std::string& topic, int32_t id, bool was_written,
                                position_changes& changes);
-  // A key stays in its partition when the topic gains partitions.
+  // A key stays in its partition when the topic gains partitions. Where it cannot gain any, the producer chooses.
   void choose_partition(source_record& written) const;
+  // Requires: note_topic().
+  [[nodiscard]] int32_t partitions_used(const std::string& topic) const { return partitions_.at(topic); }
 
 private:
   std::map<std::string, int32_t> partitions_; // by topic, when it was first written
   std::map<std::string, int32_t> key_ids_;    // likewise
+  std::set<std::string> fixed_;               // tables whose partitions are all used, and stay as many
 };
 
 } // namespace pessoa::connect

@@ -130,6 +130,7 @@ result<captured_tables> captured_tables::load(std::string connector, const catal
 result<void> captured_tables::load_table(const table_facts& facts, const positions& committed) {
   auto& table =
       tables_.emplace_back(captured_table{{facts.shape}, facts.given, facts.topic, facts.description});
+  table.spelled_key = facts.spelled_key;
   table.columns = facts.columns;
   table.never_null = not_null_names(facts.columns);
   if (!has_history_) return {};

@@ -16,6 +16,7 @@ struct captured_table : table_state {
   uint64_t need_version = 0; // a snapshot that began at another one does not meet the need
   bool is_unsaved = true;
   std::string connector = {}, money_format = {}; // for the headers of its records
+  std::string spelled_key = {};                  // see table_facts
   // -- for the description of its topic ---
   std::vector<column_facts> columns = {};
   std::map<std::string, std::set<std::string, std::less<>>> enum_labels = {}; // by column

@@ -20,7 +20,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_facts::entry, publication, level, has_u
                                    has_column_list, has_row_filter)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(table_facts, is_table, is_owned, may_use_schema, may_read, has_hidden_rows,
                                    has_plain_key, has_stored_columns, has_virtual_columns, has_children,
-                                   ancestors, parts, entries, columns, money_format)
+                                   ancestors, parts, entries, columns, money_format, spelled_key)
 
 namespace {
 
@@ -135,6 +135,13 @@ constexpr const char* tables_query = R"(
                       'is_not_null', attnotnull AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'n'
                                                                   AND conkey = ARRAY[attnum] AND NOT convalidated)) ORDER BY attnum), '[]')
                     FROM fields JOIN bases USING (attnum) JOIN pg_type t ON t.oid = type AND typtype <> 'd' WHERE attgenerated = ''),
+        'spelled_key', coalesce((SELECT format('%I (%s)', attname, format_type(atttypid, atttypmod))
+                                 FROM key JOIN fields USING (attname) JOIN bases USING (attnum) JOIN pg_type t ON t.oid = type AND typtype <> 'd'
+                                 WHERE EXISTS (SELECT FROM pg_collation l WHERE l.oid = attcollation AND NOT collisdeterministic)
+                                    OR NOT (typtype = 'e' OR (modifier >= 0 AND type = ANY ('{numeric,bpchar}'::regtype[]))
+                                            OR type = ANY ('{int2,int4,int8,oid,uuid,text,varchar,name,bytea,bool,date,time,timetz,timestamp,
+                                                             timestamptz,money,inet,cidr,macaddr,macaddr8,bit,varbit}'::regtype[]))
+                                 ORDER BY key.place LIMIT 1), ''),
         'ancestors', ARRAY(SELECT id::bigint FROM above),
         'parts', (SELECT json_agg(json_build_object('name', CASE WHEN relnamespace = to_regnamespace('public') THEN id::regclass::text
                       ELSE format('%s.%I', relnamespace::regnamespace, relname) END,

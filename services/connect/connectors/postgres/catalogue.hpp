@@ -49,6 +49,8 @@ struct table_facts {
   std::vector<entry> entries;
   std::vector<column_facts> columns;
   std::string money_format; // how the server writes -1234567.891 as money; empty if no column holds that type
+  std::string
+      spelled_key; // a key column whose equal values can have different texts, such as "code (citext)"
 
   [[nodiscard]] std::string quoted_name() const {
     return quote_identifier(description.schema) + '.' + quote_identifier(description.name);

@@ -91,8 +91,12 @@ public:
     }
     is_capturing_ = true;
     next_.warnings = at_->found.notes;
-    for (const auto& table : tables())
+    for (const auto& table : tables()) {
       next_.topics.push_back({table.topic, std::nullopt, std::nullopt, {{"cleanup.policy", "compact"}}});
+      if (!table.spelled_key.empty())
+        next_.unsplittable[table.topic] = joined(
+            "equal values of the key column ", printable(table.spelled_key), " can have different spellings");
+    }
     is_claimed_ = at_->position.has_value();
     position_ = at_->position.value_or(capture_position{.system = at_->log.system});
     if (is_claimed_) saved_position_ = committed.at(log_position_key);

@@ -67,6 +67,8 @@ struct source_record {
   std::string refusal = {}; // not empty: a bad record, and the reason
   bool only_marks = false;  // it is not written, but its key survives a sweep
   bool is_compared = false; // with the index of its topic: see index_step
+  bool is_replayed =
+      false; // its partition is the one that it had: in a topic with more of them, its key decides
 };
 
 // Mark and sweep finds the keys that a topic has and the source no longer has. A task sweeps one topic at a time.
@@ -103,6 +105,8 @@ struct source_batch {
   size_t bytes = 0; // of memory
   std::optional<sweep_step> sweep = {};
   std::optional<index_step> index = {};
+  std::map<std::string, std::string> unsplittable =
+      {}; // those of `topics` that must have one partition, and why
 
   void add(source_record added);
 };
