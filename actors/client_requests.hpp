@@ -141,6 +141,7 @@ struct partition_status {
   std::optional<protocol::partition_cut> cut = {};           // likewise, if the followers have confirmed it
   offset local_start{0};    // records from the log start to here are in the bucket only
   offset tombstones_end{0}; // see purge_marks
+  std::string owner = {};   // from a leader: behind `log_end` it takes only this writer's records
 };
 struct status_query {
   responder_ptr<partition_status> reply;

@@ -16,6 +16,7 @@ pessoa_library(pessoa_api
     front_queues.cpp
     front_quota.cpp
     front_columns.cpp
+    front_ownership.cpp
     front_restore.cpp
     groups.cpp
     health.cpp

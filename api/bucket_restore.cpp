@@ -35,7 +35,7 @@ archive_catalog contents_of_catalog(const protocol::catalog& catalog) {
   archive_catalog out{catalog.cluster, catalog.written};
   for (const auto& topic : catalog.topics)
     out.topics.push_back({topic.name, topic.id, topic.partitions, topic.wanted_replicas, topic.config,
-                          topic.restoring, topic.mirror, topic.columns});
+                          topic.restoring, topic.mirror, topic.columns, topic.ownership});
   return out;
 }
 

@@ -92,6 +92,7 @@ kj::Promise<void> create_next(front& node, const std::shared_ptr<creation>& stat
   }
   create_topic_request request;
   request.name = *state->names.begin();
+  request.committed_only = node.who().protocol != client_protocol::kafka;
   state->names.erase(state->names.begin());
   auto name = request.name;
   return node.create_topic(std::move(request)).then([&node, state, name](result<controller_outcome> done) {

@@ -314,6 +314,9 @@ public:
   kj::Promise<result<controller_outcome>> delete_topic(topic_id id);
   // Unless the request replaces, the caller becomes the owner.
   kj::Promise<result<controller_outcome>> publish_columns(publish_columns_request request);
+  // A writer that names itself as the owner shows one of its transactional ids. Errors: those of protocol::change_ownership().
+  kj::Promise<result<controller_outcome>> change_ownership(change_ownership_request request,
+                                                           const std::string& transactional_id);
   // Error also: not_found (there is nothing to acknowledge).
   kj::Promise<result<controller_outcome>> acknowledge_recovery();
   // Error also: unsupported_version, with the nodes to upgrade.

@@ -7,12 +7,9 @@ namespace pessoa::api {
 
 namespace {
 
-result<void> permit_publication(const front& to, const publish_columns_request& request,
-                                const actors::topic_route* topic) {
-  if (!request.replaces) return permit(to, rights::publish_columns, request.topic);
-  const bool is_restore =
-      topic != nullptr && topic->restore.running && may(to, rights::restore_records, resource_kind::cluster);
-  return is_restore ? result<void>{} : permit(to, rights::replace_columns, request.topic);
+result<void> permit_publication(const front& to, const publish_columns_request& request) {
+  return request.replaces ? permit_or_restore(to, rights::replace_columns, request.topic)
+                          : permit(to, rights::publish_columns, request.topic);
 }
 
 } // namespace
@@ -21,7 +18,7 @@ kj::Promise<result<controller_outcome>> front::publish_columns(publish_columns_r
   using outcome = result<controller_outcome>;
   const auto snapshot = routes();
   const auto* topic = snapshot->find(request.topic);
-  if (auto allowed = permit_publication(*this, request, topic); !allowed) return outcome{allowed.error()};
+  if (auto allowed = permit_publication(*this, request); !allowed) return outcome{allowed.error()};
   if (topic == nullptr) return outcome{no_topic_with_id(request.topic)};
   if (!request.replaces) {
     if (topic->restore.running) return outcome{still_restoring(*topic)};

@@ -67,6 +67,14 @@ result<void> permit_change(const front& to, const operator_request& request) {
   return permit(to, only_asks ? rights::see_cluster : rights::operate_cluster, resource_kind::cluster);
 }
 
+result<void> permit_or_restore(const front& to, const needs& operation, const topic_id& topic) {
+  const auto routes = to.routes();
+  const auto* found = routes->find(topic);
+  const bool is_restore =
+      found != nullptr && found->restore.running && may(to, rights::restore_records, resource_kind::cluster);
+  return is_restore ? result<void>{} : permit(to, operation, topic);
+}
+
 result<void> permit_abort_in_partition(const front& to) {
   if (to.may(access_operation::cluster_action, resource_kind::cluster)) return {};
   return permit(to, rights::operate_cluster, resource_kind::cluster);

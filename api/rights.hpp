@@ -32,6 +32,7 @@ inline constexpr needs add_partitions{.topic = op::alter};
 inline constexpr needs see_columns{.topic = op::read};
 inline constexpr needs publish_columns{.topic = op::write};
 inline constexpr needs replace_columns{.topic = op::alter}; // or, during a restore, alter on the cluster
+inline constexpr needs hand_over_topic{.topic = op::alter}; // likewise; also to change its isolation
 
 // -- settings: a request names one of the three resources ---
 // A topic's metadata in the RPC protocol has its settings, so see_topic shows them there: producers, streams and backups read them.
@@ -59,6 +60,7 @@ inline constexpr needs dead_letter_target{.topic = op::write};
 inline constexpr needs see_transaction{.transactional_id = op::describe};
 inline constexpr needs run_transaction{.transactional_id = op::write}; // begin, commit or abort
 inline constexpr needs produce_in_transaction{.transactional_id = op::write, .topic = produce.topic};
+inline constexpr needs claim_topic = produce_in_transaction; // also to share it
 inline constexpr needs commit_offsets_in_transaction{
     .transactional_id = op::write, .group = commit_offsets.group, .topic = commit_offsets.topic};
 
@@ -107,6 +109,8 @@ const needs& needs_of(const protocol::transaction_request& request);
 result<void> permit_change(const front& to, const alter_topic_request& request);
 result<void> permit_change(const front& to, const create_topic_request& request);
 result<void> permit_change(const front& to, const operator_request& request);
+// For a change that the restore of a topic may make too, with its right on the cluster.
+result<void> permit_or_restore(const front& to, const needs& operation, const topic_id& topic);
 // To abort a transaction that is known only by its producer and a partition.
 result<void> permit_abort_in_partition(const front& to);
 

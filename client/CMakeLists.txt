@@ -71,6 +71,7 @@ pessoa_library(pessoa_client PLANTED
     dead_jobs.cpp
     rpc/column_calls.cpp
     admin_columns.cpp
+    admin_ownership.cpp
   LINK pessoa_wire)
 foreach(variant IN ITEMS pessoa_client pessoa_client_planted)
   target_include_directories(${variant} PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
@@ -89,6 +90,7 @@ pessoa_library(pessoa_client_worker
     worker/reader_position.cpp
     worker/record_writer.cpp
     worker/topic_access.cpp
+    worker/topic_claim.cpp
     worker/write_receipt.cpp
   LINK pessoa_client)
 pessoa_has_coroutines(pessoa_client_worker)

@@ -20,7 +20,9 @@ archived_topic read_archived_topic(wire::ArchivedTopic::Reader in) {
                      in.getReplicas(),
                      {},
                      in.getRestoring(),
-                     in.getMirror()};
+                     in.getMirror(),
+                     {},
+                     {text(in.getOwner()), false, in.getCommittedOnly()}};
   for (const auto setting : in.getConfig())
     out.config.emplace(text(setting.getKey()), text(setting.getValue()));
   return out;

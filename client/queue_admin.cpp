@@ -20,7 +20,8 @@ result<void> ensure_letter_topic(const cluster& on, const share_settings& config
       {name->second,
        1,
        std::nullopt,
-       {{"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}}});
+       {{"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}},
+       true});
   if (created || created.error().code == ec::topic_exists) return {};
   auto why = created.error();
   why.message =

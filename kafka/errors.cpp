@@ -209,6 +209,7 @@ std::optional<std::string_view> hint_for_kafka(ec code) {
   case ec::cluster_exists:
   case ec::unknown_node:
   case ec::denied: // the message says what is not there
+  case ec::topic_owned:
   case ec::wrong_protocol:
   case ec::wrong_cluster:
   case ec::directory_in_use:

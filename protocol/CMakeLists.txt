@@ -87,6 +87,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/reconnect_waits.cpp
     metadata/recovery_rules.cpp
     metadata/column_rules.cpp
+    metadata/ownership_rules.cpp
     metadata/restore_rules.cpp
     metadata/term_history.cpp
     metadata/index_rules.cpp

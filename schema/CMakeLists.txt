@@ -53,6 +53,7 @@ pessoa_library(pessoa_schema
     setting_units.cpp
     partitioners.cpp
     topic_config.cpp
+    topic_ownership.cpp
     topic_text.cpp
     reason_names.cpp
     remedies.cpp

@@ -80,6 +80,7 @@ constexpr error_info table[] = {
   {ec::group_denied, "group_denied", 30, c::request, "an administrator can allow it with 'pessoa acl add'; 'pessoa acl check' names the deciding rule"},
   {ec::transactional_id_denied, "transactional_id_denied", 53, c::request, "an administrator can allow it with 'pessoa acl add'; 'pessoa acl check' names the deciding rule"},
   {ec::condition_failed, "condition_failed", 42, c::request, "read the key again, decide anew, and append with the offset that it has now"},
+  {ec::topic_owned, "topic_owned", 44, c::request, "'pessoa topic owner' shows and changes the owner"},
 };
 // clang-format on
 

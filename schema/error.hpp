@@ -82,7 +82,9 @@ enum class ec : uint16_t {
   transactional_id_denied,
   // -- conditional appends ---
   condition_failed, // the key has another newest record; nothing was written
-  end_of_list_,     // keep last: the number of entries
+  // -- owners of topics ---
+  topic_owned,  // a source or a query owns it, and refuses other writers
+  end_of_list_, // keep last: the number of entries
 };
 
 // How a caller can react.

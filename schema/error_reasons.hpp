@@ -39,6 +39,7 @@
   REASON(input_partitions_differ) \
   REASON(input_gained_partitions) \
   REASON(topology_changed) \
+  REASON(foreign_records) \
   REASON(database_error) \
   /* end of the list */
 // clang-format on

@@ -7,6 +7,7 @@
 #include "schema/base/result.hpp"
 #include "schema/ids.hpp"
 #include "schema/schema_guard.hpp"
+#include "schema/topic_ownership.hpp"
 
 #include <map>
 #include <optional>
@@ -77,6 +78,10 @@ struct topic_config {
   bool may_use_reserve = false;
   // Not a setting. A backup is still to copy the topic, so compaction and DeleteRecords wait.
   bool held_for_backup = false;
+  // Not a setting.
+  topic_ownership ownership = {};
+  // Not a setting. With an owner, the topic's name, for the leader's refusals.
+  std::string owned_name = {};
 
   [[nodiscard]] bool compacts() const {
     return cleanup == cleanup_policy::compact || cleanup == cleanup_policy::compact_and_remove;
@@ -89,6 +94,10 @@ struct topic_config {
   }
   [[nodiscard]] bool is_indexed() const { return index_keys || index_due; }
   void note_partitions(size_t count) { partitions = index_keys ? static_cast<int32_t>(count) : 0; }
+  void note_ownership(const std::string& topic, const topic_ownership& present) {
+    ownership = present;
+    owned_name = present.owner.empty() ? "" : topic;
+  }
   // By retention.
   [[nodiscard]] bool removes() const {
     return cleanup == cleanup_policy::remove || cleanup == cleanup_policy::compact_and_remove;

@@ -35,8 +35,16 @@ protocol::catalog bucket_context::make_catalog(const archive_id& archive) const 
   out.topics.reserve(routes->by_name.size());
   for (const auto& [name, id] : routes->by_name) {
     const auto& topic = *routes->find(id);
-    out.topics.push_back({id, name, static_cast<int32_t>(topic.partitions.size()), topic.wanted_replicas,
-                          topic.chosen, topic.restore.running, topic.restore.mirror, topic.columns});
+    const auto& ownership = topic.config.ownership;
+    out.topics.push_back({id,
+                          name,
+                          static_cast<int32_t>(topic.partitions.size()),
+                          topic.wanted_replicas,
+                          topic.chosen,
+                          topic.restore.running,
+                          topic.restore.mirror,
+                          topic.columns,
+                          {ownership.settled_owner(), false, ownership.committed_only}});
   }
   return out;
 }

@@ -28,6 +28,7 @@ bool may_be_repeated(const controller_request& what) {
          || std::holds_alternative<change_hold_request>(what)
          || std::holds_alternative<adopt_archive_request>(what)
          || std::holds_alternative<publish_columns_request>(what)
+         || std::holds_alternative<change_ownership_request>(what)
          || std::holds_alternative<choose_bucket_request>(what)
          || std::holds_alternative<describe_load_request>(what)
          || std::holds_alternative<describe_controller_request>(what);

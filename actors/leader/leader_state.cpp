@@ -258,7 +258,8 @@ void leader_state::answer(const ptr<status_query>& query, const result<void>& co
           query->with_producers ? std::make_shared<const producer_table>(leader_->producers()) : nullptr,
           query->with_cut && high_watermark != no_offset ? std::optional{leader_->cut()} : std::nullopt,
           leader_->local_start(),
-          log_->marks().purged().tombstones_end},
+          log_->marks().purged().tombstones_end,
+          config_.ownership.owner},
       log_, *env_->reads);
 }
 

@@ -36,6 +36,11 @@ bool routed_cluster::has_due_times(const topic_id& topic) const {
   return found != nullptr && found->config.index_due;
 }
 
+bool routed_cluster::serves_committed_only(const topic_id& topic) const {
+  const auto* found = routes_->find(topic);
+  return found != nullptr && found->config.ownership.committed_only;
+}
+
 result<topic_id> routed_cluster::dead_letter_target(const std::string& name) const {
   const auto* topic = routes_->find(name);
   if (topic == nullptr)
@@ -43,6 +48,8 @@ result<topic_id> routed_cluster::dead_letter_target(const std::string& name) con
   if (topic->config.compacts())
     return error{ec::invalid_config,
                  "topic " + pessoa::quoted(name) + " is compacted; set its cleanup.policy to delete"};
+  if (const auto& owner = topic->config.ownership.owner; !owner.empty())
+    return error{ec::invalid_config, owned_by(name, owner).message};
   if (topic->config.index_keys && topic->partitions.size() > 1)
     return error{ec::invalid_config,
                  "topic " + pessoa::quoted(name)

@@ -20,6 +20,7 @@ public:
   [[nodiscard]] offset log_start(const partition_key& partition) const override;
   [[nodiscard]] std::string name_of(const topic_id& topic) const override;
   [[nodiscard]] bool has_due_times(const topic_id& topic) const override;
+  [[nodiscard]] bool serves_committed_only(const topic_id& topic) const override;
   [[nodiscard]] result<topic_id> dead_letter_target(const std::string& name) const override;
 
 private:

@@ -93,6 +93,7 @@ kj::Promise<result<topic_info>> create_topic(engine& core, const new_topic& give
         request.setName(text(topic.name));
         request.setPartitions(topic.partitions.value_or(-1));
         request.setReplicas(static_cast<int16_t>(topic.replicas.value_or(-1)));
+        request.setCommittedOnly(topic.committed_only);
         write_config(topic.config, request.initConfig(static_cast<capnp::uint>(topic.config.size())));
         return out.send().then(
             [&core](capnp::Response<wire::Admin::CreateTopicResults>&& r) -> result<topic_info> {

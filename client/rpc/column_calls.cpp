@@ -4,15 +4,16 @@
 #include "client/rpc/admin_request.hpp"
 #include "schema/wire/columns_codec.hpp"
 #include "schema/wire/convert.hpp"
+#include "schema/wire/ownership_codec.hpp"
 
 namespace pessoa::client {
 
 namespace {
 
-// Both calls name the topic by its id, and wait until the node knows as much as this client.
+// These calls name the topic by its id, and wait until the node knows as much as this client.
 template <class T, class Build, class Read>
-kj::Promise<result<T>> ask_about_columns(engine& core, const std::string& what, const topic_info& topic,
-                                         Build build, Read read) {
+kj::Promise<result<T>> ask_about_topic(engine& core, const std::string& what, const topic_info& topic,
+                                       Build build, Read read) {
   const auto id = parse_uuid(topic.id);
   if (!id) return result<T>{ec::invalid_argument, "topic " + topic.name + " has no id"};
   const auto request = [&core, build, id = topic_id{*id}](wire::Admin::Client& to) {
@@ -30,6 +31,13 @@ kj::Promise<result<T>> ask_about_columns(engine& core, const std::string& what, 
   });
 }
 
+auto seeing_change(engine& core) {
+  return [&core](auto& answer) {
+    see_change(core, answer.getIndex());
+    return true;
+  };
+}
+
 } // namespace
 
 kj::Promise<result<found_columns>> read_columns(engine& core, const std::string& topic) {
@@ -42,7 +50,7 @@ kj::Promise<result<found_columns>> read_columns(engine& core, const std::string&
 
 kj::Promise<result<found_columns>> read_columns(engine& core, const topic_info& topic) {
   if (topic.columns_digest == 0) return result<found_columns>{found_columns{}};
-  return ask_about_columns<found_columns>(
+  return ask_about_topic<found_columns>(
       core, "asking for the columns of topic ", topic,
       [](wire::Admin::Client& to) { return to.columnsRequest(); },
       [](auto& answer) -> found_columns {
@@ -54,7 +62,7 @@ kj::Promise<result<found_columns>> read_columns(engine& core, const topic_info& 
 
 kj::Promise<result<bool>> publish_columns(engine& core, const topic_info& topic,
                                           const published_columns& columns, bool replace) {
-  return ask_about_columns<bool>(
+  return ask_about_topic<bool>(
       core, "describing the columns of topic ", topic,
       [columns, replace](wire::Admin::Client& to) {
         auto out = to.publishColumnsRequest();
@@ -62,10 +70,21 @@ kj::Promise<result<bool>> publish_columns(engine& core, const topic_info& topic,
         out.setReplace(replace);
         return out;
       },
-      [&core](auto& answer) {
-        see_change(core, answer.getIndex());
-        return true;
-      });
+      seeing_change(core));
+}
+
+kj::Promise<result<bool>> change_ownership(engine& core, const topic_info& topic, ownership_action what,
+                                           const std::string& owner, const std::string& transactional_id) {
+  return ask_about_topic<bool>(
+      core, "changing the owner or isolation of topic ", topic,
+      [what, owner, transactional_id](wire::Admin::Client& to) {
+        auto out = to.changeOwnershipRequest();
+        out.setAction(wire::write_ownership_action(what));
+        out.setOwner(text(owner));
+        out.setTransactionalId(text(transactional_id));
+        return out;
+      },
+      seeing_change(core));
 }
 
 } // namespace pessoa::client

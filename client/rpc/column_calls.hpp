@@ -1,8 +1,9 @@
-// Reads and publishes the description of a topic's columns. On the loop; docs/reference/columns.md
+// The calls about a topic's writer: the description of its columns, and its ownership. On the loop; docs/reference/columns.md
 #pragma once
 
 #include "client/rpc/engine.hpp"
 #include "pessoa/admin.hpp"
+#include "schema/topic_ownership.hpp"
 
 namespace pessoa::client {
 
@@ -17,5 +18,10 @@ kj::Promise<result<found_columns>> read_columns(engine& core, const topic_info& 
 // As admin::publish_columns(); the value is always true. Error also: not_found, as above.
 kj::Promise<result<bool>> publish_columns(engine& core, const topic_info& topic,
                                           const published_columns& columns, bool replace = false);
+
+// As in client.capnp; the value is always true. Error also: not_found, as above.
+kj::Promise<result<bool>> change_ownership(engine& core, const topic_info& topic, ownership_action what,
+                                           const std::string& owner = {},
+                                           const std::string& transactional_id = {});
 
 } // namespace pessoa::client

@@ -94,6 +94,8 @@ known_topic read_topic(wire::Topic::Reader in) {
   out.info.restoring = in.getRestoring();
   out.info.mirror = in.getMirror();
   out.info.columns_digest = in.getColumnsDigest();
+  out.info.owner = text(in.getOwner());
+  out.info.committed_only = in.getCommittedOnly();
   for (const auto origin : in.getOrigins()) {
     auto& added = out.info.origins.emplace_back();
     added.id = pessoa::to_string(wire::read<topic_id>(origin.getTopic()));
@@ -156,6 +158,7 @@ topic_description read_description(wire::TopicDescription::Reader in) {
     d.bytes = p.getBytes();
     d.local_start = std::max(d.log_start, p.getLocalStart());
     d.tombstones_end = p.getTombstonesEnd();
+    d.owner = text(p.getOwner());
     if (p.hasError()) d.error = error_of(p.getError());
     out.partitions.push_back(std::move(d));
   }

@@ -119,6 +119,7 @@ bool is_permanent(const error& e) {
                               ec::wrong_cluster,
                               ec::denied,
                               ec::topic_denied,
+                              ec::topic_owned,
                               ec::group_denied,
                               ec::transactional_id_denied,
                               ec::invalid_transaction_timeout};

@@ -28,6 +28,7 @@ pending<known_topic> find_topic(cluster_access& cluster, const std::string& name
 }
 
 routine<ensured_topic> ensure_topic(cluster_access& cluster, new_topic wanted) {
+  wanted.committed_only = true;
   for (bool created = false;;) {
     PESSOA_AWAIT(auto found, find_topic(cluster, wanted.name));
     if (found) co_return ensured_topic{std::move(*found), created};
@@ -96,7 +97,7 @@ result<position_verdicts> check_group_positions(const cluster& on, const std::st
 }
 
 routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t partition,
-                         std::optional<int64_t> end, record_visitor visit) {
+                         std::optional<int64_t> end, record_visitor visit, reader_position from) {
   const topic_partition at{topic.info.name, partition};
   if (!end) {
     PESSOA_AWAIT_TRY(const auto ends, cluster.call<std::vector<place_found>>([at](engine& core) {
@@ -106,7 +107,7 @@ routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t par
   }
   scan_plan plan;
   plan.set(at, {0, *end});
-  partition_reader reader{cluster, at, topic.id};
+  partition_reader reader{cluster, at, topic.id, from};
   for (auto watching = watch_open_transactions(cluster, {std::pair{at, *end}}); !plan.is_done();) {
     watching.poll();
     PESSOA_CO_TRY(auto slice, reader.read());

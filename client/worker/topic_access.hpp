@@ -14,7 +14,7 @@ struct ensured_topic {
   known_topic topic;
   bool created = false;
 };
-// An existing topic is left as it is.
+// An existing topic is left as it is. A new one serves only committed records.
 routine<ensured_topic> ensure_topic(cluster_access& cluster, new_topic wanted);
 
 // As a group has committed it.
@@ -28,9 +28,9 @@ result<position_verdicts> check_group_positions(const cluster& on, const std::st
 routine<void> watch_open_transactions(cluster_access& cluster, std::map<topic_partition, int64_t> ends);
 
 using record_visitor = std::function<result<void>(const received&)>;
-// Visits the records below `end`, by default the high watermark.
+// Visits the records below `end`, by default the high watermark; from the first one, unless `from` is given.
 routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t partition,
-                         std::optional<int64_t> end, record_visitor visit);
+                         std::optional<int64_t> end, record_visitor visit, reader_position from = {});
 // Visits all records, also those of open and aborted transactions; for a thread that may block. Error also: unknown_topic.
 result<void> read_partition(const cluster& from, const topic_partition& at, const record_visitor& visit);
 

@@ -74,6 +74,9 @@ result<void> describe_columns(const exchange& x, const describe_configs_request&
     out.configs.back().read_only = true;
   };
   if (names(columns_digest_key)) add(columns_digest_key, std::to_string(topic.columns.digest()));
+  const auto& ownership = topic.config.ownership;
+  if (names(owner_key)) add(owner_key, ownership.settled_owner());
+  if (names(committed_only_key)) add(committed_only_key, ownership.committed_only ? "true" : "false");
   if (!names(columns_key) || asked.resources.size() > 1) return {};
   PESSOA_CHECK(api::permit(x.to(), api::rights::see_columns, topic.id));
   const auto& [publisher, owner, json] = topic.columns.get();

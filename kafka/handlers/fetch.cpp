@@ -9,6 +9,7 @@
 #include "kafka/handlers/leader_hints.hpp"
 #include "kafka/handlers/read_ahead.hpp"
 #include "schema/batch/batch_filter.hpp"
+#include "schema/batch/marker.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
 
@@ -59,7 +60,8 @@ void fill_read(const exchange& x, const fetch_request& asked, const result<const
                const fetch_request::topic::partition& in, partition_read& out) {
   out.partition = partition_id{in.partition};
   out.from = offset{in.fetch_offset};
-  out.committed = asked.isolation_level == read_committed;
+  out.committed_only = topic && (*topic)->config.ownership.committed_only;
+  out.committed = out.committed_only || asked.isolation_level == read_committed;
   out.bytes_max = bytes_of(in.partition_max_bytes, fetch_bytes_max);
   if (in.current_leader_epoch >= 0) out.known_epoch = leader_epoch{in.current_leader_epoch};
   if (x.version >= 12 && in.last_fetched_epoch >= 0) out.last_epoch = leader_epoch{in.last_fetched_epoch};
@@ -114,6 +116,25 @@ kj::Promise<void> confirm_out_of_range(api::front& to, partition_read& read) {
       });
 }
 
+// kafka-python 2.0 asks with version 4, and kafka-go with version 10 and no leader epoch. Both return markers and aborted
+// records to the application, whatever their isolation level.
+bool ignores_transactions(int16_t version, const partition_read& read) {
+  constexpr int16_t kafka_python_version = 4, kafka_go_version = 10;
+  return version <= kafka_python_version || (version == kafka_go_version && !read.known_epoch);
+}
+
+// Other clients skip markers themselves, and with read_committed also aborted batches.
+void leave_only_committed(const open_request& r, partition_read& read) {
+  const bool is_unaware = ignores_transactions(r.x.version, read);
+  auto& got = read.got;
+  if (!got.aborted.empty() && (is_unaware || r.asked.isolation_level != read_committed)) {
+    got.batches = without_aborted(std::move(got.batches), got.aborted);
+    got.aborted.clear();
+    got.all_have_records = false;
+  }
+  if (is_unaware) got.batches = without_markers(std::move(got.batches), read.from);
+}
+
 // Returns the work that is left, if there is any.
 std::optional<kj::Promise<void>> adapt_batches(open_request& r) {
   constexpr int reads_max = 64;
@@ -127,6 +148,7 @@ std::optional<kj::Promise<void>> adapt_batches(open_request& r) {
       all = all->then([confirmed = kj::mv(confirmed)]() mutable { return kj::mv(confirmed); });
     }
     if (read.got.batches.empty()) continue;
+    if (read.committed_only) leave_only_committed(r, read);
     if (offsets != nullptr && read.topic == offsets->id) {
       if (!all) all.emplace(kj::READY_NOW);
       all = all->then([&to = r.x.to(), &read] { return translate_offsets(to, read, read.from, reads_max); });
@@ -157,7 +179,7 @@ void fill_entry(const open_request& r, const partition_read& from, partition_ent
       std::max(from.got.stable_end(), from.committed ? from.got.end_max : no_offset).value();
   out.preferred_read_replica = from.got.read_replica.value();
   out.log_start_offset = from.got.log_start.value();
-  auto aborted = from.got.aborted;
+  auto aborted = out.aborted_transactions ? from.got.aborted : std::vector<aborted_range>{};
   std::ranges::sort(aborted, {}, &aborted_range::first);
   for (const auto& range : aborted)
     out.aborted_transactions->push_back({range.producer.value(), range.first.value()});

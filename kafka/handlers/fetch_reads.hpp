@@ -39,6 +39,7 @@ struct partition_read {
   size_t bytes_max = 0;
   std::optional<leader_epoch> known_epoch, last_epoch; // last_epoch: that wrote the client's last record
   bool committed = false;
+  bool committed_only = false; // the topic demands it, so the client may not expect transactions
   actors::read_locality locality;
   // -- found ---
   std::optional<error> failed;

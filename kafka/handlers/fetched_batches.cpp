@@ -1,5 +1,6 @@
 #include "kafka/handlers/fetched_batches.hpp"
 
+#include "schema/batch/batch_filter.hpp"
 #include "schema/batch/marker.hpp"
 #include "schema/batch/record_batch.hpp"
 #include "schema/records/group_records.hpp"
@@ -20,12 +21,40 @@ std::optional<batch_header> first_batch(byte_view batches) {
   return *header;
 }
 
-bool has_empty_batch(byte_view batches) {
-  while (const auto header = first_batch(batches)) {
-    if (header->record_count == 0) return true;
-    batches = batches.subspan(header->size());
+struct kept_batches {
+  bytes batches;
+  byte_view last = {}; // if none is kept: the last one of the input
+};
+
+// Requires: `batches` outlives the result.
+template <class IsWanted>
+kept_batches keep_batches(const bytes& batches, IsWanted is_wanted) {
+  byte_view rest = batches;
+  auto header = first_batch(rest);
+  for (; header && is_wanted(*header); header = first_batch(rest))
+    rest = rest.subspan(header->size());
+  if (!header) return {batches};
+  const auto front = batches.view().first(batches.size() - rest.size());
+  std::vector<uint8_t> kept{front.begin(), front.end()};
+  byte_view last;
+  for (; header; header = first_batch(rest)) {
+    last = rest.first(header->size());
+    rest = rest.subspan(last.size());
+    if (is_wanted(*header)) kept.insert(kept.end(), last.begin(), last.end());
   }
-  return false;
+  return kept.empty() ? kept_batches{{}, last} : kept_batches{bytes::take(std::move(kept))};
+}
+
+// A commit marker of no producer, which has its record at `first`, and ends at `last`.
+bytes make_covering_marker(offset first, offset last, leader_epoch epoch) {
+  auto marker = make_marker_batch({.commit = true}, leader_epoch{0}, no_timestamp);
+  auto header = parse_batch_header(marker).value();
+  header.base_offset = first;
+  header.epoch = epoch;
+  header.last_offset_delta = static_cast<int32_t>(std::min(last - first, gap_offsets_max - 1));
+  write_batch_header(marker.data(), header);
+  seal_batch(marker);
+  return bytes::take(std::move(marker));
 }
 
 template <class Number>
@@ -120,24 +149,25 @@ result<void> translate_batch(byte_view batch, offset from, const actors::routing
 } // namespace
 
 bytes without_empty_batches(bytes batches) {
-  if (!has_empty_batch(batches)) return batches;
-  std::vector<uint8_t> kept;
-  byte_view rest = batches, last;
-  while (const auto header = first_batch(rest)) {
-    last = rest.first(header->size());
-    rest = rest.subspan(last.size());
-    if (header->record_count > 0) kept.insert(kept.end(), last.begin(), last.end());
-  }
-  return kept.empty() ? bytes::copy(last) : bytes::take(std::move(kept));
+  auto kept = keep_batches(batches, [](const batch_header& each) { return each.record_count > 0; });
+  return kept.last.empty() ? std::move(kept.batches) : bytes::copy(kept.last);
 }
 
 bytes with_marker_for_empty_batch(bytes batches) {
   const auto empty = batches.size() == batch_header_size ? first_batch(batches) : std::nullopt;
   if (!empty) return batches;
   // Some clients fail on a control batch without a record, so the control bit alone would not do.
-  auto marker = make_marker_batch({.commit = true}, leader_epoch{0}, no_timestamp);
-  stamp_batch(marker.data(), empty->last_offset(), empty->epoch);
-  return bytes::take(std::move(marker));
+  return make_covering_marker(empty->last_offset(), empty->last_offset(), empty->epoch);
+}
+
+bytes without_markers(bytes batches, offset from) {
+  auto kept = keep_batches(batches,
+                           [](const batch_header& each) { return each.record_count > 0 && !each.control(); });
+  const auto last = first_batch(kept.last);
+  if (!last) return std::move(kept.batches);
+  // kafka-python does not move behind a batch that ends at offset 0, unless it gets a record from it.
+  const auto first = last->last_offset() == offset{0} ? from : from - 1;
+  return make_covering_marker(first, last->last_offset(), last->epoch);
 }
 
 result<translated_offsets> translate_offset_records(byte_view batches, offset from,

@@ -14,6 +14,11 @@ namespace pessoa::kafka {
 // librdkafka takes a response without a record or a marker for a batch that is too large, and fails at the eleventh.
 [[nodiscard]] bytes with_marker_for_empty_batch(bytes batches);
 
+// For a client that would hand markers to its application as records: leaves them out, and empty batches too. If nothing is
+// left, the result is a marker that covers them all, and whose record lies before `from`, so that the client skips it.
+// Copies nothing unless it leaves something out.
+[[nodiscard]] bytes without_markers(bytes batches, offset from);
+
 struct translated_offsets {
   bytes batches;                 // empty: no record was left
   offset next{0};                // the first offset that was not looked at

@@ -82,6 +82,9 @@ public:
   kj::Promise<void> publishColumns(PublishColumnsContext context) override {
     return publish_columns(*caller_, context);
   }
+  kj::Promise<void> changeOwnership(ChangeOwnershipContext context) override {
+    return change_ownership(*caller_, context);
+  }
   kj::Promise<void> readArchivedColumns(ReadArchivedColumnsContext context) override {
     return read_archived_columns(*caller_, context);
   }
@@ -392,6 +395,7 @@ private:
     out.setLogEnd(status->log_end.value());
     out.setBytes(status->bytes);
     out.setTombstonesEnd(status->tombstones_end.value());
+    if (!status->owner.empty()) out.setOwner(text(status->owner));
     if (status->log_start != no_offset && status->local_start > status->log_start)
       out.setLocalStart(status->local_start.value());
     if (status->failed) wire::write_error(*status->failed, out.initError(), reason_bytes_max);

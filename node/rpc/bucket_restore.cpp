@@ -27,7 +27,8 @@ void write_archive_catalog(const archive_catalog& found, wire::Admin::ReadCatalo
   catalog.setWrittenMs(found.written.value());
   auto list = catalog.initTopics(static_cast<unsigned>(found.topics.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
-    const auto& [name, id, partitions, replicas, config, restoring, mirror, columns] = found.topics[i];
+    const auto& [name, id, partitions, replicas, config, restoring, mirror, columns, ownership] =
+        found.topics[i];
     list[i].setName(text(name));
     wire::write(id, list[i].initId());
     list[i].setPartitions(partitions);
@@ -35,6 +36,8 @@ void write_archive_catalog(const archive_catalog& found, wire::Admin::ReadCatalo
     write_settings(config, list[i].initConfig(static_cast<unsigned>(config.size())));
     list[i].setRestoring(restoring);
     list[i].setMirror(mirror);
+    list[i].setOwner(text(ownership.owner));
+    list[i].setCommittedOnly(ownership.committed_only);
     if (!columns.empty()) catalog.setHasColumns(true);
   }
 }

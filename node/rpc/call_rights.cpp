@@ -104,6 +104,7 @@ call_table make_call_table() {
       {"Admin.acceptLoss", by_front},
       {"Admin.columns", by_front},
       {"Admin.publishColumns", by_front},
+      {"Admin.changeOwnership", by_front},
       {"Admin.readArchivedColumns", by_front},
       {"Admin.listTransactions", filtered},
       {"Admin.describeTransaction", {rights::see_transaction}},

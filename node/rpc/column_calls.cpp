@@ -4,9 +4,11 @@
 #include "api/rights.hpp"
 #include "node/rpc/answer_pending.hpp"
 #include "node/rpc/requests.hpp"
+#include "node/rpc/translate.hpp"
 #include "schema/limits.hpp"
 #include "schema/wire/columns_codec.hpp"
 #include "schema/wire/convert.hpp"
+#include "schema/wire/ownership_codec.hpp"
 
 #include <algorithm>
 
@@ -28,6 +30,16 @@ kj::Promise<void> once_applied(rpc_caller& caller, Context context, Continue go_
         return applied ? go_on() : fail(context, applied.error());
       })
       .attach(std::move(*parked));
+}
+
+template <class Context>
+auto answer_with_index(Context context) {
+  return [context](const result<controller_outcome>& done) mutable {
+    if (done)
+      context.getResults().setIndex(done->index.value());
+    else
+      refuse(context, done.error());
+  };
 }
 
 void write_archived_columns(const archive_catalog& catalog, const topic_id& after,
@@ -73,12 +85,21 @@ kj::Promise<void> publish_columns(
     return caller.to
         .publish_columns(
             {wire::read<topic_id>(in.getTopic()), wire::read_columns(in.getColumns()), in.getReplace()})
-        .then([context](const result<controller_outcome>& done) mutable {
-          if (done)
-            context.getResults().setIndex(done->index.value());
-          else
-            refuse(context, done.error());
-        });
+        .then(answer_with_index(context));
+  });
+}
+
+kj::Promise<void> change_ownership(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::ChangeOwnershipParams, wire::Admin::ChangeOwnershipResults> context) {
+  return once_applied(caller, context, [&caller, context]() mutable -> kj::Promise<void> {
+    const auto in = context.getParams();
+    const auto action = wire::read_ownership_action(in.getAction());
+    if (!action) return fail(context, action.error());
+    return caller.to
+        .change_ownership({wire::read<topic_id>(in.getTopic()), *action, text_of(in.getOwner())},
+                          text_of(in.getTransactionalId()))
+        .then(answer_with_index(context));
   });
 }
 

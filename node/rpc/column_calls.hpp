@@ -1,4 +1,4 @@
-// The calls of `Admin` that read and publish the description of a topic's columns.
+// The calls of `Admin` about a topic's writer: the description of its columns, and its ownership.
 #pragma once
 
 #include "node/rpc/caller.hpp"
@@ -11,6 +11,9 @@ read_columns(rpc_caller& caller,
 kj::Promise<void> publish_columns(
     rpc_caller& caller,
     capnp::CallContext<wire::Admin::PublishColumnsParams, wire::Admin::PublishColumnsResults> context);
+kj::Promise<void> change_ownership(
+    rpc_caller& caller,
+    capnp::CallContext<wire::Admin::ChangeOwnershipParams, wire::Admin::ChangeOwnershipResults> context);
 kj::Promise<void> read_archived_columns(
     rpc_caller& caller,
     capnp::CallContext<wire::Admin::ReadArchivedColumnsParams, wire::Admin::ReadArchivedColumnsResults>

@@ -72,6 +72,7 @@ remote_nodes::partition_statuses(node_id node, const std::string& topic) {
           status.log_end = offset{in.getLogEnd()};
           status.bytes = in.getBytes();
           status.tombstones_end = offset{in.getTombstonesEnd()};
+          status.owner = text_of(in.getOwner());
           if (in.hasError()) status.failed = wire::read_error(in.getError());
         }
         return out;

@@ -404,6 +404,7 @@ result<protocol::create_topic_request> read_create_topic_request(wire::CreateTop
   out.name = text_of(in.getName());
   out.partitions = in.getPartitions();
   out.replicas = in.getReplicas();
+  out.committed_only = in.getCommittedOnly();
   PESSOA_TRY(out.config, read_settings(in.getConfig()));
   return out;
 }

@@ -53,6 +53,8 @@ void write_topic(const actors::topic_route& topic, bool has_bucket, wire::Topic:
   out.setRestoring(topic.restore.running);
   out.setMirror(topic.restore.mirror);
   out.setColumnsDigest(topic.columns.digest());
+  if (const auto owner = topic.config.ownership.settled_owner(); !owner.empty()) out.setOwner(text(owner));
+  out.setCommittedOnly(topic.config.ownership.committed_only);
   if (const auto& origins = topic.restore.origins; !origins.empty())
     wire::write_origins(origins, out.initOrigins(static_cast<unsigned>(origins.size())));
 }

@@ -62,20 +62,27 @@ std::string receipt_key(const archive_id& archive, const partition_key& partitio
 std::vector<uint8_t> encode_catalog(const catalog& content) {
   const bool has_columns =
       std::ranges::any_of(content.topics, [](const catalog_topic& topic) { return !topic.columns.empty(); });
-  field_writer out{has_columns ? catalog_version_with_columns : catalog_version};
+  const bool has_owners = std::ranges::any_of(
+      content.topics, [](const catalog_topic& topic) { return topic.ownership.committed_only; });
+  field_writer out{has_owners    ? catalog_version_with_owners
+                   : has_columns ? catalog_version_with_columns
+                                 : catalog_version};
   out.put_all(topic_id{content.archive.raw()}, topic_id{content.cluster.raw()}, content.position.index,
               content.position.nonce, content.written, content.topics.size());
-  for (const auto& [id, name, partitions, wanted_replicas, config, restoring, mirror, columns] :
+  for (const auto& [id, name, partitions, wanted_replicas, config, restoring, mirror, columns, ownership] :
        content.topics)
     out.put_all(id, name, partitions, wanted_replicas, config, restoring, mirror);
-  if (has_columns)
+  if (has_columns || has_owners)
     for (const auto& topic : content.topics)
       out.put_all(topic.columns.get().publisher, topic.columns.get().owner, topic.columns.get().json);
+  if (has_owners)
+    for (const auto& topic : content.topics)
+      out.put_all(topic.ownership.owner, topic.ownership.committed_only);
   return seal_catalog_object(catalog_magic, out);
 }
 
 result<catalog> decode_catalog(byte_view data) {
-  PESSOA_TRY(auto in, open_catalog_object(catalog_magic, "catalog", data, catalog_version_with_columns));
+  PESSOA_TRY(auto in, open_catalog_object(catalog_magic, "catalog", data, catalog_version_with_owners));
   catalog out;
   topic_id archive;
   topic_id cluster;
@@ -83,16 +90,20 @@ result<catalog> decode_catalog(byte_view data) {
   out.archive = archive_id{archive.raw()};
   out.cluster = cluster_id{cluster.raw()};
   for (auto left = in.count(); in.good() && left > 0; --left) {
-    auto& [id, name, partitions, wanted_replicas, config, restoring, mirror, columns] =
+    auto& [id, name, partitions, wanted_replicas, config, restoring, mirror, columns, ownership] =
         out.topics.emplace_back();
     in.get_all(id, name, partitions, wanted_replicas, config, restoring, mirror);
   }
-  if (data[catalog_magic.size()] == catalog_version_with_columns)
+  const auto version = data[catalog_magic.size()];
+  if (version >= catalog_version_with_columns)
     for (auto& topic : out.topics) {
       stored_columns columns;
       in.get_all(columns.publisher, columns.owner, columns.json);
       topic.columns = shared_columns{std::move(columns)};
     }
+  if (version >= catalog_version_with_owners)
+    for (auto& topic : out.topics)
+      in.get_all(topic.ownership.owner, topic.ownership.committed_only);
   if (!in.ended()) return error{ec::corrupt_data, "the catalog is malformed"};
   return out;
 }

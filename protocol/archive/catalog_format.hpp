@@ -7,6 +7,7 @@
 #include "schema/base/result.hpp"
 #include "schema/ids.hpp"
 #include "schema/records/stored_columns.hpp"
+#include "schema/topic_ownership.hpp"
 
 #include <map>
 #include <optional>
@@ -41,6 +42,7 @@ struct catalog_topic {
   std::map<std::string, std::string> config = {}; // that differs from the defaults
   bool restoring = false, mirror = false;         // restore_mark::running and ::mirror
   shared_columns columns = {};
+  topic_ownership ownership = {}; // without an unchecked claim
   friend bool operator==(const catalog_topic&, const catalog_topic&) = default;
 };
 

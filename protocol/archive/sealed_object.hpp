@@ -8,6 +8,7 @@ namespace pessoa::protocol {
 
 inline constexpr uint8_t catalog_version = 1;
 inline constexpr uint8_t catalog_version_with_columns = 2; // only of a catalog that has descriptions
+inline constexpr uint8_t catalog_version_with_owners = 3;  // only of one with a topic_ownership
 
 // Requires: `fields` began with one of these versions.
 std::vector<uint8_t> seal_catalog_object(std::string_view magic, field_writer& fields);

@@ -9,6 +9,7 @@
 #include "protocol/metadata/maintenance_rules.hpp"
 #include "protocol/metadata/move_planner.hpp"
 #include "protocol/metadata/move_rules.hpp"
+#include "protocol/metadata/ownership_rules.hpp"
 #include "protocol/metadata/partition_draft.hpp"
 #include "protocol/metadata/recovery_rules.hpp"
 #include "protocol/metadata/restore_rules.hpp"
@@ -70,6 +71,9 @@ struct decider {
   }
   decision operator()(const publish_columns_request& request) const {
     return of(publish_columns(request, image));
+  }
+  decision operator()(const change_ownership_request& request) const {
+    return of(change_ownership(request, image));
   }
   decision operator()(const access_changed& change) const {
     const auto checked = check_access_change(change, image);

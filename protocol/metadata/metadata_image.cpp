@@ -449,6 +449,13 @@ result<void> metadata_image::take(const columns_published& r, metadata_index /*i
   return {};
 }
 
+result<void> metadata_image::take(const ownership_changed& r, metadata_index /*index*/) {
+  const auto found = topics_.find(r.topic);
+  if (found == topics_.end()) return wrong("topic ", r.topic, " gets an owner and does not exist");
+  found->second.settings.note_ownership(found->second.name, r.ownership);
+  return {};
+}
+
 result<void> metadata_image::take(const topic_restored& r, metadata_index) {
   auto found = topics_.find(r.topic);
   if (found == topics_.end()) return wrong("topic ", r.topic, " is restored and does not exist");
@@ -494,6 +501,7 @@ result<void> metadata_image::take(const topic_config_changed& r, metadata_index)
   const auto& name = found->second.name;
   PESSOA_TRY(auto settings, settings_in_force(name, with_implied_retention(name, r.config, feature_level_)));
   settings.held_for_backup = found->second.settings.held_for_backup;
+  settings.note_ownership(found->second.name, found->second.settings.ownership);
   settings.note_partitions(found->second.partitions.size());
   found->second.config = r.config;
   found->second.settings = settings;
@@ -631,6 +639,10 @@ uint64_t metadata_image::digest() const {
       out.add(origin.cut);
     }
     if (!topic.columns.empty()) out.add(static_cast<int64_t>(topic.columns.digest()));
+    if (const auto& ownership = topic.settings.ownership; ownership.committed_only) {
+      out.add(ownership.owner);
+      out.add(ownership.unchecked ? 1 : 0);
+    }
     out.add(static_cast<int64_t>(topic.config.size()));
     for (auto& [key, value] : topic.config) {
       out.add(key);

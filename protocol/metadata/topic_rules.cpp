@@ -4,6 +4,7 @@
 #include "protocol/metadata/index_rules.hpp"
 #include "protocol/metadata/placement.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
@@ -205,6 +206,9 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   append_first_states(topic, placed);
   metadata_records out{
       topic_created{topic.id, request.name, topic.wanted_replicas, std::move(config), std::move(placed)}};
+  if (request.committed_only && image.feature_level() >= level_with_safe_defaults
+      && !is_internal_topic(request.name) && request.name != schemas_topic)
+    out.emplace_back(ownership_changed{topic.id, {.committed_only = true}});
   adjust_new_partitions(topic, 0, !chosen.empty(), image, out);
   return out;
 }

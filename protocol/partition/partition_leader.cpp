@@ -137,6 +137,9 @@ effects partition_leader::decide(const produce_input& input, instant grant_deadl
   // Before the topic's checks, unlike Kafka: a duplicate is recognised even if the settings have changed
   // since.
   if (auto* original = find_duplicate(producers_, header)) return repeat(input, *original);
+  // The coordinator knows whether a transaction is the owner's, and says so with the grant.
+  if (const auto& owner = settings_.config.ownership.owner; !owner.empty() && !header.transactional())
+    return refuse(owned_by(settings_.config.owned_name, owner));
   if (auto checked = input.dead_letters ? check_dead_letter_target(settings_.config)
                                         : check_append(input.facts, settings_.config, wall);
       !checked.ok())

@@ -92,9 +92,10 @@ struct produce_input {
   bool follows_unacknowledged = false;
   uint64_t connection =
       0; // rises with each connection of Kafka's protocol that the node accepts; 0: another protocol
-  peer::write_origin origin = {};    // of a transactional batch
-  bool dead_letters = false;         // of a queue: the topic's limits on size and time do not apply
-  std::optional<error> refusal = {}; // for the sake of the index; a duplicate is answered all the same
+  peer::write_origin origin = {}; // of a transactional batch
+  bool dead_letters = false;      // of a queue: the topic's limits on size and time do not apply
+  std::optional<error> refusal =
+      {}; // for the sake of the index or the owner; a duplicate is answered all the same
 };
 
 struct fetch_input {
@@ -381,7 +382,8 @@ public:
 private:
   struct held_batch {
     produce_input input;
-    instant deadline; // of the wait for its grant
+    instant deadline;  // of the wait for its grant
+    std::string owner; // of the topic, when the grant was asked for
   };
 
   effects decide(const produce_input& input, instant grant_deadline, timestamp wall);

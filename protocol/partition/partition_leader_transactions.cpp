@@ -66,8 +66,8 @@ result<void> partition_leader::check_connection(const produce_input& input) cons
 
 std::optional<effects> partition_leader::hold_for_grant(const produce_input& input, instant grant_deadline) {
   const auto& header = input.facts.header;
-  const transactional_write write{header.producer, header.pepoch, input.adds_partition, input.granted,
-                                  input.origin};
+  const transactional_write write{header.producer, header.pepoch, input.adds_partition,
+                                  input.granted,   input.origin,  settings_.config.ownership.owner};
   const auto allowed = participant_.may_append(transactions(), write);
   if (allowed && *allowed) return std::nullopt;
   auto admitted = allowed ? check_not_cut_off() : result<void>{allowed.error()};
@@ -76,7 +76,7 @@ std::optional<effects> partition_leader::hold_for_grant(const produce_input& inp
     refused_.note(header, admitted.error().code, now_, settings_.producers_max);
     return effects{answer_produce{input.id, admitted.error()}};
   }
-  held_.emplace(input.id, held_batch{input, grant_deadline});
+  held_.emplace(input.id, held_batch{input, grant_deadline, write.owner});
   held_bytes_ += held_size(input);
   participant_.hold(transactions(), input.id, write, grant_deadline, now_);
   return effects{};
@@ -115,10 +115,14 @@ void partition_leader::carry_out(effects& out, const participant::steps& steps,
     write_marker(out, marker, coordinator_epoch, wall);
   if (steps.aborts_unknown) std::get<append_marker>(out.back()).unknown = steps.markers.back().producer;
   for (const auto& [id, granted, refusal] : steps.requests) {
-    auto [input, deadline] = held_.at(id);
+    auto [input, deadline, owner] = held_.at(id);
     held_.erase(id);
     held_bytes_ -= held_size(input);
-    if (refusal) {
+    if (refusal && refusal->code == ec::topic_owned) {
+      // Another owner may take the batch, so then it is decided again.
+      if (owner == settings_.config.ownership.owner)
+        input.refusal = owned_by(settings_.config.owned_name, owner);
+    } else if (refusal) {
       if (refusal->retriable())
         refused_.note(input.facts.header, refusal->code, now_, settings_.producers_max);
       out.emplace_back(answer_produce{id, *refusal});

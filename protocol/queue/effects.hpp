@@ -24,6 +24,7 @@ public:
   [[nodiscard]] virtual offset log_start(const partition_key& partition) const = 0; // 0: not known
   [[nodiscard]] virtual std::string name_of(const topic_id& topic) const = 0;       // empty: there is none
   [[nodiscard]] virtual bool has_due_times(const topic_id& /*topic*/) const { return false; } // index.due
+  [[nodiscard]] virtual bool serves_committed_only(const topic_id& /*topic*/) const { return false; }
   // Errors: unknown_topic, invalid_config.
   [[nodiscard]] virtual result<topic_id> dead_letter_target(const std::string& name) const = 0;
 };

@@ -180,9 +180,8 @@ void queue_partition::read(offset from) {
   constexpr int64_t nearby = 100;
   if (!is_tail && records_->timing() && records_->between(from + 1, from + nearby).empty())
     bytes = read_bytes_min;
-  running = {
-      context_.start_task(key_, read_from_log{from, context_.config.read_committed, is_tail, bytes, memory}),
-      from, context_.now};
+  running = {context_.start_task(key_, read_from_log{from, reads_committed(), is_tail, bytes, memory}), from,
+             context_.now};
 }
 
 void queue_partition::finish_read(const running_read& done, const task_outcome& outcome) {

@@ -56,6 +56,9 @@ public:
   }
 
 private:
+  [[nodiscard]] bool reads_committed() const {
+    return context_.config.read_committed || context_.cluster.serves_committed_only(key_.topic);
+  }
   enum class stage : uint8_t { claiming, confirming, checking, positioning, serving };
   struct running_read {
     uint64_t task = 0;

@@ -29,7 +29,7 @@ void queue_partition::follow_due_times() {
   if (!timing || due_question_.task != 0 || due_retry_at_ != instant::min()) return;
   const auto end = records_->end();
   const auto floor = std::clamp(context_.cluster.log_start(key_), timing->floor, end);
-  const bool committed = context_.config.read_committed;
+  const bool committed = reads_committed();
   due_question_ = {0, end, floor, timing->waiting};
   if (timing->waiting == due_progress::uncounted || (timing->waiting > 0 && floor > timing->floor))
     due_question_.task = context_.start_task(key_, count_jobs{timing->cursor, floor, end, committed});

@@ -28,6 +28,14 @@ error grant_refusal(ec code, const transactional_write& write) {
   return {code, joined("producer ", write.producer, " with epoch ", write.epoch, " ", why)};
 }
 
+bool needs_authorization(const transactional_write& write) {
+  return !write.origin.principal.empty() || !write.owner.empty();
+}
+
+bool shares_authorization(const transactional_write& a, const transactional_write& b) {
+  return a.origin == b.origin && a.owner == b.owner;
+}
+
 // It keeps the number, so that the coordinator's next marker still counts.
 transaction_marker orphan_abort(producer_id producer, const transaction_entry& entry) {
   PESSOA_PROBE("unknown_transaction_aborted");
@@ -51,9 +59,9 @@ void participant::report_outdated(const transactional_write& write) {
 }
 
 bool participant::is_authorized(const transactional_write& write) const {
-  if (write.origin.principal.empty()) return true;
+  if (!needs_authorization(write)) return true;
   const auto known = authorized_.find(write.producer);
-  return known != authorized_.end() && known->second == write.origin;
+  return known != authorized_.end() && shares_authorization(known->second, write);
 }
 
 result<bool> participant::may_append(const transaction_table& table, const transactional_write& write) const {
@@ -94,7 +102,7 @@ void participant::request_grant(const transaction_table& table, grant_wait& wait
   wait.resend_at = now + wait.backoff;
   send(first.write.producer,
        peer::grant_request{first.write.epoch, first.write.adds, first.id, metadata_index{-1},
-                           last_number(table, first.write.producer), first.write.origin});
+                           last_number(table, first.write.producer), first.write.origin, first.write.owner});
 }
 
 void participant::accept_markers(producer_id addressee, const std::vector<transaction_marker>& owed,
@@ -117,9 +125,9 @@ void participant::accept_grant(producer_id producer, const peer::grant_answer& g
     wait->second.resend_at = std::min(wait->second.resend_at, now + grant_backoff_min + 3 * round_trip_);
     return;
   }
-  const auto epoch = wait->second.writes.front().write.epoch;
-  const auto& origin = wait->second.writes.front().write.origin;
-  if (granted && !origin.principal.empty()) authorized_[producer] = origin;
+  const auto& asked = wait->second.writes.front().write;
+  const auto epoch = asked.epoch;
+  if (granted && needs_authorization(asked)) authorized_[producer] = asked;
   // No marker is owed for it, so the coordinator has lost it. It must not become a part of the new one.
   if (const auto* entry = table.find(producer);
       granted && out.markers.empty() && entry != nullptr && entry->is_open() && entry->epoch < epoch) {
@@ -128,7 +136,7 @@ void participant::accept_grant(producer_id producer, const peer::grant_answer& g
   }
   for (const auto& held : wait->second.writes) {
     auto& next = out.requests.emplace_back(released{held.id});
-    if (held.write.epoch != epoch || held.write.origin != origin) continue;
+    if (held.write.epoch != epoch || !shares_authorization(held.write, asked)) continue;
     if (granted)
       next.granted = grant.number;
     else

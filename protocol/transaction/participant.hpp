@@ -24,6 +24,7 @@ struct transactional_write {
   bool adds = false;   // version 2: it adds its participant to the transaction
   int64_t granted = 0; // the number of its grant; 0: it has none
   peer::write_origin origin = {};
+  std::string owner = {}; // of the topic, if it has one
 };
 
 class participant {
@@ -104,7 +105,7 @@ private:
   leader_epoch epoch_;
   duration round_trip_; // between two sites
   std::map<producer_id, grant_wait> held_;
-  std::map<producer_id, peer::write_origin> authorized_; // by the last grant, until the marker
+  std::map<producer_id, transactional_write> authorized_; // by the last grant, until the marker
   std::map<std::pair<producer_id, int64_t>, std::vector<transaction_marker>>
       unacknowledged_; // by addressee and last number
   std::optional<instant> next_inquiry_;

@@ -2,6 +2,7 @@
 #include "protocol/transaction/transaction_coordinator.hpp"
 
 #include "schema/probes.hpp"
+#include "schema/topic_ownership.hpp"
 
 #include <algorithm>
 
@@ -54,6 +55,8 @@ void transaction_coordinator::grant(const peer::transaction_message& message,
   }
   if (producer_identity{message.producer, asked.epoch} != state.record().current)
     return refuse_grant(ec::producer_fenced);
+  if (!asked.owner.empty() && !is_transactional_id_of(asked.owner, state.record().id))
+    return refuse_grant(ec::topic_owned);
   if (!asked.adds && !(state.is_open() && state.uses(message.participant)))
     return refuse_grant(ec::transaction_aborted);
   if (!state.may_begin()) return; // the participant asks again

@@ -3,6 +3,7 @@
 
 #include "schema/records/metadata_records.hpp"
 #include "schema/records/sign_of_life.hpp"
+#include "schema/topic_ownership.hpp"
 
 namespace pessoa {
 
@@ -22,6 +23,7 @@ struct archived_topic {
   std::map<std::string, std::string> config = {};
   bool restoring = false, mirror = false;
   shared_columns columns = {};
+  topic_ownership ownership = {}; // without an unchecked claim
 };
 
 struct archive_catalog {

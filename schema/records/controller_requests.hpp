@@ -26,6 +26,7 @@ struct create_topic_request {
   bool mirror = false;                    // likewise
   topic_id id = {};                       // of a restore from a bucket, as the next
   archive_origin archived = {};
+  bool committed_only = false; // see topic_ownership; without effect until the cluster has its feature level
   friend bool operator==(const create_topic_request&, const create_topic_request&) = default;
 };
 
@@ -230,6 +231,13 @@ struct publish_columns_request {
   friend bool operator==(const publish_columns_request&, const publish_columns_request&) = default;
 };
 
+struct change_ownership_request {
+  topic_id topic;
+  ownership_action what = ownership_action::claim;
+  std::string owner = {}; // the writer that asks, or the new owner; `share` and `hand_over` may name none
+  friend bool operator==(const change_ownership_request&, const change_ownership_request&) = default;
+};
+
 struct report_load_request {
   load_report report; // of one node
   friend bool operator==(const report_load_request&, const report_load_request&) = default;
@@ -245,7 +253,8 @@ using controller_request =
                  mark_diverged_request, record_loss_request, move_partition_request, configure_moves_request,
                  elect_leader_request, check_stop_request, drain_node_request, remove_nodes_request,
                  describe_controller_request, access_changed, change_hold_request, choose_bucket_request,
-                 adopt_archive_request, publish_columns_request, report_load_request, describe_load_request>;
+                 adopt_archive_request, publish_columns_request, report_load_request, describe_load_request,
+                 change_ownership_request>;
 
 // How far a node has stored the metadata log.
 struct quorum_member {

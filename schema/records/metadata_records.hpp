@@ -7,6 +7,7 @@
 #include "schema/access/access_records.hpp"
 #include "schema/ids.hpp"
 #include "schema/records/stored_columns.hpp"
+#include "schema/topic_ownership.hpp"
 
 #include <map>
 #include <optional>
@@ -121,6 +122,13 @@ struct columns_published {
   topic_id topic;
   stored_columns columns;
   friend bool operator==(const columns_published&, const columns_published&) = default;
+};
+
+// Replaces the topic's owner and isolation.
+struct ownership_changed {
+  topic_id topic;
+  topic_ownership ownership;
+  friend bool operator==(const ownership_changed&, const ownership_changed&) = default;
 };
 
 // The restore of the topic has finished.
@@ -349,6 +357,7 @@ using metadata_record =
                  term_began, node_fenced, node_unfenced, node_id_reserved, voters_changed, cluster_recovered,
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
                  moves_configured, topic_restored, access_changed, hold_changed, bucket_chosen,
-                 origins_changed, partition_resumed, columns_published, partitions_changed, moved_for_load>;
+                 origins_changed, partition_resumed, columns_published, partitions_changed, moved_for_load,
+                 ownership_changed>;
 
 } // namespace pessoa

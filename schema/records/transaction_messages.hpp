@@ -28,6 +28,7 @@ struct grant_request {
   metadata_index index{-1}; // that the participant's node has applied
   int64_t last_number = 0;  // of the producer's last marker there
   write_origin origin = {};
+  std::string owner = {}; // of the participant's topic: the transactional id must be one of its own
   friend bool operator==(const grant_request&, const grant_request&) = default;
 };
 // All markers up to this number are committed.

@@ -40,6 +40,7 @@ struct MetadataRecord {
     columnsPublished @28 :ColumnsPublished;
     partitionsChanged @29 :PartitionsChanged;
     movedForLoad @30 :MovedForLoad;
+    ownershipChanged @31 :OwnershipChanged;
   }
 }
 
@@ -78,6 +79,7 @@ struct TopicCreated {
 }
 struct OriginsChanged { topic @0 :Client.Uuid; origins @1 :List(Client.TopicOrigin); }
 struct ColumnsPublished { topic @0 :Client.Uuid; columns @1 :Client.Columns; }
+struct OwnershipChanged { topic @0 :Client.Uuid; owner @1 :Text; unchecked @2 :Bool; committedOnly @3 :Bool; }
 struct TopicDeleted {
   topic @0 :Client.Uuid;
   nameHash @1 :UInt64;       # only in snapshots

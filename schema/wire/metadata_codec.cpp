@@ -114,6 +114,14 @@ struct writer {
     write(r.topic, b.initTopic());
     write_columns(r.columns, b.initColumns());
   }
+  void operator()(const ownership_changed& r) {
+    const auto& [owner, unchecked, committed_only] = r.ownership;
+    auto b = out.initOwnershipChanged();
+    write(r.topic, b.initTopic());
+    b.setOwner(text(owner));
+    b.setUnchecked(unchecked);
+    b.setCommittedOnly(committed_only);
+  }
   void operator()(const partition_resumed& r) {
     auto b = out.initPartitionResumed();
     write(r.key.topic, b.initTopic());
@@ -406,6 +414,11 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   case MetadataRecord::COLUMNS_PUBLISHED: {
     const auto r = in.getColumnsPublished();
     return metadata_record{columns_published{read<topic_id>(r.getTopic()), read_columns(r.getColumns())}};
+  }
+  case MetadataRecord::OWNERSHIP_CHANGED: {
+    const auto r = in.getOwnershipChanged();
+    return metadata_record{ownership_changed{read<topic_id>(r.getTopic()),
+                                             {r.getOwner().cStr(), r.getUnchecked(), r.getCommittedOnly()}}};
   }
   case MetadataRecord::PARTITION_RESUMED: {
     const auto r = in.getPartitionResumed();

@@ -143,6 +143,7 @@ struct AskController {
     publishColumns @26 :PublishColumns;
     reportLoad @27 :PeerLoadReport;
     describeLoad @28 :Void;
+    changeOwnership @29 :ChangeOwnership;
   }
 }
 struct CreateTopic {
@@ -157,8 +158,10 @@ struct CreateTopic {
   mirror @8 :Bool;
   id @9 :Client.Uuid;
   archived @10 :Client.ArchiveOrigin;
+  committedOnly @11 :Bool;
 }
 struct PublishColumns { topic @0 :Client.Uuid; columns @1 :Client.Columns; replaces @2 :Bool; }
+struct ChangeOwnership { topic @0 :Client.Uuid; action @1 :Client.OwnershipAction; owner @2 :Text; }
 struct AdoptArchive { archive @0 :Client.Uuid; topics @1 :UInt32; rehearsal @2 :Bool; }
 struct AlterTopic {
   name @0 :Text;
@@ -322,6 +325,7 @@ struct GrantRequest {
   index @3 :Int64;
   lastNumber @4 :Int64;
   origin @5 :Client.Origin;
+  owner @6 :Text;
 }
 struct GrantAnswer { token @0 :UInt64; refusal @1 :Client.Error; number @2 :Int64; owed @3 :List(Marker); }
 struct OpenInquiry { epoch @0 :Int16; first @1 :Int64; lastNumber @2 :Int64; }

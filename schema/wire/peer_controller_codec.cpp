@@ -6,6 +6,7 @@
 #include "schema/wire/columns_codec.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata_codec.hpp"
+#include "schema/wire/ownership_codec.hpp"
 #include "schema/wire/peer_flat.hpp"
 #include "schema/wire/peer_key_codec.hpp"
 #include "schema/wire/peer_load_codec.hpp"
@@ -55,8 +56,9 @@ struct request_writer {
 
   void operator()(const create_topic_request& r) {
     auto& [name, partitions, replicas, config, validate_only, assignment, restore_source, origins, mirror, id,
-           archived] = r;
+           archived, committed_only] = r;
     auto b = out.initCreateTopic();
+    b.setCommittedOnly(committed_only);
     if (!id.is_nil()) write(id, b.initId());
     if (!archived.archive.is_nil()) write_archive_origin(archived, b.initArchived());
     b.setMirror(mirror);
@@ -185,6 +187,13 @@ struct request_writer {
     write_columns(columns, b.initColumns());
     b.setReplaces(replaces);
   }
+  void operator()(const change_ownership_request& r) {
+    const auto& [topic, what, owner] = r;
+    auto b = out.initChangeOwnership();
+    write(topic, b.initTopic());
+    b.setAction(write_ownership_action(what));
+    b.setOwner(to_wire(owner));
+  }
   void operator()(const change_hold_request& r) {
     const auto& [what, hold, released] = r;
     auto b = out.initChangeHold();
@@ -286,7 +295,7 @@ result<controller_request> read_create_topic(CreateTopic::Reader in) {
   return controller_request{create_topic_request{
       from_wire(in.getName()), in.getPartitions(), in.getReplicas(), std::move(config), in.getValidateOnly(),
       std::move(assignment), in.getRestoreSource(), std::move(origins), in.getMirror(),
-      read<topic_id>(in.getId()), std::move(archived)}};
+      read<topic_id>(in.getId()), std::move(archived), in.getCommittedOnly()}};
 }
 
 result<controller_request> read_move_partition(MovePartition::Reader in) {
@@ -365,6 +374,12 @@ result<controller_request> read_request(AskController::What::Reader in) {
     const auto r = in.getPublishColumns();
     return controller_request{
         publish_columns_request{read<topic_id>(r.getTopic()), read_columns(r.getColumns()), r.getReplaces()}};
+  }
+  case what::CHANGE_OWNERSHIP: {
+    const auto r = in.getChangeOwnership();
+    PESSOA_TRY(const auto action, read_ownership_action(r.getAction()));
+    return controller_request{
+        change_ownership_request{read<topic_id>(r.getTopic()), action, from_wire(r.getOwner())}};
   }
   case what::CHANGE_HOLD: {
     const auto r = in.getChangeHold();

@@ -31,13 +31,14 @@ struct transaction_writer {
   TransactionMessage::What::Builder out = whole.initWhat();
 
   void operator()(const peer::grant_request& message) {
-    const auto& [epoch, adds, token, index, last_number, origin] = message;
+    const auto& [epoch, adds, token, index, last_number, origin, owner] = message;
     auto request = out.initGrantRequest();
     request.setEpoch(epoch.value());
     request.setAdds(adds);
     request.setToken(token);
     request.setIndex(index.value());
     request.setLastNumber(last_number);
+    if (!owner.empty()) request.setOwner(to_wire(owner));
     if (origin.principal.empty()) return;
     request.initOrigin().setPrincipal(to_wire(origin.principal));
     request.getOrigin().setHost(to_wire(origin.host));
@@ -96,7 +97,8 @@ result<peer::transaction_message::content> read_content(TransactionMessage::Read
                                        request.getToken(),
                                        metadata_index{request.getIndex()},
                                        request.getLastNumber(),
-                                       {from_wire(origin.getPrincipal()), from_wire(origin.getHost())}}};
+                                       {from_wire(origin.getPrincipal()), from_wire(origin.getHost())},
+                                       from_wire(request.getOwner())}};
   }
   case kind::MARKERS_COMMITTED:
     return content{peer::markers_committed{in.getMarkersCommitted()}};

@@ -75,7 +75,8 @@ TEST_CASE("kafka: a fetch is answered only with numbers that every consumer surv
                               ec::transaction_aborted,
                               ec::unknown_producer,
                               ec::invalid_transaction_timeout,
-                              ec::condition_failed};
+                              ec::condition_failed,
+                              ec::topic_owned};
   for (auto& info : all_errors()) {
     CAPTURE(info.name);
     if (!never.contains(info.code)) CHECK(known.contains(kafka_number(info.code, api_key::fetch, 12)));

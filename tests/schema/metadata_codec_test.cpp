@@ -80,6 +80,7 @@ std::vector<metadata_record> one_of_each() {
       origins_changed{topic, {{topic_id{id()}, cut_id{id()}, {offset{9}}, {offset{7}}}}},
       partition_resumed{{topic, partition_id{2}},
                         {5, offset{1}, offset{9}, leader_epoch{2}, leader_epoch{3}, timestamp{77}}},
+      ownership_changed{topic, {"source shop", true, true}},
       columns_published{topic, {"query totals", "User:app", R"({"columns":[]})"}},
       partitions_changed{{{{topic, partition_id{0}}, {1, true, 1, 2, 4, 8}},
                           {{topic, partition_id{9'999}}, {}},

@@ -28,6 +28,7 @@ struct new_topic {
   std::optional<int32_t> partitions; // none: the cluster's default
   std::optional<int32_t> replicas;   // none: min(3, nodes)
   std::map<std::string, std::string> config;
+  bool committed_only = false; // as in topic_info; without effect until all nodes run release 0.7
 };
 
 struct topic_change {
@@ -47,6 +48,7 @@ struct partition_description {
   // The first offset on the disks. It is above log_start if the records between them are in the bucket only.
   int64_t local_start = -1;
   int64_t tombstones_end = 0; // one past the last tombstone that compaction has removed
+  std::string owner = {};     // behind log_end the leader takes only this writer's records
 };
 
 struct topic_description {
@@ -247,6 +249,12 @@ public:
   // Errors also: invalid_argument (a limit; or with the reason described_by_another).
   [[nodiscard]] result<void> publish_columns(std::string_view topic, const published_columns& columns,
                                              bool replace = false) const;
+
+  // -- as in topic_info. Errors of both: unknown_topic, topic_denied, unsupported_version (a node runs release 0.6) ---
+  // Hands the topic over, whatever records it has; empty: to nobody. Error also: invalid_argument.
+  [[nodiscard]] result<void> set_owner(std::string_view topic, const std::string& owner) const;
+  // Error also: invalid_argument, for false while the topic has an owner.
+  [[nodiscard]] result<void> set_committed_only(std::string_view topic, bool committed_only) const;
 
   // Removes the records below `before` (none: all below the high watermark). Returns the new start of the
   // log. Errors: unknown_topic, unknown_partition, offset_out_of_range (above the high watermark).

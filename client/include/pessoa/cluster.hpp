@@ -91,6 +91,8 @@ struct topic_info {
   // `pessoa mirror` has created it. While it is `restoring`, which lasts until its promotion, only producers are refused.
   bool mirror = false;
   uint64_t columns_digest = 0; // changes with the answer of admin::columns(); 0: there is no description
+  std::string owner = {};      // "source shop" or "query totals"; empty: anybody may write
+  bool committed_only = false; // Kafka's clients get only committed records, whatever their isolation level
 };
 
 class cluster {

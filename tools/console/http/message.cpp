@@ -77,6 +77,7 @@ int http_status_of(ec code) {
     return 403;
   case ec::topic_exists:
   case ec::topic_restoring:
+  case ec::topic_owned:
     return 409;
   case ec::condition_failed:
     return 412;
