@@ -16,6 +16,7 @@ pessoa_library(pessoa_backup PRECOMPILED pessoa_cli_headers
     group_restore.cpp
     manifest.cpp
     open_transactions.cpp
+    ownership_restore.cpp
     partition_backup.cpp
     partition_restore.cpp
     queue_backup.cpp

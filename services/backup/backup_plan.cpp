@@ -47,6 +47,7 @@ client::result<std::optional<planned_topic>> plan_topic(const client::admin& adm
   PESSOA_CHECK(described);
   const auto& topic = described->topic;
   saved_topic entry{name, topic.id, now, topic.wanted_replicas, *described->chosen_config, {}, {}};
+  entry.ownership = {topic.owner, false, topic.committed_only};
   if (topic.columns_digest != 0) {
     auto columns = admin.columns(name);
     if (!columns && (columns.error().code == ec::unknown_topic || columns.error().code == ec::not_found))

@@ -13,6 +13,7 @@
 #include "services/backup/archive_plan.hpp"
 #include "services/backup/backup_directory.hpp"
 #include "services/backup/group_restore.hpp"
+#include "services/backup/ownership_restore.hpp"
 #include "services/backup/silence_watch.hpp"
 #include "services/program/table.hpp"
 #include "services/program/values.hpp"
@@ -357,6 +358,8 @@ private:
       if (const auto& saved = found.topic.columns.get(); topic.restoring && !saved.json.empty())
         PESSOA_CHECK(client::admin{cluster_}.publish_columns(
             topic.name, {saved.publisher, saved.json, saved.owner}, true));
+      if (topic.restoring)
+        PESSOA_CHECK(restore_ownership(client::admin{cluster_}, topic, found.topic.ownership));
       created.push_back(std::move(topic));
     }
     PESSOA_CHECK(end_retention(created));

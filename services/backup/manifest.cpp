@@ -61,6 +61,8 @@ program::json topic_to_json(const saved_topic& topic) {
     out["columns"] = {{"publisher", to_manifest_text(columns->publisher)},
                       {"owner", to_manifest_text(columns->owner)},
                       {"json", to_manifest_text(columns->json)}};
+  if (!topic.ownership.owner.empty()) out["owner"] = topic.ownership.owner;
+  if (topic.ownership.committed_only) out["committedOnly"] = true;
   return out;
 }
 
@@ -77,6 +79,7 @@ saved_topic topic_from_json(const program::json& in) {
     out.partitions.push_back(
         {file_from_json(p), p.contains("tail") ? std::optional{file_from_json(p.at("tail"))} : std::nullopt});
   out.cut = in.value("cut", "");
+  out.ownership = {in.value("owner", ""), false, in.value("committedOnly", false)};
   if (in.contains("columns")) {
     const auto part = [&](const char* name) {
       return from_manifest_text(in.at("columns").at(name).get<std::string>());
@@ -152,7 +155,9 @@ uint64_t saved_topic::fingerprint() const {
   auto content = topic_to_json(*this);
   content.erase("savedAtMs");
   content.erase("cut");
-  content.erase("columns"); // release 0.5 does not read them, and may have begun the restore
+  // An earlier release does not read these, and may have begun the restore.
+  for (const auto* name : {"columns", "owner", "committedOnly"})
+    content.erase(name);
   const auto text = program::print(content);
   return (uint64_t{crc32c(as_bytes(text))} << 32 | static_cast<uint32_t>(murmur2(as_bytes(text)))) | 1;
 }

@@ -5,6 +5,7 @@
 #include "pessoa/admin.hpp"
 #include "schema/base/result.hpp"
 #include "schema/records/queue_progress.hpp"
+#include "schema/topic_ownership.hpp"
 
 #include <cstdint>
 #include <map>
@@ -61,6 +62,7 @@ struct saved_topic {
   std::vector<client::topic_origin> origins = {};       // that the topic had itself
   std::map<std::string, saved_queue_topic> queues = {}; // by name
   std::optional<client::published_columns> columns = {};
+  topic_ownership ownership = {};
 
   [[nodiscard]] std::string file_name(size_t partition, uint32_t generation, file_kind kind) const;
   // For a topic that is restored from it.

@@ -11,6 +11,7 @@
 #include "services/backup/changed_topics.hpp"
 #include "services/backup/commands.hpp"
 #include "services/backup/group_restore.hpp"
+#include "services/backup/ownership_restore.hpp"
 #include "services/backup/partition_restore.hpp"
 #include "services/backup/queue_restore.hpp"
 #include "services/backup/report.hpp"
@@ -50,6 +51,7 @@ public:
       PESSOA_TRY(auto topic, create(*saved));
       if (saved->columns && topic.restoring)
         PESSOA_CHECK(admin_.publish_columns(topic.name, *saved->columns, true));
+      if (topic.restoring) PESSOA_CHECK(restore_ownership(admin_, topic, saved->ownership));
       created.push_back(std::move(topic));
     }
     PESSOA_CHECK(note_limits(topics, created));

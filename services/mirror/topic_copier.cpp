@@ -4,6 +4,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/backup/backup_directory.hpp"
+#include "services/backup/ownership_restore.hpp"
 #include "services/backup/report.hpp"
 #include "services/mirror/foreign_schemas.hpp"
 #include "services/mirror/hidden_names.hpp"
@@ -16,8 +17,11 @@ namespace pessoa::mirror {
 namespace {
 
 using setting_map = std::map<std::string, std::string>;
-// None: the copy's description stays as it is.
-using changed_columns = std::optional<client::result<client::published_columns>>;
+// None: that of the copy stays as it is.
+struct writer_changes {
+  std::optional<client::result<client::published_columns>> columns = {};
+  std::optional<topic_ownership> ownership = {};
+};
 
 class topic_copier {
 public:
@@ -40,14 +44,14 @@ public:
       }
     if (topics.empty()) return std::move(out_);
     PESSOA_TRY(const auto settings, mirror_.source->settings(names));
-    PESSOA_TRY(const auto columns, read_changed_columns(names));
+    PESSOA_TRY(const auto writers, read_writer_changes(names));
     // Settings go by name, and those of a topic that was created again must not reach the old one's copy.
     PESSOA_TRY(const auto later, mirror_.source->metadata(names));
     for (size_t i = 0; i < topics.size(); ++i) {
       const auto* again = find_source_topic(later, names[i]);
       const auto done =
           again != nullptr && again->id == topics[i]->id
-              ? follow(*topics[i], settings[i], columns[i])
+              ? follow(*topics[i], settings[i], writers[i])
               : client::error{ec::leader_not_available, "it was deleted at the source meanwhile"};
       if (done) {
         const std::lock_guard lock{mirror_.mutex};
@@ -110,33 +114,36 @@ private:
     return false;
   }
 
-  client::result<std::vector<changed_columns>> read_changed_columns(const std::vector<std::string>& names) {
-    PESSOA_TRY(const auto digests, mirror_.source->columns_digests(names));
-    std::vector<changed_columns> out(names.size());
+  client::result<std::vector<writer_changes>> read_writer_changes(const std::vector<std::string>& names) {
+    PESSOA_TRY(const auto told, mirror_.source->writers(names));
+    std::vector<writer_changes> out(names.size());
     for (size_t i = 0; i < names.size(); ++i) {
       const auto copy = present_.find(names[i]);
-      if (digests[i] && *digests[i] != (copy == present_.end() ? 0 : copy->second.columns_digest))
-        out[i] = mirror_.source->columns(names[i]);
+      const auto& digest = told[i].columns_digest;
+      if (digest && *digest != (copy == present_.end() ? 0 : copy->second.columns_digest))
+        out[i].columns = mirror_.source->columns(names[i]);
+      out[i].ownership = told[i].ownership;
     }
     return out;
   }
 
   client::result<void> follow(const source_topic& topic, const client::result<setting_map>& given,
-                              const changed_columns& columns) {
+                              const writer_changes& writer) {
     PESSOA_CHECK(given);
     PESSOA_TRY(const auto settings, mirrored_settings(*given));
-    return present_.contains(topic.name) ? update(topic, settings, columns)
-                                         : create(topic, settings, columns);
+    return present_.contains(topic.name) ? update(topic, settings, writer) : create(topic, settings, writer);
   }
 
-  client::result<void> describe(const std::string& name, const changed_columns& columns) {
-    if (!columns) return {};
-    PESSOA_CHECK(*columns);
-    return admin_.publish_columns(name, **columns, true);
+  client::result<void> follow_writer(const client::topic_info& copy, const writer_changes& writer) {
+    if (const auto& columns = writer.columns) {
+      PESSOA_CHECK(*columns);
+      PESSOA_CHECK(admin_.publish_columns(copy.name, **columns, true));
+    }
+    if (!writer.ownership) return {};
+    return backup::restore_ownership(admin_, copy, *writer.ownership);
   }
 
-  client::result<void> create(const source_topic& topic, setting_map settings,
-                              const changed_columns& columns) {
+  client::result<void> create(const source_topic& topic, setting_map settings, const writer_changes& writer) {
     if (unanswered_) return *unanswered_;
     std::erase_if(settings, [](const auto& each) {
       return each.second.empty() || is_left_to_default(each.first, each.second);
@@ -151,7 +158,7 @@ private:
     PESSOA_CHECK(mirror_.destination.topic(topic.name));
     mirror_.say("mirroring topic " + topic.name + " with "
                 + backup::counted(topic.partitions.size(), "partition"));
-    auto described = describe(topic.name, columns); // before its first record can be read
+    auto described = follow_writer(*created, writer); // before its first record can be read
     attach(*created);
     if (topic.name == schemas_topic) warn_of_own_topics();
     return described;
@@ -168,7 +175,7 @@ private:
   }
 
   client::result<void> update(const source_topic& topic, const setting_map& settings,
-                              const changed_columns& columns) {
+                              const writer_changes& writer) {
     const auto before = copying_partitions(topic.name);
     // The changes go by name, so this look comes just before them.
     PESSOA_TRY(const auto found, admin_.describe_topic(topic.name));
@@ -189,7 +196,7 @@ private:
       PESSOA_TRY(const auto changed, admin_.alter_topic(change));
       attach(changed);
     }
-    auto outcome = describe(topic.name, columns);
+    auto outcome = follow_writer(found.topic, writer);
     for (const auto& one : before) {
       if (one.copy->index >= std::ssize(found.partitions)) continue;
       auto done = follow_bounds(one, found.partitions[static_cast<size_t>(one.copy->index)], settings);

@@ -33,21 +33,23 @@ client::result<source_topic_settings> settings_in(const kafka::describe_configs_
   return out;
 }
 
-// Without a key it asks for all.
-kafka::describe_configs_request settings_request(std::span<const std::string> topics, std::string_view key) {
+// Without keys it asks for all.
+kafka::describe_configs_request settings_request(std::span<const std::string> topics,
+                                                 const std::vector<std::string>& keys) {
   constexpr int8_t topic_resource = 2;
   kafka::describe_configs_request request;
   for (const auto& topic : topics) {
     auto& resource = request.resources.emplace_back();
     resource.resource_type = topic_resource;
     resource.resource_name = topic;
-    if (!key.empty()) resource.configuration_keys.emplace().emplace_back(key);
+    if (!keys.empty()) resource.configuration_keys = keys;
   }
   return request;
 }
 
 client::result<std::vector<client::result<source_topic_settings>>>
-read_settings(source_brokers& brokers, const std::vector<std::string>& topics, std::string_view key = {}) {
+read_settings(source_brokers& brokers, const std::vector<std::string>& topics,
+              const std::vector<std::string>& keys = {}) {
   constexpr size_t topics_per_request = 200;
   PESSOA_TRY(const auto connection, brokers.borrow_any());
   std::vector<client::result<source_topic_settings>> out;
@@ -55,7 +57,7 @@ read_settings(source_brokers& brokers, const std::vector<std::string>& topics, s
     const auto some =
         std::span{topics}.subspan(out.size(), std::min(topics_per_request, topics.size() - out.size()));
     PESSOA_TRY(const auto answer, connection->call<kafka::describe_configs_response>(
-                                      settings_request(some, key), brokers.deadline()));
+                                      settings_request(some, keys), brokers.deadline()));
     for (const auto& topic : some)
       out.push_back(settings_in(answer, topic));
   }
@@ -113,21 +115,29 @@ source_cluster::settings(const std::vector<std::string>& topics) {
   return read_settings(*state_, topics);
 }
 
-client::result<std::vector<std::optional<uint64_t>>>
-source_cluster::columns_digests(const std::vector<std::string>& topics) {
-  const std::string key{kafka::columns_digest_key};
-  PESSOA_TRY(const auto found, read_settings(*state_, topics, key));
-  std::vector<std::optional<uint64_t>> out(found.size());
-  for (size_t i = 0; i < found.size(); ++i)
-    if (found[i] && found[i]->contains(key)) out[i] = std::strtoull(found[i]->at(key).c_str(), nullptr, 10);
+client::result<std::vector<source_cluster::writer_facts>>
+source_cluster::writers(const std::vector<std::string>& topics) {
+  const std::string digest{kafka::columns_digest_key};
+  const std::string owner{kafka::owner_key};
+  const std::string committed_only{kafka::committed_only_key};
+  PESSOA_TRY(const auto found, read_settings(*state_, topics, {digest, owner, committed_only}));
+  std::vector<writer_facts> out(found.size());
+  for (size_t i = 0; i < found.size(); ++i) {
+    if (!found[i]) continue;
+    const auto& told = *found[i];
+    if (told.contains(digest)) out[i].columns_digest = std::strtoull(told.at(digest).c_str(), nullptr, 10);
+    if (told.contains(owner) && told.contains(committed_only))
+      out[i].ownership = topic_ownership{told.at(owner), false, told.at(committed_only) == "true"};
+  }
   return out;
 }
 
 client::result<client::published_columns> source_cluster::columns(const std::string& topic) {
   const auto subject = "the columns of topic " + pessoa::quoted(topic, 260);
   PESSOA_TRY(const auto connection, state_->borrow_any());
-  PESSOA_TRY(const auto answer, connection->call<kafka::describe_configs_response>(
-                                    settings_request({&topic, 1}, kafka::columns_key), state_->deadline()));
+  PESSOA_TRY(const auto answer,
+             connection->call<kafka::describe_configs_response>(
+                 settings_request({&topic, 1}, {std::string{kafka::columns_key}}), state_->deadline()));
   if (answer.results.size() == 1 && answer.results.front().error_code != 0)
     return source_refusal(answer.results.front().error_code, subject);
   if (answer.results.size() != 1 || answer.results.front().configs.size() < 2)

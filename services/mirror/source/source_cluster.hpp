@@ -17,6 +17,7 @@
 #include "schema/base/bytes.hpp"
 #include "schema/host_port.hpp"
 #include "schema/ids.hpp"
+#include "schema/topic_ownership.hpp"
 
 #include <chrono>
 #include <map>
@@ -150,9 +151,12 @@ public:
   // For each topic, in their order: all settings that have a value, whether it is the topic's own or a default.
   client::result<std::vector<client::result<std::map<std::string, std::string>>>>
   settings(const std::vector<std::string>& topics);
-  // Likewise, topic_info::columns_digest. None where the source does not tell, as Kafka does not.
-  client::result<std::vector<std::optional<uint64_t>>>
-  columns_digests(const std::vector<std::string>& topics);
+  // Likewise, as in topic_info. None where the source does not tell, as Kafka does not.
+  struct writer_facts {
+    std::optional<uint64_t> columns_digest = {};
+    std::optional<topic_ownership> ownership = {};
+  };
+  client::result<std::vector<writer_facts>> writers(const std::vector<std::string>& topics);
   // Its JSON is empty if the topic has no description. Requires: the source has told a digest.
   client::result<client::published_columns> columns(const std::string& topic);
 
