@@ -22,6 +22,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/task.cpp
     runtime/topic_staging.cpp
     runtime/worker.cpp
+    runtime/output_claims.cpp
     runtime/output_watch.cpp
     runtime/lost_input.cpp
     runtime/replaced_input.cpp

@@ -61,6 +61,7 @@ pessoa_library(pessoa_streams PLANTED
     worker/table_topics.cpp
     worker/task_rereads.cpp
     worker/description_watch.cpp
+    worker/output_sharing.cpp
   LINK pessoa_streams_status pessoa_client_worker pessoa_persistence pessoa_json)
 target_include_directories(pessoa_streams PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 pessoa_has_coroutines(pessoa_streams pessoa_streams_planted)

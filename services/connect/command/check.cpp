@@ -1,6 +1,7 @@
 // pessoa connect check FILE: every problem that `run` would meet, and the statements that mend them.
 #include "client/scan.hpp"
 #include "client/worker/topic_access.hpp"
+#include "client/worker/topic_claim.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/printable.hpp"
 #include "schema/base/result.hpp"
@@ -157,14 +158,16 @@ private:
             blocked(joined("connector ", other->second.name, " writes topic ", topic,
                            " too, and a snapshot's tombstones would delete the other's keys"),
                     "give each source topics of its own"));
-      if (cluster_ != nullptr) add_problem(report, check_restore(of, topic, committed, report.notes));
+      if (cluster_ != nullptr) add_problem(report, check_output_topic(of, topic, committed, report.notes));
     }
   }
 
-  result<void> check_restore(const definition& of, const std::string& name, const stored_state& committed,
-                             notes& warnings) const {
+  result<void> check_output_topic(const definition& of, const std::string& name,
+                                  const stored_state& committed, notes& warnings) const {
     const auto topic = cluster_->topic(name);
     if (!topic) return topic.error().code == ec::unknown_topic ? result<void>{} : topic.error();
+    if (!topic->owner.empty() && topic->owner != of.as_owner())
+      return client::owned_by_another(*topic, of.as_owner());
     const auto written = committed.written_ids.find(name);
     const auto written_id = written == committed.written_ids.end() ? "" : written->second;
     const auto found = cluster_->topic(state_topic_of(of.name));

@@ -78,7 +78,7 @@ std::optional<std::string> plain_text(const settings::entry& given) {
 std::map<std::string, uint32_t> routing_digest(const entries& given) {
   std::set<std::string> local{"url",        "user",          "access_key", "ca_file",  "headers",
                               "addressing", "on_bad_record", "truncate",   "interval", "object_size",
-                              "object_age", "partitions",    "replicas"};
+                              "object_age", "partitions",    "replicas",   "shared"};
   // Other types may have settings of these names, whose checksums are stored.
   if (const auto type = given.find("type"); type != given.end() && plain_text(type->second) == "s3")
     local.insert({"credentials_from", "profile", "encryption", "kms_key"});
@@ -150,6 +150,7 @@ result<definition> define(settings given, const std::string& section, const regi
     PESSOA_TRY(out.make_source, find_maker(types.sources, given, first));
     out.tasks = first->tasks();
     out.partitions = optional_count(given, "partitions", 10'000);
+    out.is_shared = given.flag("shared");
   } else {
     std::unique_ptr<sink> first;
     PESSOA_TRY(out.make_sink, find_maker(types.sinks, given, first));

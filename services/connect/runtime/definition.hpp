@@ -37,8 +37,10 @@ struct definition {
   std::shared_ptr<record_selection> selection = {};   // from that; `transform` applies it
   bool changes_keys = false;
   bool is_staged = false; // a staged_sink, whose `topics` may have patterns
+  bool is_shared = false; // a source that declines to own its tables
 
   [[nodiscard]] bool is_source() const { return make_source != nullptr; }
+  [[nodiscard]] std::string as_owner() const { return "source " + name; }
 };
 
 // Also the name of its group.

@@ -6,6 +6,7 @@
 #include "schema/id_headers.hpp"
 #include "services/connect/runtime/description_publisher.hpp"
 #include "services/connect/runtime/key_sweep.hpp"
+#include "services/connect/runtime/output_claims.hpp"
 #include "services/connect/runtime/output_watch.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/row_index.hpp"
@@ -92,6 +93,10 @@ result<void> encode_batch(record_conversion& conversion, source_batch& batch) {
   return {};
 }
 
+std::string transactional_id(const context& of, int32_t task) {
+  return joined(of.state_topic.info.name, '.', task);
+}
+
 bool has_own_request(const position_changes& changes) {
   return std::ranges::any_of(
       changes, [](const auto& each) { return each.second && each.first.starts_with(refill_prefix); });
@@ -110,8 +115,8 @@ result<bool> has_new_request(client::partition_reader& own_positions) {
 // Everything that a failure drops.
 struct source_runner::session {
   session(context& of, int32_t number)
-      : shared(of), writer(of.cluster, joined(of.state_topic.info.name, '.', number)), output(of, number),
-        descriptions(of) {}
+      : shared(of), writer(of.cluster, transactional_id(of, number)), output(of, number),
+        claims(of, transactional_id(of, number)), descriptions(of) {}
   session(const session&) = delete;
   session& operator=(const session&) = delete;
   ~session() { shared.release(std::move(from)); }
@@ -119,6 +124,7 @@ struct source_runner::session {
   context& shared;
   client::transaction_writer writer;
   output_watch output;
+  output_claims claims;
   description_publisher descriptions;
   instant output_checked_at{};
   std::shared_ptr<std::unique_ptr<source>> from = std::make_shared<std::unique_ptr<source>>();
@@ -196,6 +202,8 @@ routine<bool> source_runner::serve_session() {
     if (!at.commit_due && !closing() && cluster.now() >= at.output_checked_at + output_check_interval)
       PESSOA_AWAIT_CHECK(check_output(at));
     if (!closing() && at.descriptions.is_refresh_due()) PESSOA_AWAIT_CHECK(at.descriptions.refresh());
+    if (!at.commit_due && !at.sweep && !at.index && !closing() && at.claims.is_refresh_due())
+      PESSOA_AWAIT_CHECK(at.claims.refresh());
     if (caught_up) attempts_.succeeded();
     attempts_.status.caught_up = caught_up || (attempts_.status.caught_up && options.ends_when_caught_up);
     if (closing() && !at.commit_due) co_return false;
@@ -384,7 +392,8 @@ routine<void> source_runner::advance_index(session& at) {
   if (!has_ended) co_return result<void>{};
   // Two sources that began together have not seen each other before.
   const auto& topic = at.index->topic();
-  PESSOA_AWAIT_CHECK(check_sole_source(context_, topic, at.written_ids[topic], at.index->writers()));
+  if (!at.claims.owns(topic))
+    PESSOA_AWAIT_CHECK(check_sole_source(context_, topic, at.written_ids[topic], at.index->writers()));
   context_.call<void>([from = at.from] {
     (*from)->indexed();
     return result<void>{};
@@ -446,15 +455,18 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   if (info.mirror && info.restoring)
     co_return blocked("topic " + name + " is a mirror, and takes no records",
                       "choose another topic, or make it writable with 'pessoa mirror promote'");
+  const bool was_written =
+      at.written_ids[name] == info.id || (info.restore_source != 0 && !at.written_ids[name].empty());
+  PESSOA_AWAIT_TRY(const bool is_owner, at.claims.settle(found.topic, at.tables.has_value(), was_written));
   if (at.tables && !found.created && at.written_ids[name] != info.id) {
     std::set<std::string> writers;
     PESSOA_AWAIT(const auto read, find_writers(context_, found.topic, writers));
     // Earlier releases needed no right to read, and their connectors go on without it.
     if (!read && read.error().code != ec::topic_denied) co_return read;
-    if (!read)
+    if (!read && !is_owner)
       context_.options.log(joined("warning: this user may not read topic ", name,
                                   ", so another source that writes it can go unnoticed"));
-    PESSOA_AWAIT_CHECK(check_sole_source(context_, name, info.id, writers));
+    if (!is_owner) PESSOA_AWAIT_CHECK(check_sole_source(context_, name, info.id, writers));
     if (!at.had_positions && !writers.empty()) {
       at.positions[joined(refill_prefix, name)] = earlier_rows_request;
       context_.options.log(joined(

@@ -8,6 +8,7 @@
 #include "client/worker/record_writer.hpp"
 #include "schema/base/shell_word.hpp"
 #include "services/streams/core/statement_tag.hpp"
+#include "services/streams/worker/output_sharing.hpp"
 #include "services/streams/worker/table_topics.hpp"
 #include "services/streams/worker/topology_record.hpp"
 
@@ -374,6 +375,8 @@ private:
           co_return with_remedy(ec::invalid_config,
                                 "the output topic " + name + " is a mirror, and takes no records",
                                 "choose another output, or make it writable with 'pessoa mirror promote'");
+        PESSOA_AWAIT_TRY(const bool is_shared, share_output(cluster_, found.topic.info, plan_.application()));
+        if (!is_shared) layout_.outputs_before_upgrade.push_back(name);
         if (const auto* rows = rows_behind(plan_, name);
             rows != nullptr && !layout_.table_outputs.contains(name))
           PESSOA_CO_CHECK(check_table_output(*rows, found.topic.info));

@@ -13,6 +13,7 @@ struct topic_layout {
   client::known_topic topology_topic;
   std::vector<output_topic> outputs = {};
   std::map<std::string, client::topic_info> table_outputs = {}; // those with the results of tables
+  std::vector<std::string> outputs_before_upgrade = {}; // they cannot serve only committed records yet
 };
 
 // The arguments outlive the routine. After an error that is not permanent it may be repeated.

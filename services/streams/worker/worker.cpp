@@ -3,6 +3,7 @@
 #include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/streams/core/remedies.hpp"
+#include "services/streams/worker/output_sharing.hpp"
 #include "services/streams/worker/table_topics.hpp"
 
 #include <algorithm>
@@ -107,6 +108,8 @@ routine<void> worker::live() {
   reporter_.start(context_.layout.topology_topic);
 
   auto watch = watch_unassigned_inputs();
+  auto sharing = share_outputs_after_upgrade(cluster_, context_.layout.outputs_before_upgrade,
+                                             context_.of->application());
   std::optional<routine<void>> output_watch, source_watch, statement_check;
   if (context_.descriptions.has_sources()) source_watch.emplace(context_.descriptions.await_change());
   if (const auto& outputs = context_.layout.table_outputs; !outputs.empty())
@@ -117,6 +120,7 @@ routine<void> worker::live() {
     if (!stop_by_ && watch.poll()) fail(watch.take().error());
     if (!stop_by_ && output_watch && output_watch->poll()) fail(output_watch->take().error());
     if (!stop_by_ && source_watch && source_watch->poll()) stop();
+    if (!stop_by_) sharing.poll();
     if (!awaits_check || stop_by_) poll_tasks();
     if (stop_by_ && tasks_.empty()) break;
     const auto held_before = held_.size();
