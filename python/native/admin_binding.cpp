@@ -54,6 +54,8 @@ void bind_topics(nb::class_<connection>& type) {
              return call_admin(c, &admin::publish_columns, topic,
                                client::published_columns{publisher, json, owner}, replace);
            })
+      .def("set_owner", admin_method<std::string, std::string>(&admin::set_owner))
+      .def("set_committed_only", admin_method<std::string, bool>(&admin::set_committed_only))
       .def("list_topics", admin_method(&admin::list_topics))
       .def("delete_records",
            [](const connection& c, const partition_name& at, std::optional<int64_t> before) {

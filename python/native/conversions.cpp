@@ -171,7 +171,8 @@ nb::object to_python(const client::topic_origin& origin) {
 
 nb::object to_python(const client::topic_info& topic) {
   return construct("Topic", topic.name, topic.id, topic.wanted_replicas, topic.partitions, topic.config,
-                   topic.restore_source, topic.restoring, topic.origins, topic.mirror, topic.columns_digest);
+                   topic.restore_source, topic.restoring, topic.origins, topic.mirror, topic.columns_digest,
+                   topic.owner, topic.committed_only);
 }
 
 nb::object to_python(const client::published_columns& columns) {

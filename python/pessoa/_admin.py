@@ -55,6 +55,14 @@ class Admin:
         """Empty JSON removes it. Another publisher's stays unless you pass `replace`; only then does `owner` count."""
         await self._result(self._native.publish_columns(topic, publisher, json, owner, replace))
 
+    async def set_owner(self, topic: str, owner: str) -> None:
+        """Hands the topic to "source NAME" or "query NAME", whatever records it has; "" lets anybody write it."""
+        await self._result(self._native.set_owner(topic, owner))
+
+    async def set_committed_only(self, topic: str, committed_only: bool) -> None:
+        """True: Kafka's clients get only committed records, whatever their isolation level."""
+        await self._result(self._native.set_committed_only(topic, committed_only))
+
     async def list_groups(self) -> list[t.Group]:
         return await self._result(self._native.list_groups())
 

@@ -36,6 +36,8 @@ class Admin:
     delete_records = blocking(aio.Admin.delete_records)
     columns = blocking(aio.Admin.columns)
     publish_columns = blocking(aio.Admin.publish_columns)
+    set_owner = blocking(aio.Admin.set_owner)
+    set_committed_only = blocking(aio.Admin.set_committed_only)
     list_groups = blocking(aio.Admin.list_groups)
     describe_group = blocking(aio.Admin.describe_group)
     delete_group = blocking(aio.Admin.delete_group)

@@ -186,6 +186,8 @@ class Topic:
     origins: list[TopicOrigin] = field(default_factory=list)
     mirror: bool = False  # `pessoa mirror` has created it; until its promotion it is `restoring`, and refuses only producers
     columns_digest: int = 0  # changes with the answer of Admin.columns(); 0: there is no description
+    owner: str = ""  # "source shop" or "query totals"; empty: anybody may write
+    committed_only: bool = False  # Kafka's clients get only committed records, whatever their isolation level
 
 
 @dataclass(frozen=True)

@@ -139,6 +139,7 @@ program::json topic_summary_as_json(const client::topic_info& topic) {
                     {"partitions", topic.partitions.size()},
                     {"replicas", replicas_of(topic)}};
   if (topic.mirror) out["mirror"] = mirror_mark_as_json(topic.restoring);
+  if (!topic.owner.empty()) out["owner"] = topic.owner;
   return out;
 }
 
@@ -174,7 +175,9 @@ program::json topic_as_json(const client::topic_description& found) {
                     {"origins", origins},
                     {"config", config},
                     {"wantedReplicas", found.topic.wanted_replicas},
+                    {"committedOnly", found.topic.committed_only},
                     {"partitions", partitions}};
+  if (!found.topic.owner.empty()) out["owner"] = found.topic.owner;
   if (found.topic.mirror) out["mirror"] = mirror_mark_as_json(found.topic.restoring);
   return out;
 }

@@ -108,6 +108,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_elect.cpp
     topic/topic_list.cpp
     topic/topic_move.cpp
+    topic/topic_ownership.cpp
     topic/topic_truncate.cpp
     txn/txn.cpp
     version.cpp

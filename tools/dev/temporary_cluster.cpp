@@ -130,8 +130,11 @@ result<void> create_topics(const dev_cluster& cluster, const dev_scenario& plan)
       dev_client_settings(cluster, cluster.nodes.front().at.rpc, std::chrono::seconds{60}));
   if (!connected) return error{connected.error().code, connected.error().message, connected.error().reason};
   for (int64_t number = 1; number <= plan.topics; ++number)
-    if (auto created = client::admin{*connected}.create_topic(
-            {fmt::format("t{}", number), static_cast<int32_t>(plan.partitions), {}, plan.topic_settings});
+    if (auto created = client::admin{*connected}.create_topic({fmt::format("t{}", number),
+                                                               static_cast<int32_t>(plan.partitions),
+                                                               {},
+                                                               plan.topic_settings,
+                                                               true});
         !created)
       return error{created.error().code, created.error().message, created.error().reason};
   return await_health(cluster);

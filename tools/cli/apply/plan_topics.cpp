@@ -74,7 +74,7 @@ void plan_new_topic(planner& p, const std::string& name, const wanted_topic& top
   check_index(p, name, topic, {}, false);
   change next{verb::create,
               {kinds::topic, name},
-              client::new_topic{name, topic.partitions, topic.replicas, topic.config}};
+              client::new_topic{name, topic.partitions, topic.replicas, topic.config, true}};
   if (topic.partitions) next.details.push_back(count_of(*topic.partitions, "partition"));
   if (topic.replicas) next.details.push_back(count_of(*topic.replicas, "replica"));
   for (const auto& [key, value] : topic.config)

@@ -25,7 +25,7 @@ client::result<void> prepare_table_target(const client::cluster& cluster, const 
   auto found = cluster.topic(target);
   if (!found && found.error().code == ec::unknown_topic) {
     found = client::admin{cluster}.create_topic(
-        {target, partitions, settings.replicas, {{"cleanup.policy", "compact"}}});
+        {target, partitions, settings.replicas, {{"cleanup.policy", "compact"}}, true});
     if (found)
       term.say("created the compacted output topic " + target + " with " + std::to_string(partitions)
                + " partitions");

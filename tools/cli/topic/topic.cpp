@@ -90,6 +90,8 @@ void add_topic(program::command root, program::invocation& inv) {
   add_topic_columns(app, inv);
   add_topic_alter(app, inv);
   add_topic_copy(app, inv);
+  add_topic_owner(app, inv);
+  add_topic_isolation(app, inv);
   add_topic_move(app, inv);
   add_topic_elect(app, inv);
   add_topic_accept_loss(app, inv);

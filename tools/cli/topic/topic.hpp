@@ -20,6 +20,8 @@ void add_topic_elect(program::command topic, program::invocation& inv);
 void add_topic_accept_loss(program::command topic, program::invocation& inv);
 void add_topic_list(program::command topic, program::invocation& inv);
 void add_topic_move(program::command topic, program::invocation& inv);
+void add_topic_owner(program::command topic, program::invocation& inv);
+void add_topic_isolation(program::command topic, program::invocation& inv);
 
 // The positional TOPIC, required and checked.
 void add_topic_name(program::command app, std::string& target);
@@ -28,6 +30,8 @@ void add_topic_config(program::command app, std::map<std::string, std::string>& 
 // The table of settings, for --help.
 std::string settings_footer();
 
+// What Kafka's consumers get from a topic.
+std::string_view isolation_in_words(bool committed_only);
 // Says so when the topic's records are acknowledged before they are synced.
 void tell_of_late_syncs(program::console& term, const client::topic_info& topic);
 // Warns if `given` has settings of a bucket, and the cluster has none or the topic cannot use it.

@@ -45,7 +45,9 @@ int create(program::console& term, const create_options& o) {
 
 client::result<client::topic_info> create_topic(program::console& term, const client::cluster& cluster,
                                                 const client::new_topic& wanted) {
-  auto created = client::admin{cluster}.create_topic(wanted);
+  auto committed = wanted;
+  committed.committed_only = true;
+  auto created = client::admin{cluster}.create_topic(committed);
   if (!created) return created;
   auto partitions = created->partitions.size();
   auto replicas = reports::replicas_of(*created);

@@ -1,4 +1,5 @@
 // pessoa topic describe NAME
+#include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/setting_units.hpp"
 #include "schema/topic_config.hpp"
@@ -34,6 +35,8 @@ void print_table(program::console& term, const client::topic_description& found)
     term.line(found.topic.restoring
                   ? "mirror    not promoted, so producers are refused; see 'pessoa mirror status'"
                   : "mirror    promoted");
+  if (!found.topic.owner.empty()) term.line("owner     " + found.topic.owner + "; other writers are refused");
+  term.line(joined("isolation ", isolation_in_words(found.topic.committed_only)));
   term.line("replicas  " + std::to_string(reports::replicas_of(found.topic)) + " of "
             + std::to_string(found.topic.wanted_replicas) + " wanted");
   term.line("");

@@ -112,7 +112,7 @@ private:
 
 client::result<void> sample_load::start(const client::cluster& cluster) {
   const auto created =
-      client::admin{cluster}.create_topic({topic, load_partitions, {}, {{"retention.ms", "7200000"}}});
+      client::admin{cluster}.create_topic({topic, load_partitions, {}, {{"retention.ms", "7200000"}}, true});
   if (!created && created.error().code != ec::topic_exists) return created.error();
   PESSOA_TRY(
       auto tail,

@@ -86,7 +86,7 @@ reply create_topic(const call& c) {
   PESSOA_CHECK(check_topic_name(name));
   PESSOA_TRY(const auto wanted, parse_topic_change(body, name));
   PESSOA_TRY(const auto created,
-             c.admin().create_topic({name, wanted.partitions, wanted.replicas, wanted.config}));
+             c.admin().create_topic({name, wanted.partitions, wanted.replicas, wanted.config, true}));
   c.caller->forget_topics();
   return json_response(reports::topic_summary_as_json(created), 201);
 }

@@ -94,7 +94,7 @@ function settingsTab(page, topic, refresh) {
       button('Delete topic', () => deleteTopic(topic.name), 'caution')])];
 }
 
-function topicStats({name: topic, partitions, wantedReplicas, settings, records, recordsExact}) {
+function topicStats({name: topic, partitions, wantedReplicas, settings, records, recordsExact, owner}) {
   const setting = name => settings.find(each => each.name === name)?.value;
   const complete = partitions.every(p => p.logStart >= 0), lagging = partitions.filter(p => p.isr.length < p.replicas.length).length;
   const replicas = partitions.reduce((least, p) => Math.min(least, p.replicas.length), Infinity);
@@ -106,6 +106,7 @@ function topicStats({name: topic, partitions, wantedReplicas, settings, records,
     evictedOf(partitions) > 0 && stat('Evicted records', recordCount(complete ? evictedOf(partitions) : null, false),
       ['not in the size; only in the ', link(path`bucket/${topic}`, 'bucket')]),
     stat('Partitions', count(partitions.length), lagging ? `${lagging} under-replicated` : replication, lagging ? 'warn' : ''),
+    owner && stat('Owner', owner, 'other writers are refused'),
     stat('Retention', setting('retention.ms'), `policy: ${setting('cleanup.policy')}`));
 }
 
