@@ -20,7 +20,7 @@ void each_led_group_partition(const actors::node_bucket& bucket, const actors::r
 }
 
 std::string why_offsets_wait(const actors::bucket_status& status) {
-  if (status.has_permit)
+  if (status.listings_to_permit == 0 && status.problem.empty())
     return "they are saved once in each --bucket-interval, after the records that were written before them";
   if (!status.problem.empty()) return "they are saved when the node's problem is mended";
   return joined("they are saved when the node is sure that no copy of the cluster uses the archive, in ",

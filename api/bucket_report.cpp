@@ -115,7 +115,8 @@ std::string why_unsaved(const actors::archive_report& report, const actors::buck
   return joined("a restore would bring back deleted records below offset ", report.log_start,
                 ": that log start is saved ",
                 access.has_permit ? "within --bucket-interval"
-                                  : "when its leader is sure that no copy of the cluster uses the archive");
+                                  : "when its leader is sure that no other cluster uses the archive; 'pessoa "
+                                    "status' says if that needs a claim");
 }
 
 std::string describe_kept(const actors::kept_records& kept, const std::string& topic, partition_id partition,
@@ -426,6 +427,10 @@ void add_bucket_health(const node_view& view, health_verdict& verdict) {
   if (view.routes->bucket.rehearsal)
     verdict.notes.push_back(joined("this cluster rehearses a restore: it only reads archive ",
                                    view.routes->archive, ", and what is written to it stays on its disks"));
+  if (view.routes->bucket.inherited && !view.routes->bucket.restoring)
+    verdict.add({.message = std::string{actors::inherited_archive},
+                 .remedy = std::string{actors::claim_remedy},
+                 .is_note = true});
   if (!view.bucket || !why_wrong_bucket(view.self, *view.routes).empty()) return;
   const auto status = view.bucket->status();
   if (status && !status->problem.empty())

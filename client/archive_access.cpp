@@ -193,6 +193,18 @@ result<topic_info> archive_access::begin_restore(const archived_topic& topic, ui
       });
 }
 
+result<void> archive_access::end_restore() const {
+  PESSOA_CHECK(call_admin<bool>(
+      *cluster_.internals(), "ending the restore", engine::repeat::always,
+      [](wire::Admin::Client& to) {
+        auto out = to.claimBucketRequest();
+        out.setForRestore(true);
+        return out;
+      },
+      [](engine& /*core*/, auto& /*answer*/) { return true; }));
+  return {};
+}
+
 result<void> archive_access::adopt(const archive_id& archive, uint32_t topics, bool rehearsal) const {
   const auto call = [&](const std::string& what, auto make) {
     return call_admin<bool>(

@@ -27,6 +27,8 @@ public:
   result<topic_info> begin_restore(const archived_topic& topic, uint64_t source,
                                    const archive_origin& origin) const;
   result<void> adopt(const archive_id& archive, uint32_t topics, bool rehearsal) const;
+  // Removes the former cluster's catalogs. Its objects stay until an operator claims the bucket.
+  result<void> end_restore() const;
 
 private:
   cluster cluster_;

@@ -139,6 +139,7 @@ ec run_node(const node_settings& settings) {
   seams.net = net.get();
   seams.log = log.get();
   seams.boot = machine_boot();
+  seams.mark_directory = directory_mark;
   seams.machine = {usable_cpus(), usable_memory_bytes()};
   seams.make_pool = make_thread_pool;
   seams.make_async_writer = make_async_writer;

@@ -30,6 +30,7 @@
 #include "persistence/index/index_store.hpp"
 #include "persistence/lost_journal.hpp"
 #include "protocol/metadata/node_rules.hpp"
+#include "schema/base/crc32c.hpp"
 #include "schema/base/shell_word.hpp"
 
 #include <caf/send.hpp>
@@ -558,6 +559,10 @@ void running_node::register_as(bool is_stale, std::function<void(result<void>)> 
   if (http_socket_) registration.http = advertised(settings_.http_advertise, *http_socket_);
   registration.peer = peer_advertised_;
   registration.process = process_;
+  if (seams_.mark_directory)
+    registration.place = uint64_t{1} << 32U
+                         | crc32c(as_bytes(joined(peer_advertised_.substr(0, peer_advertised_.rfind(':')),
+                                                  ' ', seams_.mark_directory(settings_.data))));
   registration.rack = settings_.rack;
   registration.leader_rack = settings_.leader_rack;
   registration.bucket = env_.bucket ? env_.bucket->store().name() : "";

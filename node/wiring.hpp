@@ -63,6 +63,8 @@ struct node_seams {
   log_sink* log = nullptr;
   std::string boot; // of the machine: another text each time it starts; empty: unknown
   machine_size machine;
+  // Another text for a copy of the directory. It may be empty.
+  std::function<std::string(const std::string& path)> mark_directory;
   std::function<std::unique_ptr<thread_pool>(size_t threads, std::string name)> make_pool;
   // For the journal in `directory`. It may be empty, or return null.
   std::function<std::unique_ptr<persistence::async_writer>(io_loop& loop, const std::string& directory,

@@ -32,6 +32,8 @@ metadata_index catalog_keeper::saved_index() const {
   return duties_ && duties_->has_current_topics() ? followed_ : metadata_index{-1};
 }
 
+bool catalog_keeper::may_delete() const { return watch_.has_permit() && !context_->routes->bucket.inherited; }
+
 bool catalog_keeper::is_agreed() const {
   return context_->routes->bucket.bucket == context_->store().name() || context_->other_buckets().empty();
 }

@@ -18,6 +18,8 @@ public:
   [[nodiscard]] const archive_id& archive() const { return archive_; }
   [[nodiscard]] const protocol::catalog_watch& watch() const { return watch_; }
   // The archive is another cluster's, and is only listed.
+  // It has the permit, and the archive is not inherited.
+  [[nodiscard]] bool may_delete() const;
   [[nodiscard]] bool rehearses() const { return rehearses_; }
   // The newest record as of which this node has written the topics; -1 unless it is the controller and has done so.
   [[nodiscard]] metadata_index saved_index() const;

@@ -54,8 +54,9 @@ void bucket_commands::take_archive(const positions& listed) {
 }
 
 void bucket_commands::end_claim() {
-  if (const auto& chosen = context().routes->bucket; chosen.restoring)
-    return ask_controller(choose_bucket_request{chosen.archive, chosen.bucket, chosen.archive, true},
+  const bool owns = !running_->is_for_restore;
+  if (const auto& chosen = context().routes->bucket; chosen.restoring || (chosen.inherited && owns))
+    return ask_controller(choose_bucket_request{chosen.archive, chosen.bucket, chosen.archive, true, owns},
                           [this] { end_claim(); });
   auto on_listed = [this](const positions& /*listed*/) {
     const auto& routes = *context().routes;

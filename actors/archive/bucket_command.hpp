@@ -28,6 +28,7 @@ struct bucket_command {
   action what = action::survey;
   std::array<uint8_t, 16> id = {}; // of a topic or an archive, from parse_uuid()
   responder_ptr<bucket_outcome> reply;
+  bool is_for_restore = false; // of a claim: the archive stays inherited
 };
 
 } // namespace pessoa::actors

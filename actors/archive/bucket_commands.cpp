@@ -22,12 +22,14 @@ void bucket_commands::handle(const bucket_command& command) {
               "this cluster rehearses a restore, and changes nothing in the bucket: to take the archive "
               "over, start a new cluster and run 'pessoa restore' without --rehearse"});
   if (running_) {
-    if (running_->what != command.what || running_->id != command.id)
+    if (running_->what != command.what || running_->id != command.id
+        || running_->is_for_restore != command.is_for_restore)
       return command.reply->answer(
           error{ec::overloaded, "a claim or a purge is running on this node: try again later"});
     return running_->replies.push_back(command.reply);
   }
-  running_ = running_command{command.what, command.id, parts_->archive->catalogs.archive(), {command.reply}};
+  running_ = running_command{
+      command.what, command.id, parts_->archive->catalogs.archive(), {command.reply}, command.is_for_restore};
   if (command.what == action::claim)
     claim();
   else
@@ -111,6 +113,9 @@ void bucket_commands::end(const result<void>& outcome) {
 // -- purge ---
 
 void bucket_commands::purge() {
+  if (context().routes->bucket.inherited)
+    return end(
+        error{ec::invalid_argument, joined("nothing was removed: ", inherited_archive, "; ", claim_remedy)});
   auto on_listed = [this](const positions& /*listed*/) {
     const auto& watch = parts_->archive->catalogs.watch();
     if (!watch.has_permit()) {

@@ -24,6 +24,7 @@ private:
     protocol::folder_id id;
     archive_id archive;
     std::vector<responder_ptr<bucket_outcome>> replies;
+    bool is_for_restore = false;
     bucket_outcome outcome = {};
   };
   struct index_wait {

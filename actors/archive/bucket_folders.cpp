@@ -19,7 +19,7 @@ void folder_keeper::advance() {
     topics_due_.clear();
     former_due_ = groups_due_ = false;
   }
-  if (catalogs_->duties() == nullptr || !catalogs_->watch().has_permit()) {
+  if (catalogs_->duties() == nullptr || !catalogs_->may_delete()) {
     permit_since_.reset();
   } else if (!permit_since_) {
     permit_since_ = now;

@@ -84,7 +84,7 @@ void add_archive_findings(const bucket_parts& parts, bucket_status& status) {
   status.archive = catalogs.archive();
   status.rehearses = catalogs.rehearses();
   status.may_upload = !status.rehearses && watch.may_upload() && parts.probe.has_passed();
-  status.has_permit = !status.rehearses && watch.has_permit();
+  status.has_permit = !status.rehearses && catalogs.may_delete();
   status.only_reads = status.rehearses ? !watch.catalogs().empty() : watch.may_upload() && !status.may_upload;
   status.catalog_index = catalogs.saved_index();
   status.listings_to_permit = watch.listings_to_permit();

@@ -10,6 +10,12 @@
 
 namespace pessoa::actors {
 
+// Of bucket_chosen::inherited.
+inline constexpr std::string_view
+    inherited_archive = "this cluster has its objects from a restore, or from disks that were copied or "
+                        "moved, and deletes none of them",
+    claim_remedy = "when the cluster that wrote them has stopped for good, run 'pessoa bucket claim --yes'";
+
 // Folders that only `pessoa bucket purge` removes.
 struct stray_folders {
   std::vector<topic_id> topics;     // in the cluster's archive; neither a topic nor a deletion explains them

@@ -78,8 +78,11 @@ void controller_state::decide(request next) {
   PESSOA_ASSERT(image_.feature_level() >= oldest_feature_level, image_.feature_level());
   if (auto why = refused_for_room(next.what)) return next.answer(*why, {});
   auto linked = leases_->alive(image_);
-  auto made = protocol::decide(next.what, image_, *env_->random, env_->peers != nullptr ? &linked : nullptr,
-                               {&candidates_, quorum(), env_->time->wall(), reconnect_waits_.waiting(now())});
+  const auto* own = image_.find_node(env_->self);
+  const bool is_starting = own != nullptr && own->registration.process != env_->process;
+  auto made = protocol::decide(
+      next.what, image_, *env_->random, env_->peers != nullptr ? &linked : nullptr,
+      {&candidates_, quorum(), env_->time->wall(), reconnect_waits_.waiting(now()), is_starting});
   if (std::holds_alternative<describe_controller_request>(next.what)) {
     made.outcome.node = env_->self;
     made.outcome.balancing = is_balancing();

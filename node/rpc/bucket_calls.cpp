@@ -134,7 +134,9 @@ kj::Promise<void> answer_bucket_reports(rpc_caller& caller, bucket_reports_conte
 }
 
 kj::Promise<void> claim_bucket(rpc_caller& caller, claim_bucket_context context) {
-  return run_bucket_command(caller, context, {actors::bucket_command::action::claim, {}, nullptr});
+  return run_bucket_command(
+      caller, context,
+      {actors::bucket_command::action::claim, {}, nullptr, context.getParams().getForRestore()});
 }
 
 kj::Promise<void> purge_bucket(rpc_caller& caller, purge_bucket_context context) {

@@ -1,6 +1,7 @@
 #include "protocol/metadata/bucket_choice.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 
 namespace pessoa::protocol {
 
@@ -18,7 +19,20 @@ result<metadata_records> choose_bucket(const choose_bucket_request& request, con
   }
   next.bucket = request.bucket;
   if (request.claims) next.restoring = false;
+  if (request.owns) next.inherited = false;
   return metadata_records{next};
+}
+
+metadata_records inherit_if_moved(const node_registered& coming, const metadata_image& image) {
+  auto next = image.bucket();
+  const auto* known = image.find_node(coming.node);
+  const bool has_moved = known != nullptr && known->registration.place != 0 && coming.place != 0
+                         && known->registration.place != coming.place;
+  if (!has_moved || next.archive.is_nil() || next.rehearsal || next.inherited
+      || image.feature_level() < level_with_safe_defaults)
+    return {};
+  next.inherited = true;
+  return {next};
 }
 
 } // namespace pessoa::protocol

@@ -10,4 +10,8 @@ namespace pessoa::protocol {
 // request expects).
 result<metadata_records> choose_bucket(const choose_bucket_request& request, const metadata_image& image);
 
+// For a node that registers before the controller's own node has. If it comes from another place, the whole cluster may be a copy,
+// whose original is only stopped or cut off.
+metadata_records inherit_if_moved(const node_registered& coming, const metadata_image& image);
+
 } // namespace pessoa::protocol

@@ -108,6 +108,8 @@ struct decider {
   }
   decision operator()(const register_node_request& request) const {
     auto out = of(register_node(request.registration, image, linked, view.avoided));
+    if (view.is_starting && out.refused.code == ec::none)
+      std::ranges::move(inherit_if_moved(request.registration, image), std::back_inserter(out.records));
     out.outcome.node = request.registration.node;
     return out;
   }

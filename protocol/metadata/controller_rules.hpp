@@ -32,6 +32,7 @@ struct controller_view {
   quorum_state quorum;
   timestamp wall{0};
   std::vector<node_id> avoided = {}; // they succeed a leader only where no other can, in this order
+  bool is_starting = false;          // its own node has not registered since it started
 };
 
 // Anything that is asked of the controller. A request that only validates gets its records all the same. `linked`: the nodes that

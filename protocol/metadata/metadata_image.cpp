@@ -696,7 +696,7 @@ uint64_t metadata_image::digest() const {
     out.add(bucket_.archive);
     out.add(bucket_.bucket);
     out.add(bucket_.former);
-    out.add((bucket_.restoring ? 1 : 0) + (bucket_.rehearsal ? 2 : 0));
+    out.add((bucket_.restoring ? 1 : 0) + (bucket_.rehearsal ? 2 : 0) + (bucket_.inherited ? 4 : 0));
   }
   for (auto& term : history_.terms()) {
     out.add(term.index.value());

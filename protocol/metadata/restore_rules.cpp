@@ -3,6 +3,7 @@
 #include "protocol/metadata/placement.hpp"
 #include "schema/apply_topic.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
 
@@ -146,8 +147,9 @@ result<metadata_records> adopt_archive(const adopt_archive_request& request, con
   if (out.empty() || out.size() != request.topics)
     return error{ec::unknown_topic, joined("the cluster has ", out.size(), " topics from archive ",
                                            request.archive, ", and not ", request.topics)};
-  out.emplace(out.begin(),
-              bucket_chosen{request.archive, own.bucket, own.archive, !request.rehearsal, request.rehearsal});
+  const bool inherits = !request.rehearsal && image.feature_level() >= level_with_safe_defaults;
+  out.emplace(out.begin(), bucket_chosen{request.archive, own.bucket, own.archive, !request.rehearsal,
+                                         request.rehearsal, inherits});
   // The lost cluster's ids are in its batches, and its producers may still run. No cluster gives out so many in a millisecond.
   constexpr int64_t ids_per_ms = 1000;
   const producer_id unused{std::max(now.value() * ids_per_ms, image.next_producer_id().value() + 1)};

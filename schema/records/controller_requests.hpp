@@ -213,6 +213,7 @@ struct choose_bucket_request {
   std::string bucket;
   archive_id replaces; // refused unless the cluster has this archive (nil: none), or the chosen one
   bool claims = false; // ends bucket_chosen::restoring
+  bool owns = false;   // ends bucket_chosen::inherited
   friend bool operator==(const choose_bucket_request&, const choose_bucket_request&) = default;
 };
 

@@ -45,6 +45,8 @@ struct node_registered {
   std::string leader_rack = {};                 // its --leader-rack
   // The name of its --bucket. Empty: it has none. nullopt: an earlier release has dropped the field.
   std::optional<std::string> bucket = {};
+  // Changes when its data directory is copied, or is used under another host name. 0: not known.
+  uint64_t place = 0;
   friend bool operator==(const node_registered&, const node_registered&) = default;
 };
 
@@ -348,6 +350,8 @@ struct bucket_chosen {
   archive_id former = {}; // the cluster's archive before a restore took over this one
   bool restoring = false; // from then until the claim
   bool rehearsal = false; // the archive is another cluster's, and this one only reads it
+  bool inherited =
+      false; // by a restore or with copied disks: nothing is deleted there until an operator claims it
   friend bool operator==(const bucket_chosen&, const bucket_chosen&) = default;
 };
 

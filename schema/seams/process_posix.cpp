@@ -14,6 +14,7 @@
 #include <sched.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -130,6 +131,13 @@ std::string machine_boot() {
   std::string text;
   std::getline(std::ifstream{"/proc/sys/kernel/random/boot_id"}, text);
   return text;
+}
+
+std::string directory_mark(const std::string& path) {
+  struct statx found = {};
+  if (::statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &found) != 0) return "";
+  return std::to_string(found.stx_ino) + ' ' + std::to_string(found.stx_btime.tv_sec) + '.'
+         + std::to_string(found.stx_btime.tv_nsec);
 }
 
 void tell_service_manager(const char* state) {

@@ -41,6 +41,10 @@ constexpr uint64_t descriptors_for_connections(uint64_t limit) { return limit - 
 // does not tell.
 [[nodiscard]] std::string machine_boot();
 
+// Names a directory itself: it stays when that is renamed or mounted elsewhere, and a copy of its files has another. Empty if the
+// system does not tell.
+[[nodiscard]] std::string directory_mark(const std::string& path);
+
 // Sends `state` ("READY=1") to the service manager that started this process (NOTIFY_SOCKET, as sd_notify(3) does). Does
 // nothing without one; a failure is not worth more than a late unit, and is ignored.
 void tell_service_manager(const char* state);

@@ -63,6 +63,7 @@ struct NodeRegistered {
   roundTripMs @14 :UInt32;
   leaderRack @15 :Text;
   bucket @16 :Text;  # empty: none; null: not known
+  place @17 :UInt64;
 }
 struct Assignment { replicas @0 :List(Int32); }
 struct TopicCreated {
@@ -152,6 +153,7 @@ struct NodeRemoved { node @0 :Int32; }
 struct TopicReplicasChanged { topic @0 :Client.Uuid; wantedReplicas @1 :Int16; }
 struct MovesConfigured { paused @0 :Bool; bytesPerSecond @1 :UInt64; }
 struct RecordsLost { topic @0 :Client.Uuid; partition @1 :Int32; from @2 :Int64; end @3 :Int64; keptBy @4 :Int32; inBucket @5 :Bool; }
-struct BucketChosen { archive @0 :Client.Uuid; bucket @1 :Text; former @2 :Client.Uuid; restoring @3 :Bool; rehearsal @4 :Bool; }
+struct BucketChosen { archive @0 :Client.Uuid; bucket @1 :Text; former @2 :Client.Uuid; restoring @3 :Bool; rehearsal @4 :Bool;
+                      inherited @5 :Bool; }
 struct PartitionResumed { topic @0 :Client.Uuid; partition @1 :Int32; origin @2 :Client.PartitionOrigin; }
 struct HoldChanged { hold @0 :Int64; renewals @1 :Int64; added @2 :List(Client.Uuid); released @3 :List(Client.Uuid); ended @4 :Bool; }

@@ -83,6 +83,7 @@ struct writer {
     b.setPageCacheLost(r.page_cache_lost);
     b.setFeatureLevel(r.feature_level);
     b.setStarts(r.starts);
+    b.setPlace(r.place);
     b.setRoundTripMs(r.round_trip_ms);
     if (!r.leader_rack.empty()) b.setLeaderRack(text(r.leader_rack));
     if (r.bucket) b.setBucket(text(*r.bucket));
@@ -236,6 +237,7 @@ struct writer {
     write(r.former, b.initFormer());
     b.setRestoring(r.restoring);
     b.setRehearsal(r.rehearsal);
+    b.setInherited(r.inherited);
   }
   void operator()(const losses_acknowledged&) { out.setLossesAcknowledged(); }
   void operator()(const node_fenced& r) {
@@ -367,7 +369,7 @@ result<metadata_record> read_node_registered(NodeRegistered::Reader in) {
       to_text(in.getPeer()), to_text(in.getKafka()), to_text(in.getHttp()), to_text(in.getRack()),
       to_text(in.getVersion()), in.getProcess(), in.getPageCacheLost(), in.getFeatureLevel(), in.getStarts(),
       std::move(listeners), security, in.getRoundTripMs(), to_text(in.getLeaderRack()),
-      in.hasBucket() ? std::optional{to_text(in.getBucket())} : std::nullopt}};
+      in.hasBucket() ? std::optional{to_text(in.getBucket())} : std::nullopt, in.getPlace()}};
 }
 
 result<std::vector<voter>> read_voters(capnp::List<Voter>::Reader in) {
@@ -488,8 +490,8 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   case MetadataRecord::BUCKET_CHOSEN: {
     auto r = in.getBucketChosen();
     return metadata_record{bucket_chosen{read<archive_id>(r.getArchive()), to_text(r.getBucket()),
-                                         read<archive_id>(r.getFormer()), r.getRestoring(),
-                                         r.getRehearsal()}};
+                                         read<archive_id>(r.getFormer()), r.getRestoring(), r.getRehearsal(),
+                                         r.getInherited()}};
   }
   case MetadataRecord::LOSSES_ACKNOWLEDGED:
     return metadata_record{losses_acknowledged{}};

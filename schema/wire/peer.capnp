@@ -181,7 +181,7 @@ struct MovePartition {
   keepSize @4 :Bool;
 }
 struct ChangeHold { action @0 :Client.HoldAction; hold @1 :Int64; released @2 :List(Client.Uuid); }
-struct ChooseBucket { archive @0 :Client.Uuid; bucket @1 :Text; replaces @2 :Client.Uuid; claims @3 :Bool; }
+struct ChooseBucket { archive @0 :Client.Uuid; bucket @1 :Text; replaces @2 :Client.Uuid; claims @3 :Bool; owns @4 :Bool; }
 struct RecordLeaderLoss { loss @0 :Data; leader @1 :Int32; epoch @2 :Int32; }  # `loss` as in recordLoss
 struct ConfigureMoves { pause @0 :Bool; resume @1 :Bool; bytesPerSecond @2 :UInt64; }
 struct ElectLeader {

@@ -120,11 +120,12 @@ struct request_writer {
     b.setEpoch(epoch.value());
   }
   void operator()(const choose_bucket_request& r) {
-    const auto& [archive, bucket, replaces, claims] = r;
+    const auto& [archive, bucket, replaces, claims, owns] = r;
     auto b = out.initChooseBucket();
     write(archive, b.initArchive());
     b.setBucket(to_wire(bucket));
     b.setClaims(claims);
+    b.setOwns(owns);
     write(replaces, b.initReplaces());
   }
   void operator()(const change_in_sync_request& r) {
@@ -430,9 +431,9 @@ result<controller_request> read_request(AskController::What::Reader in) {
   }
   case what::CHOOSE_BUCKET: {
     auto r = in.getChooseBucket();
-    return controller_request{choose_bucket_request{read<archive_id>(r.getArchive()),
-                                                    from_wire(r.getBucket()),
-                                                    read<archive_id>(r.getReplaces()), r.getClaims()}};
+    return controller_request{
+        choose_bucket_request{read<archive_id>(r.getArchive()), from_wire(r.getBucket()),
+                              read<archive_id>(r.getReplaces()), r.getClaims(), r.getOwns()}};
   }
   case what::CHANGE_IN_SYNC:
     return read_change_in_sync(in.getChangeInSync());

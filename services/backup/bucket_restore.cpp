@@ -471,9 +471,11 @@ private:
   client::result<void> finish(const std::vector<client::topic_info>& topics) {
     const std::string hint =
         "'pessoa bucket' and 'pessoa cluster health' say why; then run the command again";
-    if (!options_.rehearse)
-      if (const auto claimed = client::bucket_admin{cluster_}.claim(); !claimed)
-        return with_hint(claimed.error(), hint);
+    if (!options_.rehearse) {
+      if (const auto ended = archives_.end_restore(); !ended) return with_hint(ended.error(), hint);
+      report_.note("the cluster deletes nothing in the bucket yet: when the former cluster has stopped for "
+                   "good, run 'pessoa bucket claim --yes'");
+    }
     std::vector<client::partition_ref> partitions;
     uint64_t short_of_nodes = 0;
     for (const auto& topic : topics) {

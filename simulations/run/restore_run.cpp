@@ -195,7 +195,6 @@ private:
     world_.bucket().calm();
     await("late requests have arrived", [this] { return world_.bucket().changes_under_way() == 0; });
     bucket_.disks_went_back();
-    bucket_.claimed();
     for (const auto& [key, objects] : archived_partitions(world_.bucket())) {
       const auto& newest = objects.rbegin()->second.header;
       if (newest.start < newest.end)
@@ -252,6 +251,17 @@ private:
       world_.fail(restore_promises::whole, "a whole archive is not restored: " + done.error().message);
   }
 
+  // The former cluster may only be cut off, so its objects must stay.
+  void delete_restored() {
+    if (uploaded_.empty()) return;
+    auto& in = add_client("cleaner");
+    in.connect([&in, first = *uploaded_.begin()] {
+      in.run(
+          client::delete_records(*in.core(), {first.first.topic, first.first.partition}, first.second.second)
+              .ignoreResult());
+    });
+  }
+
   // The history compares each record with what was acknowledged.
   void read_restored() {
     const auto read_before = history_.read_count();
@@ -265,6 +275,7 @@ private:
       return next != reader_->next().end() && next->second == range.second.second;
     };
     world_.run_while_not([&] { return std::ranges::all_of(uploaded_, is_read); }, world_.now() + read_max);
+    if (!world_.failed()) delete_restored();
     // Time for the permit, and for what follows from it.
     world_.run_until(world_.now() + 3 * second);
     uint64_t records = 0;

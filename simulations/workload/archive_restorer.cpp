@@ -29,8 +29,13 @@ public:
     const auto count = static_cast<uint32_t>(topics.size());
     if (rehearsal) return adopt(count, [](wire::Admin::Client& to) { return to.rehearseArchiveRequest(); });
     PESSOA_CHECK(adopt(count, [](wire::Admin::Client& to) { return to.adoptArchiveRequest(); }));
-    PESSOA_CHECK(call<bool>([](wire::Admin::Client& to) { return to.claimBucketRequest(); },
-                            [](auto& /*answer*/) { return true; }));
+    PESSOA_CHECK(call<bool>(
+        [](wire::Admin::Client& to) {
+          auto out = to.claimBucketRequest();
+          out.setForRestore(true);
+          return out;
+        },
+        [](auto& /*answer*/) { return true; }));
     return {};
   }
 

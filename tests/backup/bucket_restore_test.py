@@ -255,6 +255,7 @@ class BucketRestore(RestoreWorld):
         self.restore("--no-retention")
         self.assertEqual(self.describe("orders")["config"]["retention.ms"], "-1")
         self.assertEqual(self.committed("billing"), [2])
+        self.ok("bucket", "claim", "--yes")
         self.until(lambda: self.status()["nodes"][0]["hasPermit"], "the cluster may delete objects")
         self.assertEqual(self.lines("orders"), ["a", "b", "c"])
 

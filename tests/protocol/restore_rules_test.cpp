@@ -155,7 +155,7 @@ TEST_CASE_METHOD(archive_restore_fixture,
   const auto adopted = adopt_archive({lost, 1}, image, timestamp{5000}).value();
   CHECK(std::get<producer_ids_allocated>(adopted.back()).next == producer_id{5'000'000});
   operate(adopt_archive_request{lost, 1});
-  CHECK(image.bucket() == bucket_chosen{lost, "/bucket", own, true});
+  CHECK(image.bucket() == bucket_chosen{lost, "/bucket", own, true, false, true});
   CHECK_FALSE(topic.restore.running);
   CHECK(operate(adopt_archive_request{lost, 1}).records.empty());
   CHECK(begin("clicks", 9, origin).refused.code == ec::invalid_argument);

@@ -76,7 +76,7 @@ std::vector<metadata_record> one_of_each() {
           {{"User:app", resource_kind::group, "pay", true, access_operation::read, true, "10.0.0.0/8"}},
           {{"User:*", resource_kind::topic, "*"}}},
       hold_changed{metadata_index{12}, 3, {topic}, {topic, topic}, true},
-      bucket_chosen{archive_id{id()}, "s3://events/prod", archive_id{id()}, true, true},
+      bucket_chosen{archive_id{id()}, "s3://events/prod", archive_id{id()}, true, true, true},
       origins_changed{topic, {{topic_id{id()}, cut_id{id()}, {offset{9}}, {offset{7}}}}},
       partition_resumed{{topic, partition_id{2}},
                         {5, offset{1}, offset{9}, leader_epoch{2}, leader_epoch{3}, timestamp{77}}},

@@ -72,7 +72,7 @@ std::vector<controller_request> one_of_each_request() {
       describe_controller_request{},
       access_changed{{{"app", user_change::action::remove}}, {{"User:app", resource_kind::topic, "orders"}}},
       change_hold_request{change_hold_request::action::renew, metadata_index{12}, {key.topic}},
-      choose_bucket_request{archive_id{{1}}, "s3://events/prod", archive_id{{2}}, true},
+      choose_bucket_request{archive_id{{1}}, "s3://events/prod", archive_id{{2}}, true, true},
       adopt_archive_request{archive_id{{1}}, 3, true},
       change_ownership_request{key.topic, ownership_action::confirm, "source shop"},
       publish_columns_request{key.topic, {"query totals", "User:app", "{}"}, true},

@@ -51,7 +51,7 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "local_start_becomes_log_start", "blocks_without_aborted_ranges", "eviction_passes_the_head",
                   "search_skips_an_object", "repeated_answer_is_a_divergence", "deleted_folders_checked_once", "catalog_misses_topics",
                   "seek_forgets_the_epoch", "eviction_ignores_length", "follower_trusts_the_listing", "moved_bucket_not_probed",
-                  "offsets_saved_before_results",
+                  "offsets_saved_before_results", "inherited_objects_deleted",
                   "restore_ignores_length", "restore_checks_the_newest_alone", "believe_a_refuted_witness", "leaders_return_at_once",
                   "local_state_trusted", "last_writes_forgotten", "output_checked_once", "tombstones_not_counted", "mark_taken_anew",
                   "retraction_left_out", "retraction_computed_again", "change_in_two_records", "bad_row_keeps_contribution",

@@ -168,6 +168,39 @@ class Catalogs(BucketCommandWorld):
         self.ok("topic", "delete", "deleted", "--yes")
         self.eventually(lambda: files_in(folder), lambda files: not files)
 
+    def check_deletes_only_after_a_claim(self, heir, objects):
+        self.assertEqual(self.read("orders"), ALL)
+        self.ok("topic", "delete", "orders", "--yes")
+        listings = r'pessoa_bucket_requests_total\{request="list"\}'
+        enough = heir.metric(listings) + 30  # three times those of a permit
+        self.eventually(lambda: heir.metric(listings), lambda count: count > enough)
+        self.assertEqual([file for file in objects if not file.exists()], [])
+        self.assertIn(b"pessoa bucket claim --yes", self.ok("status", "--all").out)
+        self.ok("bucket", "claim", "--yes")
+        self.eventually(lambda: [file for file in objects if file.exists()], lambda left: not left)
+        self.assertNotIn(b"claim", self.ok("status", "--all").out)
+
+    def test_a_copy_of_a_stopped_cluster_deletes_nothing_until_it_claims_the_bucket(self):
+        self.start_numbered(1, *self.bucket_flags())
+        self.evict("orders")
+        objects = self.objects("orders")
+        original = self.start_numbered(1, *self.bucket_flags())
+        self.wait_for_nodes(state="ready", hasPermit=True)  # a restart needs no claim
+        original.end()
+        shutil.copytree(self.path("1"), self.path("copy"))
+        copy = self.start(self.path("copy"), "--peer-listen", "127.0.0.1:0", *self.bucket_flags(), new=False)
+        self.check_deletes_only_after_a_claim(copy, objects)
+
+    def test_a_restored_cluster_deletes_nothing_until_it_claims_the_bucket(self):
+        original = self.start_numbered(1, *self.bucket_flags())
+        self.evict("orders")
+        objects = self.objects("orders")
+        suspend(original.process)
+        restored = self.start(self.path("restored"), "--peer-listen", "127.0.0.1:0", *self.bucket_flags())
+        for _ in range(2):
+            self.ok("restore", str(self.bucket))
+        self.check_deletes_only_after_a_claim(restored, objects)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

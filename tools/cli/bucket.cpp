@@ -176,7 +176,8 @@ std::string effect_of_claim(const client::bucket_status& status) {
            + " although it has no catalog of this cluster. Evicted records that it lacks stay lost: check "
              "the address first, and that a directory's file system is mounted";
   return "no node sees a catalog of another cluster in " + status.bucket
-         + ", so there is nothing to claim now";
+         + " now. If this cluster is restored, or runs on copied disks, it would begin to delete objects "
+           "there: stop the cluster that wrote them for good first";
 }
 
 int claim_bucket(program::console& term, const bucket_options& o, const client::cluster& cluster,
