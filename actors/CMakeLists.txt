@@ -25,6 +25,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     archive/evicted_fetches.cpp
     archive/object_chain.cpp
     archive/object_reader.cpp
+    archive/object_scrub.cpp
     archive/object_sweeper.cpp
     archive/partition_archive.cpp
     archive/path_retention.cpp

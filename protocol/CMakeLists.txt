@@ -141,5 +141,6 @@ pessoa_library(pessoa_protocol PLANTED
     transaction/transaction_coordinator_requests.cpp
     transaction/transaction_state.cpp
     archive/offset_gate.cpp
+    archive/scrub_schedule.cpp
   LINK pessoa_schema
   PRIVATE_LINK pessoa_re2 pessoa_json)

@@ -8,12 +8,13 @@ void partition_archive::advance() {
   receipts.advance();
   trim();
   sweeper.advance();
+  scrub.advance();
 }
 
 std::optional<instant> partition_archive::next_deadline() const {
   auto due = chain.next_deadline();
   for (const auto next : {uploads.next_deadline(), receipts.next_deadline(), eviction.next_deadline(),
-                          sweeper.next_deadline(), objects.next_deadline()})
+                          sweeper.next_deadline(), scrub.next_deadline(), objects.next_deadline()})
     due = earlier_of(due, next);
   return due;
 }

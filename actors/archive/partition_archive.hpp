@@ -3,6 +3,7 @@
 
 #include "actors/archive/block_loader.hpp"
 #include "actors/archive/evictor.hpp"
+#include "actors/archive/object_scrub.hpp"
 #include "actors/archive/object_sweeper.hpp"
 #include "actors/archive/path_retention.hpp"
 #include "actors/archive/receipt_writer.hpp"
@@ -21,6 +22,7 @@ struct partition_archive {
   path_retention retention{context, objects, chain};
   evictor eviction{context, objects, chain};
   object_sweeper sweeper{context, chain};
+  object_scrub scrub{context, objects, chain};
   block_loader loader{context, objects, chain};
 
   // After each message: begins all that is due.

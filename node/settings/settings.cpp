@@ -385,7 +385,9 @@ const std::vector<row>& rows() {
         "1", "100"},
        set_count<&s::opens_in_parallel, 1, 1000>},
       {{"scrub-interval", "duration", "1s to 365d", "24h",
-        "How often every log is read in the background to find damage.", "5m", "365d"},
+        "How often every log is read in the background to find damage; objects in the bucket, 30 times less "
+        "often.",
+        "5m", "365d"},
        set_duration<&s::scrub_interval, second_ms, 365 * day_ms>},
       {{"scrub-rate", "bytes", "64KiB to 1TiB", "32MiB",
         "Bytes a second that the background scrub reads at most.", "64KiB", "1TiB"},

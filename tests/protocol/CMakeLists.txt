@@ -10,6 +10,7 @@ pessoa_test(protocol
     object_format_test.cpp
     compaction_test.cpp
     role_queue_test.cpp
+    scrub_schedule_test.cpp
     controller_rules_test.cpp
     due_partitions_test.cpp
     epoch_rules_test.cpp
