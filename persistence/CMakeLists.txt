@@ -75,6 +75,7 @@ pessoa_library(pessoa_stores
   SOURCES
     bucket/directory_store_posix.cpp
     bucket/expiry_watch.cpp
+    bucket/lifecycle_watch.cpp
     bucket/open_store_posix.cpp
     bucket/s3_store.cpp
     bucket/threaded_store_posix.cpp

@@ -1,6 +1,7 @@
 #include "persistence/bucket/s3_store.hpp"
 
 #include "persistence/bucket/expiry_watch.hpp"
+#include "persistence/bucket/lifecycle_watch.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/http/s3_client.hpp"
 #include "schema/seams/seams_posix.hpp"
@@ -61,7 +62,10 @@ public:
     cancelled_ = true;
     credentials_->cancel();
   }
-  [[nodiscard]] std::optional<std::string> announced_expiry() const override { return expiry_.announced(); }
+  [[nodiscard]] std::optional<std::string> announced_expiry() const override {
+    auto announced = expiry_.announced();
+    return announced ? announced : lifecycle_.announced();
+  }
   [[nodiscard]] uint64_t repeated_requests() const override { return client_.repeated_requests(); }
 
   result<bool> create(const std::string& key, byte_view content) override {
@@ -91,6 +95,7 @@ public:
   result<object_listing> list(const std::string& prefix, const std::string& after, size_t keys_max) override {
     PESSOA_TRY(auto listing, list_keys(prefix, after, keys_max));
     check_expiry(listing);
+    read_lifecycle();
     return listing;
   }
 
@@ -140,6 +145,14 @@ private:
     if (!key.empty()) get(key, 0, 1, {std::chrono::seconds{2}, true});
   }
 
+  // The probe lists after it has written, so this comes before any eviction. A server that refuses has no rules that can be known.
+  void read_lifecycle() {
+    if (!lifecycle_.take_turn_to_read(clock_->now())) return;
+    const auto sent = client_.send(s3_lifecycle_call(), login(), {std::chrono::seconds{2}, true});
+    if (!sent.failure || sent.failure->cause.code != ec::disconnected)
+      lifecycle_.on_read(read_s3_expiry_rules(sent.answer), clock_->now());
+  }
+
   static s3_time_limit time_for(uint64_t size) { return {transfer_time_max(size), true}; }
   [[nodiscard]] s3_login login() const { return {credentials_.get()}; }
 
@@ -150,7 +163,9 @@ private:
     auto sent = client_.send({"PUT", root_ + key, std::move(headers), as_text(content)}, login(),
                              time_for(content.size()));
     if (sent.lacks_key) expiry_.on_gone(key);
-    if (!sent.failure) expiry_.on_written(key, sent.answer.header("x-amz-expiration"));
+    if (sent.failure) return sent;
+    expiry_.on_written(key, sent.answer.header("x-amz-expiration"));
+    lifecycle_.on_written(root_ + key.substr(0, key.find('/') + 1));
     return sent;
   }
 
@@ -170,6 +185,7 @@ private:
   std::atomic<bool> cancelled_{false};
   s3_client client_;
   expiry_watch expiry_;
+  lifecycle_watch lifecycle_;
 };
 
 } // namespace

@@ -142,4 +142,17 @@ std::optional<s3_listing> read_s3_listing(const http_response& answer, const std
   return out;
 }
 
+s3_call s3_lifecycle_call() { return {"GET", "", {}, {}, {{"lifecycle", ""}}}; }
+
+std::vector<s3_expiry_rule> read_s3_expiry_rules(const http_response& answer) {
+  pugi::xml_document document;
+  std::vector<s3_expiry_rule> out;
+  if (!document.load_buffer(answer.body.data(), answer.body.size())) return out;
+  for (const auto& found : document.select_nodes("/*/Rule[Status = 'Enabled' and (Expiration/Days > 0 or "
+                                                 "Expiration/Date != '') and not(.//Tag/Key != '')]"))
+    out.push_back({found.node().child_value("ID"),
+                   found.node().select_node(".//Prefix[. != '']").node().child_value()});
+  return out;
+}
+
 } // namespace pessoa

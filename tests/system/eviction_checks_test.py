@@ -273,6 +273,26 @@ class OnAServer(Checks):
         self.await_first(localStart=PART)
         self.ok("cluster", "health", "-e")
 
+    def test_a_lifecycle_rule_that_is_only_listed_stops_eviction(self):
+        def rule(name, status="Enabled", where="<Prefix>prod/</Prefix>", what="<Expiration><Days>30</Days></Expiration>"):
+            return f"<Rule><ID>{name}</ID><Status>{status}</Status><Filter>{where}</Filter>{what}</Rule>"
+
+        rules = [rule("off", status="Disabled"), rule("elsewhere", where="<Prefix>prod/logs/</Prefix>"),
+                 rule("tagged", where="<And><Prefix>prod/</Prefix><Tag><Key>old</Key><Value>yes</Value></Tag></And>"),
+                 rule("markers", what="<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>"),
+                 rule("company")]
+        self.server.fault = lambda request: "?lifecycle" in request.path and (
+            200, f"<LifecycleConfiguration>{''.join(rules)}</LifecycleConfiguration>")
+        self.start_on(self.server)
+        self.create_on(1)
+        self.ok("topic", "alter", "t", "-c", "local.retention.ms=1")
+        self.upload(0)
+        self.let_node_work(1)
+        self.assertEqual(self.first()["localStart"], 0)
+        self.await_reason("evicts nothing: remove that lifecycle rule.*the rule 'company'")
+        rules.pop()
+        self.await_first(localStart=PART)
+
     def test_a_disk_that_is_short_of_space_waits_for_the_check(self):
         self.start_on(self.server)
         self.create_on(1)
