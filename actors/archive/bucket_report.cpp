@@ -78,6 +78,16 @@ bucket_verdict verdict_with_archive(const bucket_parts& parts, const bucket_stat
   return {bucket_state_kind::ready};
 }
 
+// A request times out only much later.
+std::optional<bucket_verdict> verdict_of_silence(const bucket_context& context) {
+  constexpr duration patience = std::chrono::seconds{3};
+  const auto since = context.env->bucket->silent_since();
+  if (!since || context.now() < *since + patience) return std::nullopt;
+  return bucket_verdict{bucket_state_kind::failing, joined("has answered no request for ",
+                                                           (context.now() - *since) / std::chrono::seconds{1},
+                                                           " s: check its server or mount, and the network")};
+}
+
 void add_archive_findings(const bucket_parts& parts, bucket_status& status) {
   const auto& [catalogs, folders, groups, signs] = *parts.archive;
   const auto& watch = catalogs.watch();
@@ -107,8 +117,9 @@ bucket_status status_of(const bucket_parts& parts, instant uploads_wait_since) {
     add_archive_findings(parts, status);
   else if (parts.context.routes->archive.is_nil())
     status.failure = parts.founder.problem();
-  const auto verdict = parts.archive ? verdict_with_archive(parts, status, uploads_wait_since)
-                                     : verdict_without_archive(parts, status, uploads_wait_since);
+  auto verdict = parts.archive ? verdict_with_archive(parts, status, uploads_wait_since)
+                               : verdict_without_archive(parts, status, uploads_wait_since);
+  if (verdict.problem.empty()) verdict = verdict_of_silence(parts.context).value_or(verdict);
   status.what = verdict.what;
   if (!verdict.problem.empty())
     status.problem = joined("bucket ", quoted_bucket(parts.context.store().name()), " ", verdict.problem);

@@ -5,7 +5,7 @@ namespace pessoa::actors {
 node_bucket::node_bucket(std::unique_ptr<object_store> store, const clock& time, bucket_settings settings,
                          read_only_archive read_only)
     : settings_(settings), blocks_(settings.memory_bytes / 2, time), uploads_(settings.memory_bytes / 2),
-      store_(std::move(store), counters_), guard_(store_, std::move(read_only)) {}
+      store_(std::move(store), counters_, time), guard_(store_, std::move(read_only)) {}
 
 void node_bucket::close() {
   blocks_.close();

@@ -87,6 +87,7 @@ public:
   // Bounds the requests that run, counts them, and refuses the changes of a rehearsal.
   [[nodiscard]] object_store& store() { return guard_; }
   [[nodiscard]] const bucket_counters& counters() const { return *counters_; }
+  [[nodiscard]] std::optional<instant> silent_since() const { return store_.silent_since(); }
   [[nodiscard]] block_cache& blocks() { return blocks_; }
   [[nodiscard]] upload_slots& uploads() { return uploads_; }
   // Of both.

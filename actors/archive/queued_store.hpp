@@ -2,6 +2,7 @@
 #pragma once
 
 #include "schema/base/counters.hpp"
+#include "schema/seams/clock.hpp"
 #include "schema/seams/object_store.hpp"
 
 #include <memory>
@@ -28,13 +29,18 @@ class queued_store final : public object_store {
 public:
   static constexpr size_t running_max = 16;
 
-  queued_store(std::unique_ptr<object_store> store, std::shared_ptr<bucket_counters> counters);
+  queued_store(std::unique_ptr<object_store> store, std::shared_ptr<bucket_counters> counters,
+               const clock& time);
   ~queued_store() override;
   queued_store(const queued_store&) = delete;
   queued_store& operator=(const queued_store&) = delete;
 
   // No answer is given after it has returned. Not from within an answer.
   void close();
+
+  // Since when a request has been running, if none has been answered meanwhile. Large transfers are not expected to be quick, and
+  // do not count.
+  [[nodiscard]] std::optional<instant> silent_since() const;
 
   [[nodiscard]] std::string name() const override { return name_; }
   [[nodiscard]] std::optional<std::string> announced_expiry() const override;

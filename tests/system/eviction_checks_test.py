@@ -2,6 +2,7 @@
 import re
 import shutil
 import signal
+import threading
 import time
 import unittest
 from pathlib import Path
@@ -9,6 +10,7 @@ from pathlib import Path
 from bucket_command_world import BucketCommandWorld
 from s3_stand_in import S3StandIn, refusal
 from tier import long_test
+from world import PATIENCE
 
 PART = 500  # records; their object is longer than the request for its header
 
@@ -251,6 +253,17 @@ class OnAServer(Checks):
         self.start_on(self.server)
         self.create_on(1)
         self.upload(0)
+
+    def test_a_store_that_stops_answering_is_named_before_a_request_times_out(self):
+        answers = threading.Event()
+        self.addCleanup(answers.set)
+        self.start_on(self.server)
+        self.create_on(1)
+        self.upload(0)
+        self.server.fault = lambda request: answers.wait(PATIENCE) and None
+        self.await_reason("has answered no request for [0-9] s")
+        answers.set()
+        self.ok("cluster", "health", "-e")
 
     def test_an_announced_expiry_stops_eviction(self):
         def announce(request):
