@@ -20,6 +20,7 @@ pessoa_test(protocol
     queue_delivery_test.cpp
     queue_failures_test.cpp
     queue_native_test.cpp
+    reader_floors_test.cpp
     share_group_test.cpp
     recovery_rules_test.cpp
     hold_rules_test.cpp

@@ -1,6 +1,7 @@
 // Which records a compacted log keeps.
 #include "protocol/partition/compaction.hpp"
 
+#include "schema/internal_topics.hpp"
 #include "schema/seams/random.hpp"
 #include "tests/support/keyed_records.hpp"
 
@@ -117,6 +118,29 @@ TEST_CASE("compaction: a tombstone stays until every replica has it", "[protocol
   log.settings.cleaned_by_all = offset{3};
   log.compact(timestamp{5000});
   CHECK(log.content().empty());
+}
+
+TEST_CASE("compaction: a tombstone stays until its slowest reader has passed it", "[protocol][compaction]") {
+  constexpr timestamp found{5000}, hours_later{10'000'000};
+  compacted_log log;
+  log.append({{"a", std::nullopt}, {"b", std::nullopt}, {"c", std::nullopt}});
+  log.settings.read_by_all = offset{1};
+  log.compact(timestamp{1000});
+  const auto kept = log.compact(found);
+  CHECK(log.content() == records{{1, {"b", std::nullopt}}, {2, {"c", std::nullopt}}});
+  CHECK_FALSE(kept.removable(hours_later, log.end, offset{1}));
+  CHECK_FALSE(kept.removable(found, log.end, offset{2}));
+  CHECK(kept.removable(hours_later, log.end, offset{2}));
+  CHECK(kept.removable(found, log.end, offset{3}));
+  CHECK_FALSE(kept.removable(hours_later, offset{1}, offset{3}));
+}
+
+TEST_CASE("compaction: a topic's own delete.retention.ms ends the wait for groups, and not for queues",
+          "[protocol][compaction]") {
+  const reader_floors floors{reader_floor{offset{3}, "g"}, reader_floor{offset{5}, "q", true}};
+  CHECK(tombstone_holder(floors, settings_in_force("t", {}).value()) == floors.group);
+  CHECK(tombstone_holder(floors, settings_in_force("t", {{"delete.retention.ms", "86400000"}}).value())
+        == floors.queue);
 }
 
 TEST_CASE("compaction: a record without a key stays", "[protocol][compaction]") {

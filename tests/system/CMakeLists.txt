@@ -4,7 +4,7 @@ add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
 set(files apply backup_queues bucket_catalogs bucket_command bucket_unsaved
   cluster cold_reads compaction consume csv_types dev events expressions files formats group_lag group_list hints http index kafka kill listeners lost_files machine manual
-  monitoring names offsets queue queue_command queue_dead queue_metrics reach records recover rejoin settings_doc settings_files start streams tables topic tutorial)
+  monitoring names offsets queue queue_command queue_dead queue_metrics reach reader_floors records recover rejoin settings_doc settings_files start streams tables topic tutorial)
 foreach(file ${files})
   add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(system.${file} PROPERTIES

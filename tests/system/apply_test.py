@@ -108,6 +108,7 @@ class OpenCluster(ApplyWorld):
         self.assertEqual((len(described["partitions"]), described["config"]["retention.ms"]), (2, "604800000"))
         self.refused(1, "older records are deleted", topic(partitions=2))
         self.refused(1, "sooner", topic(compact, "delete.retention.ms = '1m'", partitions=2), "--dry-run")
+        self.refused(1, "no longer wait for groups", topic(compact, "delete.retention.ms = '2d'", partitions=2), "--dry-run")
 
     def test_pruning_removes_only_what_this_file_has_created(self):
         self.ok("topic", "create", "earlier")
@@ -145,8 +146,6 @@ class OpenCluster(ApplyWorld):
         self.assertEqual([self.apply(changed), self.apply(changed)], [["alter queue q"], []])
         self.assertEqual([self.config("queue", "q", key) for key in ("share.delivery.count.limit", "share.retry.backoff.ms")],
                          ["10", "2000"])
-        self.apply(changed.replace("[topics.b]", "config.cleanup.policy = 'compact'\n[topics.b]"), "--dry-run", "--allow-destructive")
-        self.assertIn("topic a is compacted, so a job of queue q may be removed", self.notes)
         self.ok("queue", "create", "by-hand", "--from", "b")
         self.refused(2, "topic b cannot be pruned, because queue by-hand", "", *PRUNE)
         self.refused(2, "line 2: .*dead letters of queue by-hand", "[topics.'by-hand.dead']\nconfig.cleanup.policy = 'compact'")

@@ -476,13 +476,6 @@ class Management(CommandWorld):
             self.ok("queue", "alter", "mail", "-c", setting + "mail.dead")
         self.assertIn(b"put back 1 dead letter", self.ok("queue", "retry", "mail").err)
 
-    def test_a_compacted_topic_of_jobs_draws_a_warning(self):
-        self.prepare()
-        self.ok("topic", "create", "table", "-c", "cleanup.policy=compact")
-        for ended in self.ok("queue", "create", "other", "--from", "jobs,table"), self.drain("true", "--from", "jobs,table"):
-            self.assertIn(b"warning: topic table is compacted", ended.err)
-            self.assertNotIn(b"jobs is compacted", ended.err)
-
     def test_retry_twice_puts_back_once(self):
         self.prepare(*"abc")
         self.drain("grep -q b || exit 65")

@@ -381,7 +381,7 @@ class TheLog(QueueWorld):
         self.assertEqual(self.positions(), [(22, 0)])
         self.eventually(lambda: self.events().get("expired"), 12)
 
-    def test_compaction_removes_open_records(self):
+    def test_compaction_waits_for_open_records(self):
         def stored():
             return [int(offset) for offset in self.ok("consume", "jobs", "-e", "-f", "%o\\n").out.split()]
 
@@ -394,13 +394,12 @@ class TheLog(QueueWorld):
         self.assertEqual(worker.acknowledge(RELEASE, *range(4)), 0)
         for key in b"a", b"a", b"b", b"c", b"d":  # each fills a segment, and the last segment is never compacted
             self.append([(key, bytes(16_000))])
-        self.eventually(stored, [1, 5, 6, 7, 8])
         self.nodes[0].end(signal.SIGKILL)  # the dispatcher has the old batches in its cache
-        self.start(new=False)
+        self.start(None, "--upkeep-interval", "50ms", new=False)
         worker = self.worker()
-        self.assertEqual(self.deliverable(worker), [(1, 2), *each(range(5, 9), 1)])
-        self.assertEqual((worker.acknowledge(ACCEPT, 1, 5, 6, 7, 8), self.positions()), (0, [(10, 0)]))
-        self.eventually(lambda: self.events().get("expired"), 3)
+        self.assertEqual(self.deliverable(worker), [*each(range(4), 2), *each(range(4, 9), 1)])
+        self.assertEqual((worker.acknowledge(ACCEPT, *range(9)), self.positions()), (0, [(10, 0)]))
+        self.eventually(stored, [1, 5, 6, 7, 8])
 
     def test_a_topic_of_the_same_name_begins_anew(self):
         self.create()

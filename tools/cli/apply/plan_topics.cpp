@@ -104,6 +104,9 @@ void compare_settings(const setting_map& chosen, const setting_map& wanted, clie
                                   wanted.contains(key) ? "" : "the default of ", shown(value)));
   }
   std::ranges::move(risks_of_settings(before, after), std::back_inserter(next.risks));
+  if (before.compacts() && after.compacts() && !chosen.contains("delete.retention.ms")
+      && wanted.contains("delete.retention.ms"))
+    next.risks.emplace_back("tombstones no longer wait for groups");
 }
 
 // A node writes its default into a new topic, and -1 during an upgrade. Neither differs from a file without retention.ms.
