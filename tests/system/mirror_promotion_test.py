@@ -6,6 +6,7 @@ import unittest
 from pathlib import Path
 
 from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient, ConfigResource
 from kafka_wire import Connection
 from mirror_world import MirrorWorld
 from tier import long_test
@@ -90,6 +91,19 @@ class MirrorPromotion(MirrorWorld):
         mirror.process.send_signal(signal.SIGCONT)
         self.until_copied("keyed")
         self.fails(3, "may have removed a tombstone", *self.promotion())
+
+    def test_a_copy_waits_for_groups_unless_the_source_has_another_delete_retention(self):
+        self.create("keyed", *COMPACTED)
+        self.create("limited", *COMPACTED, "-c", "delete.retention.ms=1h")
+        self.create("freed", *COMPACTED, "-c", "delete.retention.ms=1h")
+        self.mirror()
+        self.until_copied("keyed", "limited", "freed")
+        self.at_source("topic", "alter", "freed", "-c", "delete.retention.ms=1d")
+        self.ok(*self.promotion())
+        admin = AdminClient({"bootstrap.servers": self.node.kafka, "log_level": 0})
+        answers = admin.describe_configs([ConfigResource("topic", name) for name in ("keyed", "limited", "freed")])
+        self.assertEqual([each.name for each, answer in answers.items() if answer.result(PATIENCE)["delete.retention.ms"].source == 1],
+                         ["limited"])
 
     def test_records_that_one_side_has_removed(self):
         self.create("cut")
