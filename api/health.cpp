@@ -9,6 +9,7 @@
 #include "schema/internal_topics.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace pessoa::api {
 
@@ -183,6 +184,30 @@ void add_refused_writes(const actors::routing_snapshot& routes, health_verdict& 
                "start the nodes that are down. If they are gone for good, join new nodes unless enough are "
                "left, and run "
                "'pessoa node remove' for the lost ones"});
+}
+
+void add_awaited_nodes(const actors::routing_snapshot& routes, health_verdict& verdict) {
+  const auto is_down = [&routes](node_id node) {
+    const auto known = routes.nodes.find(node);
+    return known == routes.nodes.end() || known->second.fenced;
+  };
+  std::set<node_id> awaited;
+  size_t count = 0;
+  for (const auto& [id, topic] : routes.topics)
+    for (const auto& partition : topic->partitions) {
+      if (partition.leader != node_id{-1} || std::ranges::all_of(partition.suspect, is_down)
+          || std::ranges::none_of(partition.eligible, is_down))
+        continue;
+      ++count;
+      std::ranges::copy_if(partition.eligible, std::inserter(awaited, awaited.end()), is_down);
+    }
+  if (count == 0) return;
+  const auto nodes = names_of({awaited.begin(), awaited.end()});
+  verdict.add({joined(count, count == 1 ? " partition waits for " : " partitions wait for ", nodes,
+                      ", because the other replicas have restarted and may have older disks"),
+               joined("start ", nodes,
+                      ". Otherwise the best log leads after ten minutes, or at once after 'pessoa cluster "
+                      "stop-waiting --yes', unless it is known to lack records")});
 }
 
 void add_marks(const actors::routing_snapshot& routes, std::vector<std::string>& reasons) {
@@ -392,6 +417,7 @@ health_verdict judge_health(const node_view& view) {
   if (routes->voters.size() < voters)
     verdict.reasons.push_back("only " + names_of(routes->voters) + " of " + std::to_string(up)
                               + " nodes votes on the metadata so far");
+  add_awaited_nodes(*routes, verdict);
   partition_reasons leaderless{verdict.reasons}, failed{verdict.failed_copies, "failed copies"};
   for (auto& [id, topic] : routes->topics) {
     for (size_t i = 0; i < topic->partitions.size(); ++i) {

@@ -23,6 +23,9 @@ struct change_describer {
   }
   std::string operator()(const elect_leader_request& request) const {
     if (request.validate_only) return "";
+    if (request.ends_wait)
+      return joined("ended the wait of ", pessoa::quoted(request.topic), "[", request.partition,
+                    "] for replicas that are down");
     if (request.origin)
       return joined("continued ", pessoa::quoted(request.topic), "[", request.partition, "] from the bucket");
     return joined("elected ", request.unclean ? "an unclean" : "the preferred", " leader of ",

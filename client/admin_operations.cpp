@@ -246,6 +246,17 @@ result<decision> admin::elect_unclean(const topic_partition& at, const unclean_e
   return ask_election(*cluster_.internals(), at, election);
 }
 
+result<decision> admin::stop_waiting(const topic_partition& at) const {
+  return ask_decision(*cluster_.internals(), "ending the wait of " + to_string(at), engine::repeat::always,
+                      [at](admin_client& to) {
+                        auto out = to.electLeaderRequest();
+                        out.setTopic(text(at.topic));
+                        out.setPartition(at.partition);
+                        out.setEndsWait(true);
+                        return out;
+                      });
+}
+
 result<decision> admin::accept_loss(const topic_partition& at) const {
   PESSOA_TRY(const auto fenced, fence_ids_in_doubt(cluster_, at));
   auto accepted = ask_decision(*cluster_.internals(), "accepting the loss in " + to_string(at),

@@ -96,7 +96,7 @@ result<api::operator_request> read_operator_request(wire::Admin::ElectLeaderPara
                  "only an unclean election takes a node; a move changes the preferred one"};
   return api::operator_request{elect_leader_request{std::move(topic), partition_id{in.getPartition()},
                                                     in.getUnclean(), node_id{in.getNode()},
-                                                    in.getValidateOnly()}};
+                                                    in.getValidateOnly(), std::nullopt, in.getEndsWait()}};
 }
 
 result<api::operator_request> read_operator_request(wire::Admin::CanStopParams::Reader in) {

@@ -15,8 +15,7 @@ struct candidates::tally {
     const report* log;
   };
   std::vector<entry> reported, witnesses; // in the order of the replicas
-  bool witness_kept_power = false;
-  bool eligible_is_starting = false; // linked, and has not reported yet
+  bool eligible_is_starting = false;      // linked, and has not reported yet
   bool eligible_is_absent = false;
   bool other_is_starting = false;
   bool all_reported = true;
@@ -48,18 +47,17 @@ bool candidates::is_refuted(const report& witness, const election& open) {
   });
 }
 
-bool candidates::must_wait(const tally& counted, duration waited, int16_t min_in_sync) const {
+bool candidates::must_wait(const tally& counted, duration waited, patience for_absent) {
   if (counted.witnesses.empty()) return !counted.all_reported;
   if (counted.eligible_is_starting || (counted.refuted && counted.eligible_is_absent)) return true;
-  if ((counted.eligible_is_absent || counted.other_is_starting) && waited < absent_wait) return true;
-  const bool doubtful = !counted.witness_kept_power || counted.other_is_starting;
-  const bool too_few = doubtful && counted.witnesses.size() < static_cast<size_t>(min_in_sync);
-  return counted.eligible_is_absent && too_few && waited < power_loss_wait;
+  if (counted.other_is_starting && waited < starting_wait) return true;
+  return counted.eligible_is_absent && for_absent == patience::usual && waited < absent_wait;
 }
 
 std::optional<candidates::choice> candidates::best(const partition_key& key, const partition_state& partition,
                                                    const metadata_image& image,
-                                                   const std::set<node_id>& linked) const {
+                                                   const std::set<node_id>& linked,
+                                                   patience for_absent) const {
   auto found = open_.find(key);
   if (found == open_.end() || partition.leader != node_id{-1} || !partition.isr.empty()) return std::nullopt;
   auto& [reports, since] = found->second;
@@ -78,12 +76,11 @@ std::optional<candidates::choice> candidates::best(const partition_key& key, con
     counted.reported.push_back({node, &said->second});
     if (!eligible || contains(partition.stale, node) || said->second.folder_lost) continue;
     counted.witnesses.push_back(counted.reported.back());
-    counted.witness_kept_power = counted.witness_kept_power || !known.registration.page_cache_lost;
   }
   counted.refuted =
       !counted.witnesses.empty() && is_refuted(*tally::best_of(counted.witnesses).log, found->second);
   if (counted.refuted) PESSOA_PROBE("witness_refuted");
-  if (must_wait(counted, now_ - since.value_or(now_), partition.min_in_sync)) return std::nullopt;
+  if (must_wait(counted, now_ - since.value_or(now_), for_absent)) return std::nullopt;
 
   auto longest = tally::best_of(counted.reported);
   if (counted.witnesses.empty() || counted.refuted) {

@@ -2,8 +2,8 @@
 //
 // A node that has started may have an older log than before: after a power loss, or from a backup. So when no replica has
 // stayed up, their logs are compared. A *witness* is an eligible replica that is not stale and found its folder: as far as
-// anybody can know, it has every committed record. A file system that was rolled back in place leaves no trace on its node, but the
-// high watermark of another replica may *refute* the witness.
+// anybody can know, it has every committed record. A file system that was rolled back in place leaves no trace on its node, so all
+// eligible replicas are awaited, and the high watermark of another replica may *refute* the witness.
 //
 // Kept in memory by the controller that leads; candidates repeat themselves, so the next one learns the same.
 // docs/internals/protocols/membership.md.
@@ -21,11 +21,11 @@ namespace pessoa::protocol {
 
 class candidates {
 public:
-  // For replicas that have not reported, counted from the first report.
-  static constexpr duration absent_wait = std::chrono::seconds{5};
-  // The same when the witnesses are fewer than min.insync.replicas, and have all lost power or may yet be refuted by a replica
-  // whose node is up.
-  static constexpr duration power_loss_wait = std::chrono::minutes{10};
+  // Both count from the first report. For a replica whose node is up, and that is not eligible:
+  static constexpr duration starting_wait = std::chrono::seconds{5};
+  // For an eligible replica whose node is down: every witness may have been rolled back.
+  static constexpr duration absent_wait = std::chrono::minutes{10};
+  enum class patience : uint8_t { usual, none }; // none: an operator has ended absent_wait
 
   struct choice {
     node_id leader;
@@ -42,8 +42,8 @@ public:
   // The best witness, or a replica that continues its last epoch; without a witness, or if the best one is refuted, the best of all
   // replicas. None while reports are awaited. `linked`: the nodes whose registered process the controller hears.
   [[nodiscard]] std::optional<choice> best(const partition_key& key, const partition_state& partition,
-                                           const metadata_image& image,
-                                           const std::set<node_id>& linked) const;
+                                           const metadata_image& image, const std::set<node_id>& linked,
+                                           patience for_absent = patience::usual) const;
   // The logs that the living replicas have reported in the partition's present epoch.
   [[nodiscard]] std::map<node_id, log_tip> reported(const partition_key& key, const metadata_image& image,
                                                     const std::set<node_id>& linked) const;
@@ -64,7 +64,7 @@ private:
   struct tally;
 
   [[nodiscard]] static bool is_refuted(const report& witness, const election& open);
-  [[nodiscard]] bool must_wait(const tally& counted, duration waited, int16_t min_in_sync) const;
+  [[nodiscard]] static bool must_wait(const tally& counted, duration waited, patience for_absent);
 
   std::map<partition_key, election> open_;
   std::set<node_id> connected_;

@@ -241,9 +241,7 @@ private:
     if (draft.elect_any()) return records.push_back(draft.record());
     auto best = said_.best({topic.id, partition_id{static_cast<int32_t>(index)}}, topic.partitions[index],
                            image_, linked_);
-    if (!best || !draft.elect_best(best->leader, best->newest_epoch)) return;
-    records.push_back(draft.record());
-    if (best->loss) records.push_back(*best->loss);
+    if (best) std::ranges::move(elect_chosen(draft, *best), std::back_inserter(records));
   }
 
   // A node whose disk is full leaves each in-sync set that is large enough without it. Returns whether one left.

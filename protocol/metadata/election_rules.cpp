@@ -2,6 +2,7 @@
 
 #include "protocol/metadata/loss_remedies.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -119,13 +120,41 @@ result<operator_decision> resume_from_bucket(const elect_leader_request& request
   return out;
 }
 
+result<operator_decision> end_wait(const topic_state& topic, size_t index, const metadata_image& image,
+                                   const living_nodes& living, const std::set<node_id>& up,
+                                   const candidates& said) {
+  const auto& now = topic.partitions[index];
+  const auto name = partition_name(topic, index);
+  const partition_key key{topic.id, partition_id{static_cast<int32_t>(index)}};
+  if (const auto best = said.best(key, now, image, up, candidates::patience::none))
+    if (auto records = elect_chosen({topic, index, living}, *best); !records.empty())
+      return operator_decision{std::move(records), {}, {}};
+  const auto logs = said.reported(key, image, up);
+  const auto is_starting = [&](node_id node) { return living(node) && !logs.contains(node); };
+  if (!now.isr.empty() || std::ranges::any_of(now.replicas, is_starting))
+    return error{ec::leader_not_available, joined("the replicas of ", name, " have not all reported yet")};
+  return error{
+      ec::eligible_leader_not_available,
+      joined("no replica of ", name,
+             " that is up has all its records: start the others, or accept "
+             "the loss with ",
+             cited(command_for("topic elect", topic.name, "-p", std::to_string(index), "--unclean")))};
+}
+
 } // namespace
+
+metadata_records elect_chosen(partition_draft draft, const candidates::choice& chosen) {
+  if (!draft.elect_best(chosen.leader, chosen.newest_epoch)) return {};
+  metadata_records out{draft.record()};
+  if (chosen.loss) out.emplace_back(*chosen.loss);
+  return out;
+}
 
 result<operator_decision> elect_leader(const elect_leader_request& request, const metadata_image& image,
                                        const living_nodes& living, const candidates& said) {
   PESSOA_TRY(const auto* topic, topic_with(request.topic, request.partition, image));
   const auto index = static_cast<size_t>(request.partition.value());
-  if (!request.unclean) return elect_preferred(*topic, index, living);
+  if (!request.unclean && !request.ends_wait) return elect_preferred(*topic, index, living);
 
   const auto& now = topic->partitions[index];
   const auto name = partition_name(*topic, index);
@@ -140,6 +169,7 @@ result<operator_decision> elect_leader(const elect_leader_request& request, cons
   std::set<node_id> up;
   for (const auto& [id, node] : image.nodes())
     if (living(id)) up.insert(id);
+  if (request.ends_wait) return end_wait(*topic, index, image, living, up, said);
   const partition_key key{topic->id, request.partition};
   const auto logs = said.reported(key, image, up);
   if (request.origin) return resume_from_bucket(request, *topic, logs, image, living);

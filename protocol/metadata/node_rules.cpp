@@ -96,20 +96,11 @@ bool went_back(const node_registered& now, const metadata_image& image) {
          && now.process != known->registration.process;
 }
 
-bool awaits_comparison(node_id node, const metadata_image& image) {
-  for (auto& [id, topic] : image.topics())
-    for (auto& partition : topic.partitions)
-      if (contains(partition.suspect, node)) return true;
-  return false;
-}
-
 // Adds what the node's last registration knew and this one cannot.
 node_registered completed(node_registered registration, const metadata_image& image) {
   auto* known = image.find_node(registration.node);
   if (known == nullptr) return registration;
   if (registration.starts == 0) registration.starts = known->registration.starts;
-  if (known->registration.page_cache_lost && awaits_comparison(registration.node, image))
-    registration.page_cache_lost = true;
   return registration;
 }
 

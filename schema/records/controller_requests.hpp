@@ -169,6 +169,8 @@ struct elect_leader_request {
   bool validate_only = false; // only the notes are wanted
   // Of an unclean election: the partition continues behind this object.
   std::optional<partition_origin> origin = {};
+  // Instead of both kinds: the best log leads now that would lead after the wait for replicas that are down.
+  bool ends_wait = false;
   friend bool operator==(const elect_leader_request&, const elect_leader_request&) = default;
 };
 

@@ -34,7 +34,7 @@ struct node_registered {
   std::string version;
   // drawn at the start: joins the links of this life to its incarnation; 0 in old records
   uint64_t process = 0;
-  // The machine was restarted since an unclean stop.
+  // The machine was restarted since an unclean stop. Only controllers before 0.7 decide by it.
   bool page_cache_lost = false;
   int32_t feature_level = 0; // the highest that this software knows
   uint64_t starts = 0;       // of its directory, this one included; 0: not counted

@@ -191,6 +191,7 @@ struct ElectLeader {
   node @3 :Int32;
   validateOnly @4 :Bool;
   origin @5 :Client.PartitionOrigin;
+  endsWait @6 :Bool;
 }
 struct DrainNode { node @0 :Int32; drain @1 :Bool; force @2 :Bool; keepMs @3 :Int64; }
 struct RemoveNodes { nodes @0 :List(Int32); lowerReplicas @1 :Bool; cancel @2 :Bool; }

@@ -203,7 +203,7 @@ struct request_writer {
     write_topic_ids(released, b.initReleased(length(released)));
   }
   void operator()(const elect_leader_request& r) {
-    auto& [topic, partition, unclean, node, validate_only, origin] = r;
+    auto& [topic, partition, unclean, node, validate_only, origin, ends_wait] = r;
     auto b = out.initElectLeader();
     b.setTopic(to_wire(topic));
     b.setPartition(partition.value());
@@ -211,6 +211,7 @@ struct request_writer {
     b.setNode(node.value());
     b.setValidateOnly(validate_only);
     if (origin) write_partition_origin(*origin, b.initOrigin());
+    b.setEndsWait(ends_wait);
   }
   void operator()(const check_stop_request& r) {
     auto& [nodes] = r;
@@ -350,7 +351,7 @@ result<controller_request> read_request(AskController::What::Reader in) {
     return controller_request{elect_leader_request{
         from_wire(r.getTopic()), partition_id{r.getPartition()}, r.getUnclean(), node_id{r.getNode()},
         r.getValidateOnly(),
-        r.hasOrigin() ? std::optional{read_partition_origin(r.getOrigin())} : std::nullopt}};
+        r.hasOrigin() ? std::optional{read_partition_origin(r.getOrigin())} : std::nullopt, r.getEndsWait()}};
   }
   case what::CHECK_STOP: {
     PESSOA_TRY(auto nodes, read_node_ids(in.getCheckStop()));

@@ -101,13 +101,13 @@ STALE_TEST("of witnesses with the same end, one that has deleted the most leads"
   CHECK(log().leader == node_id{2});
 }
 
-STALE_TEST("an eligible replica that stays away is awaited for five seconds") {
+STALE_TEST("an eligible replica that stays away is awaited for ten minutes") {
   restart_all({6, 6, 0});
   report(1, 0, 500);
   report(2, 0, 600);
   CHECK_FALSE(look());
-  CHECK_FALSE(look(instant{4900ms}));
-  REQUIRE(look(instant{5s}));
+  CHECK_FALSE(look(instant{599s}));
+  REQUIRE(look(instant{10min}));
   CHECK(log().leader == node_id{2});
 }
 
@@ -144,7 +144,7 @@ STALE_TEST("uncommitted records, and those of an older history, refute no witnes
   SECTION("uncommitted") { report_committed(3, 2, 200, 100); }
   SECTION("given up by an unclean election") { report_committed(3, 1, 200, 200); }
   CHECK_FALSE(look());
-  CHECK(look(instant{5s}));
+  CHECK(look(instant{10min}));
   CHECK(image.losses().empty());
 }
 

@@ -36,6 +36,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     cluster_actors.cpp
     cluster_events.cpp
     cluster_moves.cpp
+    cluster_stop_waiting.cpp
     cluster_verify.cpp
     connect.cpp
     console.cpp

@@ -171,6 +171,7 @@ void add_cluster(program::command root, program::invocation& inv) {
   add_cluster_actors(app, inv);
   add_cluster_events(app, inv);
   add_cluster_moves(app, inv);
+  add_cluster_stop_waiting(app, inv);
   add_cluster_verify(app, inv);
 
   auto seen =

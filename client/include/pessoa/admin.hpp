@@ -296,6 +296,9 @@ public:
   // Gives a partition without a leader one that may lack acknowledged records. Errors: election_not_needed,
   // eligible_leader_not_available.
   result<decision> elect_unclean(const topic_partition& at, const unclean_election& election = {}) const;
+  // A partition whose replicas have all restarted waits ten minutes for in-sync replicas that are down. This ends the wait, and the
+  // best log leads. Errors: election_not_needed; eligible_leader_not_available, if no log is known to be complete.
+  result<decision> stop_waiting(const topic_partition& at) const;
   // Continues a partition whose only replica is damaged, without the lost records; the notes name their offsets. Errors:
   // election_not_needed (no damage is known), invalid_argument (it has other replicas), unknown_result (the node's copying goes on;
   // another call waits for it).

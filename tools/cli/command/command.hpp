@@ -16,6 +16,7 @@ void add_cluster(program::command root, program::invocation& inv);
 void add_cluster_actors(program::command parent, program::invocation& inv);
 void add_cluster_events(program::command parent, program::invocation& inv);
 void add_cluster_moves(program::command parent, program::invocation& inv);
+void add_cluster_stop_waiting(program::command parent, program::invocation& inv);
 void add_cluster_verify(program::command parent, program::invocation& inv);
 void add_completion(program::command root, program::invocation& inv);
 void add_connect(program::command root, program::invocation& inv);
