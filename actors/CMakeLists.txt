@@ -38,6 +38,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     broker/broker_losses.cpp
     broker/broker_queues.cpp
     broker/broker_roles.cpp
+    broker/broker_set_aside.cpp
     broker/broker_state.cpp
     broker/broker_storage.cpp
     broker/restored_log.cpp

@@ -265,12 +265,15 @@ void add_losses(const actors::routing_snapshot& routes, std::vector<std::string>
   });
   for (auto& loss : losses) {
     auto from = std::to_string(loss.from.value());
+    const auto folder = joined(names_of({loss.kept_by}), ", from set-aside/", to_string(loss.key), ".*");
     auto what = loss.end == no_offset
                     ? "records from offset " + from
                           + " on may be lost, because no replica was known to be complete: check the data"
                     : "committed records at offsets " + from + " to " + std::to_string(loss.end.value() - 1)
-                          + " are lost from the log: 'pessoa set-aside' prints them on "
-                          + names_of({loss.kept_by});
+                          + " are lost from the log: 'pessoa set-aside' prints them on " + folder;
+    if (loss.end == no_offset && loss.kept_by != node_id{-1})
+      what = "records that may have been committed are lost from the log: 'pessoa set-aside' prints them on "
+             + folder;
     if (loss.end != no_offset && loss.kept_by == node_id{-1})
       what = joined("committed records at offsets ", from, " to ", loss.end - 1,
                     " are lost, and readers skip them: write them again if you can");

@@ -330,6 +330,7 @@ void broker_state::gone(const replica_gone& message) {
     if (not_set_aside) stranded_.insert(key);
   }
   if (had_failed && !message.problem && !replaced_.contains(key)) remove_old_journal();
+  check_set_aside();
   book_.changed(key);
   changed();
   check_stopped();
@@ -395,6 +396,7 @@ void broker_state::leftovers(const leftovers_found& message) {
                                     + ": its directory is left untouched");
     }
   }
+  check_set_aside();
   check_ready();
   check_stopped();
 }
@@ -539,6 +541,7 @@ void broker_state::look_after_node() {
   warn_of_disk();
   forecast_disk();
   check_disk();
+  check_set_aside();
   expire_set_aside();
   collect_index_garbage();
   postponed_.clear();

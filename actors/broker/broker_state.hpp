@@ -94,6 +94,7 @@ private:
   void warn_of_disk();
   [[nodiscard]] protocol::disk_usage measure_topics() const;
   void forecast_disk();
+  void check_set_aside();
   void expire_set_aside();
   void collect_index_garbage();
   void make_room(uint64_t shortage);

@@ -1,10 +1,9 @@
-// The broker's care for the disk as a whole: free space, the scrub, and the retention of records that were set aside.
+// The broker's care for the disk as a whole: free space and the scrub.
 #include "actors/broker/broker_state.hpp"
 
 #include "actors/type_ids.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/index/index_store.hpp"
-#include "persistence/log/set_aside.hpp"
 #include "protocol/hosting/disk_warning.hpp"
 #include "schema/base/joined.hpp"
 
@@ -173,22 +172,6 @@ void broker_state::scrub() {
   command->reply = make_responder<verified_log>(
       [me = broker_actor{self}](const result<verified_log>&) { caf::anon_send(me, scrub_atom::value); });
   self->send(next->second.replica, std::move(command));
-}
-
-// Entries of a topic that no record explains stay, like its partitions.
-void broker_state::expire_set_aside() {
-  if (env_->set_aside == nullptr || !hosting_->is_registered()) return;
-  for (auto& entry : env_->set_aside->entries()) {
-    auto* topic = image_.find(entry.key.topic);
-    auto retention_ms = topic != nullptr ? env_->logs.with(topic->settings).retention_ms : -1;
-    const bool expired = retention_ms >= 0 && env_->time->wall() - entry.time > retention_ms;
-    if (!expired && (topic != nullptr || !image_.was_deleted(entry.key.topic))) continue;
-    env_->reads->post([env = env_, name = entry.name] {
-      if (auto removed = env->set_aside->remove(name); !removed)
-        env->log->warn("broker",
-                       "records that were set aside cannot be removed: " + to_string(removed.error()));
-    });
-  }
 }
 
 namespace {

@@ -39,6 +39,7 @@ protocol::follower_start start_of(const following_options& options) {
   start.compacted_end = log.compacted_end();
   start.purged_end = log.marks().purged_end();
   start.removed = options.removed;
+  start.doubt = options.doubt;
   start.settings.first_answer_max += 4 * options.env->round_trip;
   return start;
 }
@@ -225,6 +226,8 @@ void following::perform(protocol::write_batches& e) {
 
 void following::perform(const protocol::truncate_log& e) {
   note_loss(e.to, e.committed_end);
+  if (e.is_in_doubt && !loss_ && !options_.config.syncs_later() && options_.env->ask_controller)
+    loss_ = records_lost{log().key(), e.to, no_offset, options_.env->self};
   if (e.to < e.committed_end && options_.config.syncs_later())
     options_.env->log->warn("replica", to_string(log().key()) + ": records from offset "
                                            + std::to_string(e.to.value()) + " to "

@@ -38,6 +38,7 @@ struct following_options {
   bool removed = false;               // no replica any more: it only checks that the leader has its records
   bool added = false;                 // by a move, so the budget of moves applies
   std::shared_ptr<replica_index> index = nullptr;
+  doubtful_election doubt = {};
 };
 
 class following {

@@ -172,7 +172,7 @@ void replica_state::follow(const role_command& role) {
       protocol::contains(role.state.isr, env_->self), roles_->own_incarnation(), high_watermark_, config_,
       [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); },
       roles_->roles_begun() > 1, !roles_->is_member(), protocol::contains(role.state.adding, env_->self),
-      index_});
+      index_, role.state.doubt});
   std::get<following>(life_).begin();
   look_after_follower();
 }

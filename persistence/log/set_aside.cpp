@@ -16,6 +16,7 @@ namespace {
 
 constexpr size_t piece_bytes = 1 << 20;
 constexpr size_t topic_bytes_max = 4096;
+constexpr const char* unchecked_mark = "/unchecked";
 
 std::optional<set_aside_store::entry> parse_name(const std::string& name) {
   auto dot = name.find('.');
@@ -90,19 +91,24 @@ result<uint64_t> visit_file(storage_env& env, const std::string& path, bool fram
   return damaged;
 }
 
+timed_batch_visitor raising(log_tip& tip) {
+  return [&tip](const batch_header& header, byte_view /*batch*/, timestamp /*append_time*/) {
+    tip = {std::max(tip.last_epoch, header.epoch), std::max(tip.end, header.next_offset())};
+  };
+}
+
 // Behind the last intact frame of the newest segment. One that cannot be read counts as empty.
-result<offset> end_of_segments(storage_env& env, const std::string& folder, const partition_key& key) {
+result<log_tip> tip_of_segments(storage_env& env, const std::string& folder, const partition_key& key) {
   PESSOA_TRY(const auto names, env.list_directory(folder));
-  const auto newest = std::find_if(names.rbegin(), names.rend(), [](const std::string& name) {
-    return parse_file_name(name, segment_suffix);
-  });
-  if (newest == names.rend()) return offset{0};
-  auto end = parse_file_name(*newest, segment_suffix).value();
-  static_cast<void>(visit_file(env, folder + "/" + *newest, true, key,
-                               [&end](const batch_header& header, byte_view, timestamp) {
-                                 end = std::max(end, header.next_offset());
-                               }));
-  return end;
+  log_tip tip;
+  // The segments after the last frame say only where the log ends.
+  for (auto name = names.rbegin(); name != names.rend() && tip.last_epoch == no_epoch; ++name) {
+    const auto base = parse_file_name(*name, segment_suffix);
+    if (!base) continue;
+    tip.end = std::max(tip.end, *base);
+    static_cast<void>(visit_file(env, folder + "/" + *name, true, key, raising(tip)));
+  }
+  return tip;
 }
 
 } // namespace
@@ -112,7 +118,10 @@ result<void> set_aside_store::load() {
   if (!names) return names.error().code == ec::not_found ? result<void>{} : names.error();
   std::lock_guard lock{mutex_};
   for (auto& name : *names)
-    if (auto found = parse_name(name)) entries_.emplace(name, *found);
+    if (auto found = parse_name(name)) {
+      entries_.emplace(name, *found);
+      if (env_.exists(path_of(name) + unchecked_mark)) unchecked_.insert(name);
+    }
   return {};
 }
 
@@ -163,7 +172,8 @@ result<std::string> set_aside_store::save_tail(const partition_log& log, offset 
 result<void> set_aside_store::save_journalled(const std::string& folder, const partition_key& key,
                                               const journal_frames& journal) {
   if (journal.entries.empty()) return {};
-  PESSOA_TRY(const auto end, end_of_segments(env_, folder, key));
+  PESSOA_TRY(const auto tip, tip_of_segments(env_, folder, key));
+  const auto end = tip.end;
   std::vector<uint8_t> batches;
   for (const auto& each : journal.entries) {
     const auto batch = each.frame.batch.view();
@@ -177,8 +187,11 @@ result<void> set_aside_store::save_journalled(const std::string& folder, const p
 result<std::string> set_aside_store::move_replica(const std::string& folder, const partition_key& key,
                                                   const std::string& topic, timestamp now) {
   PESSOA_TRY(auto added, prepare(key, now));
-  (void)replace_file(env_, folder + "/topic", as_bytes(topic)); // the id is enough on a full disk
+  // On a full disk, the id and the memory have to do.
+  static_cast<void>(env_.open_file(folder + unchecked_mark, open_mode::create_new));
+  (void)replace_file(env_, folder + "/topic", as_bytes(topic));
   PESSOA_TRY(auto name, publish(folder, added));
+  check_later(name);
   PESSOA_CHECK(env_.sync_directory(parent_directory(folder)));
   return name;
 }
@@ -200,6 +213,32 @@ result<void> set_aside_store::remove(const std::string& name) {
   std::lock_guard lock{mutex_};
   entries_.erase(name);
   return {};
+}
+
+std::vector<set_aside_store::entry> set_aside_store::take_unchecked() {
+  const std::lock_guard lock{mutex_};
+  std::vector<entry> out;
+  for (const auto& name : std::exchange(unchecked_, {}))
+    if (const auto found = entries_.find(name); found != entries_.end()) out.push_back(found->second);
+  return out;
+}
+
+void set_aside_store::check_later(const std::string& name) {
+  const std::lock_guard lock{mutex_};
+  unchecked_.insert(name);
+}
+
+result<void> set_aside_store::mark_checked(const std::string& name) {
+  if (!env_.exists(path_of(name) + unchecked_mark)) return {};
+  PESSOA_CHECK(env_.remove_file(path_of(name) + unchecked_mark));
+  return env_.sync_directory(path_of(name));
+}
+
+result<log_tip> set_aside_store::tip_of(const entry& which) const {
+  PESSOA_TRY(auto tip, tip_of_segments(env_, path_of(which.name), which.key));
+  if (const auto records = path_of(which.name) + "/records"; env_.exists(records))
+    PESSOA_CHECK(visit_file(env_, records, false, which.key, raising(tip)));
+  return tip;
 }
 
 std::string set_aside_store::topic_of(const entry& which) const {

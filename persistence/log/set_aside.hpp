@@ -3,15 +3,18 @@
 //   set-aside/TOPICID-INDEX.MILLISECONDS/topic      the topic's name
 //   set-aside/TOPICID-INDEX.MILLISECONDS/records    a truncated tail: record batches, one after another
 //   set-aside/TOPICID-INDEX.MILLISECONDS/*.log      or the files of a whole replica; `records` then has what only the journal had
+//   set-aside/TOPICID-INDEX.MILLISECONDS/unchecked  empty; nobody has decided yet whether health must name the entry
 //   set-aside/metadata.MILLISECONDS/                the files of a damaged metadata log
 //
-// Thread-safe. Everything but entries() blocks, and is durable when it returns.
+// Thread-safe. Everything but entries(), take_unchecked() and check_later() blocks, and is durable when it returns.
 #pragma once
 
 #include "persistence/log/partition_log.hpp"
+#include "schema/records/log_tip.hpp"
 
 #include <map>
 #include <mutex>
+#include <set>
 
 namespace pessoa::persistence {
 
@@ -37,13 +40,20 @@ public:
   // For a closed log that is to be moved: saves the journal's frames behind its segments in its folder. A damaged log has not taken them.
   result<void> save_journalled(const std::string& folder, const partition_key& key,
                                const journal_frames& journal);
-  // Moves the folder of a closed log. Returns the entry's name.
+  // Moves the folder of a closed log. Returns the name of the entry, which is unchecked.
   result<std::string> move_replica(const std::string& folder, const partition_key& key,
                                    const std::string& topic, timestamp now);
   // Moves these files of the metadata log's folder. They are no entry, and stay until a person removes them. Returns their path.
   result<std::string> move_metadata(const std::string& folder, const std::vector<std::string>& names,
                                     timestamp now);
   result<void> remove(const std::string& name);
+
+  // Each unchecked entry is given once, and once more after check_later() or a start.
+  [[nodiscard]] std::vector<entry> take_unchecked();
+  void check_later(const std::string& name);
+  result<void> mark_checked(const std::string& name);
+  // Of the entry's intact batches.
+  [[nodiscard]] result<log_tip> tip_of(const entry& which) const;
 
   // The topic's id if its name could not be saved.
   [[nodiscard]] std::string topic_of(const entry& which) const;
@@ -59,6 +69,7 @@ private:
   const std::string path_;
   mutable std::mutex mutex_;
   std::map<std::string, entry> entries_;
+  std::set<std::string> unchecked_;
 };
 
 using timed_batch_visitor =

@@ -27,6 +27,17 @@ struct candidates::tally {
       return std::tie(a.log->tip, a.log->log_start) < std::tie(b.log->tip, b.log->log_start);
     });
   }
+
+  // A log that ends in a later epoch than an eligible one may be an older copy, from an epoch that was abandoned.
+  [[nodiscard]] std::optional<open_question> doubt_about(const entry& elected) const {
+    const auto& tip = elected.log->tip;
+    open_question out{tip, eligible_is_absent ? tip.last_epoch : no_epoch};
+    for (const auto& each : witnesses)
+      if (each.log->tip.last_epoch < tip.last_epoch)
+        out.all_up_to = std::max(out.all_up_to, each.log->tip.last_epoch);
+    if (all_reported && out.all_up_to == no_epoch && tip == best_of(reported).log->tip) return std::nullopt;
+    return out;
+  }
 };
 
 void candidates::hear(const change_in_sync_request& said) {
@@ -84,7 +95,7 @@ std::optional<candidates::choice> candidates::best(const partition_key& key, con
 
   auto longest = tally::best_of(counted.reported);
   if (counted.witnesses.empty() || counted.refuted) {
-    choice out{longest.node, longest.log->tip.last_epoch, std::nullopt};
+    choice out{longest.node, longest.log->tip.last_epoch, std::nullopt, counted.doubt_about(longest)};
     // Empty logs everywhere are what a crash just after the creation of a topic leaves. A stale replica may have had records.
     if (counted.refuted || !partition.stale.empty() || longest.log->tip.end > offset{0})
       out.loss = records_lost{key, longest.log->tip.end};
@@ -97,7 +108,7 @@ std::optional<candidates::choice> candidates::best(const partition_key& key, con
         other.log->tip.last_epoch == best.log->tip.last_epoch && other.log->log_start >= best.log->log_start;
     if (continues && other.log->tip.end > best.log->tip.end) best = other;
   }
-  return choice{best.node, longest.log->tip.last_epoch, std::nullopt};
+  return choice{best.node, longest.log->tip.last_epoch, std::nullopt, counted.doubt_about(best)};
 }
 
 std::map<node_id, log_tip> candidates::reported(const partition_key& key, const metadata_image& image,

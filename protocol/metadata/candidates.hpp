@@ -27,10 +27,16 @@ public:
   static constexpr duration absent_wait = std::chrono::minutes{10};
   enum class patience : uint8_t { usual, none }; // none: an operator has ended absent_wait
 
+  struct open_question { // as for partition_draft::note_doubt()
+    log_tip elected;
+    leader_epoch all_up_to = no_epoch;
+  };
   struct choice {
     node_id leader;
     leader_epoch newest_epoch; // of all reported logs
     std::optional<records_lost> loss;
+    std::optional<open_question> doubt =
+        {}; // none: no other replica has committed records that the leader lacks
   };
 
   // Requires: change_in_sync() has accepted the request of a candidate.

@@ -108,7 +108,7 @@ result<operator_decision> resume_from_bucket(const elect_leader_request& request
   }
   PESSOA_TRY(const auto leader, choose_to_resume(request.node, name, now, image, living));
   partition_draft draft{topic, index, living};
-  draft.elect_unclean(leader, newest);
+  draft.elect_unclean(leader, {origin.last_epoch, origin.end}, newest);
   const partition_key key{topic.id, request.partition};
   operator_decision out{{partition_resumed{key, origin}, draft.record(), records_lost{key, origin.end}},
                         {},
@@ -145,6 +145,7 @@ result<operator_decision> end_wait(const topic_state& topic, size_t index, const
 
 metadata_records elect_chosen(partition_draft draft, const candidates::choice& chosen) {
   if (!draft.elect_best(chosen.leader, chosen.newest_epoch)) return {};
+  if (chosen.doubt) draft.note_doubt(chosen.doubt->elected, chosen.doubt->all_up_to);
   metadata_records out{draft.record()};
   if (chosen.loss) out.emplace_back(*chosen.loss);
   return out;
@@ -178,8 +179,9 @@ result<operator_decision> elect_leader(const elect_leader_request& request, cons
   auto newest = no_epoch;
   for (const auto& [node, tip] : logs)
     newest = std::max(newest, tip.last_epoch);
-  const auto end = logs.contains(leader) ? logs.at(leader).end : offset{0};
-  draft.elect_unclean(leader, newest);
+  const auto elected = logs.contains(leader) ? logs.at(leader) : log_tip{};
+  const auto end = elected.end;
+  draft.elect_unclean(leader, elected, newest);
   operator_decision out{{draft.record(), records_lost{key, end}}, {}, describe_logs(now, logs)};
   out.notes.push_back(joined("with node ", leader, " as the leader of ", name, ", records from offset ", end,
                              " on may be lost; a replica that returns sets them aside"));

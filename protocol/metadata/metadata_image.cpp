@@ -84,13 +84,14 @@ partition_changed record_of(const partition_key& key, const partition_state& sta
   return {key.topic,      key.index,     state.leader,          state.epoch,
           state.replicas, state.isr,     state.partition_epoch, state.min_in_sync,
           state.eligible, state.suspect, state.adding,          state.removing,
-          state.stale,    state.target,  state.reason,          state.pinned};
+          state.stale,    state.target,  state.reason,          state.pinned,
+          state.doubt};
 }
 
 partition_state state_of(const partition_changed& record) {
   return {record.leader,      record.epoch,    record.replicas, record.isr,    record.partition_epoch,
           record.min_in_sync, record.eligible, record.suspect,  record.adding, record.removing,
-          record.stale,       record.target,   record.reason,   record.pinned};
+          record.stale,       record.target,   record.reason,   record.pinned, record.doubt};
 }
 
 int16_t effective_min_in_sync(const topic_config& settings, size_t replicas) {

@@ -42,6 +42,7 @@ struct partition_state {
   std::vector<node_id> target;           // the replicas after the move; empty: it does not move
   move_reason reason = move_reason::none;
   bool pinned = false; // an operator has chosen the replicas, and balancing leaves them
+  doubtful_election doubt = {};
   friend bool operator==(const partition_state&, const partition_state&) = default;
 };
 

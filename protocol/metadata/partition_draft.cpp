@@ -1,5 +1,7 @@
 #include "protocol/metadata/partition_draft.hpp"
 
+#include "schema/feature_level.hpp"
+
 #include <algorithm>
 #include <limits>
 
@@ -108,7 +110,7 @@ bool partition_draft::elect_best(node_id candidate, leader_epoch reported) {
   return true;
 }
 
-void partition_draft::elect_unclean(node_id candidate, leader_epoch reported) {
+void partition_draft::elect_unclean(node_id candidate, const log_tip& log, leader_epoch reported) {
   PESSOA_ASSERT(next_.leader == node_id{-1} && living_(candidate), topic_, index_, candidate);
   cancel_move();
   if (!contains(next_.replicas, candidate)) next_.replicas.front() = candidate;
@@ -117,6 +119,14 @@ void partition_draft::elect_unclean(node_id candidate, leader_epoch reported) {
   next_.leader = candidate;
   raise_epoch();
   raise_epoch_above(reported);
+  note_doubt(log, next_.epoch - 1);
+}
+
+void partition_draft::note_doubt(const log_tip& elected, leader_epoch all_up_to) {
+  PESSOA_ASSERT(all_up_to < next_.epoch, all_up_to, next_.epoch);
+  if (living_.feature_level() < level_with_safe_defaults) return;
+  // A replica may have been away since before the election that this one replaces.
+  next_.doubt = {next_.epoch, elected, std::max(next_.doubt.epoch, all_up_to + 1)};
 }
 
 bool partition_draft::elect_any() {

@@ -27,6 +27,7 @@ public:
 
   [[nodiscard]] bool operator()(node_id node) const;
   [[nodiscard]] bool registers(node_id node) const { return node == arriving_; }
+  [[nodiscard]] int32_t feature_level() const { return image_->feature_level(); }
   [[nodiscard]] bool is_drained(node_id node) const;
   [[nodiscard]] std::span<const node_id> avoided() const { return avoided_; }
 
@@ -57,7 +58,10 @@ public:
   bool elect_best(node_id candidate, leader_epoch reported);
   // The node leads although its log may lack committed records, and no absent replica can be elected any more. A node that is
   // no replica takes the place of the first. Requires: the partition has no leader, and the node lives.
-  void elect_unclean(node_id candidate, leader_epoch reported);
+  void elect_unclean(node_id candidate, const log_tip& log, leader_epoch reported);
+  // After an election: the new leader, whose log is `elected`, may lack committed records. Tails up to the epoch `all_up_to`
+  // may have some even if their logs are behind that one.
+  void note_doubt(const log_tip& elected, leader_epoch all_up_to);
   // Elects the first replica that may lead, on a drained node only if there is no other; without one the partition has no
   // leader, in a new epoch. Returns whether there is one. Avoided nodes come after the others that are not drained.
   bool elect_any();

@@ -297,7 +297,11 @@ follower_effects partition_follower::hear(const peer::replica_diverged& diverged
   high_watermark_ = std::min(high_watermark_, to);
   start_.committed_end = std::min(start_.committed_end, to);
   start_.compacted_end = std::min(start_.compacted_end, to);
-  return {truncate_log{to, committed, !start_.in_sync}};
+  auto first = no_epoch;
+  for (const auto& begun : lineage_)
+    if (begun.start <= to || first == no_epoch) first = begun.epoch;
+  const bool is_in_doubt = !start_.in_sync && start_.doubt.doubts_tail(first, {last_epoch(), log_end_});
+  return {truncate_log{to, committed, !start_.in_sync, is_in_doubt}};
 }
 
 follower_effects partition_follower::hear(const peer::replica_refused& refused, instant now) {

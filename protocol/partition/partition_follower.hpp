@@ -20,6 +20,7 @@
 
 #include "protocol/partition/epoch_rules.hpp"
 #include "schema/batch/record_batch.hpp"
+#include "schema/records/log_tip.hpp"
 #include "schema/records/peer_messages.hpp"
 #include "schema/records/producer_table.hpp"
 #include "schema/records/purge_marks.hpp"
@@ -65,6 +66,7 @@ struct follower_start {
   offset purged_end{0};  // of this log; see replica_data
   bool removed = false;  // no replica any more: it only checks that the leader has its records
   offset local_start{0}; // the records from the log start to here are in the bucket only
+  doubtful_election doubt = {};
 };
 
 // -- effects ---
@@ -81,8 +83,9 @@ struct write_batches { // then say synced() or write_refused()
 };
 struct truncate_log { // then say log_cut()
   offset to{0};
-  offset committed_end{0}; // above `to`: records go that were committed
-  bool set_aside = false;  // the records are saved first
+  offset committed_end{0};  // above `to`: records go that were committed
+  bool set_aside = false;   // the records are saved first
+  bool is_in_doubt = false; // they may have been committed, whatever `committed_end` says
 };
 struct evicted_part { // of the leader's log
   offset log_start{0};

@@ -73,14 +73,6 @@ struct member_life {
   friend bool operator==(const member_life&, const member_life&) = default;
 };
 
-// Where a log ends. Of two logs that may have lost their tails the greater one has more of what was committed.
-struct log_tip {
-  leader_epoch last_epoch = no_epoch; // of its last record
-  offset end{0};
-  friend auto operator<=>(const log_tip&, const log_tip&) = default;
-  friend bool operator==(const log_tip&, const log_tip&) = default;
-};
-
 // The leader of a partition proposes another in-sync set. Compared for equality with what is committed: (epoch, partition
 // epoch). It counts from the proposal on, until the leader knows a higher partition epoch (docs/internals/protocols/membership.md).
 struct change_in_sync_request {

@@ -6,6 +6,7 @@
 
 #include "schema/access/access_records.hpp"
 #include "schema/ids.hpp"
+#include "schema/records/log_tip.hpp"
 #include "schema/records/stored_columns.hpp"
 #include "schema/topic_ownership.hpp"
 
@@ -193,6 +194,7 @@ struct partition_changed {
   std::vector<node_id> target;           // the replicas after the move; empty: it does not move
   move_reason reason = move_reason::none;
   bool pinned = false; // an operator has chosen the replicas, and balancing leaves them
+  doubtful_election doubt = {};
   friend bool operator==(const partition_changed&, const partition_changed&) = default;
 };
 

@@ -105,7 +105,9 @@ struct PartitionChanged {
   target @13 :List(Int32);
   reason @14 :UInt8;               # 0 none, 1 repair, 2 removal, 3 request, 4 resize, 5 balance
   pinned @15 :Bool;
+  doubt @16 :DoubtfulElection;     # from feature level 6 on, if there was one
 }
+struct DoubtfulElection { epoch @0 :Int32; electedEpoch @1 :Int32; electedEnd @2 :Int64; allBelow @3 :Int32; }
 struct PartitionDelta {            # replicas are named by their position in the partition's list
   leader @0 :Int8 = -1;
   newEpoch @1 :Bool;

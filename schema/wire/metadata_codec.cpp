@@ -166,6 +166,12 @@ struct writer {
     if (!r.target.empty()) fill_nodes(r.target, b.initTarget(static_cast<unsigned>(r.target.size())));
     b.setReason(static_cast<uint8_t>(r.reason));
     b.setPinned(r.pinned);
+    if (r.doubt.epoch == no_epoch) return;
+    auto doubt = b.initDoubt();
+    doubt.setEpoch(r.doubt.epoch.value());
+    doubt.setElectedEpoch(r.doubt.elected.last_epoch.value());
+    doubt.setElectedEnd(r.doubt.elected.end.value());
+    doubt.setAllBelow(r.doubt.all_below.value());
   }
   void operator()(const partitions_changed& r) { write_partition_deltas(r, out.initPartitionsChanged()); }
   void operator()(const moved_for_load& r) {
@@ -344,6 +350,10 @@ result<metadata_record> read_partition_changed(PartitionChanged::Reader in) {
   if (in.getReason() > static_cast<uint8_t>(move_reason::balance)) return out_of_range("reason of a move");
   r.reason = static_cast<move_reason>(in.getReason());
   r.pinned = in.getPinned();
+  if (const auto doubt = in.getDoubt(); in.hasDoubt())
+    r.doubt = {leader_epoch{doubt.getEpoch()},
+               {leader_epoch{doubt.getElectedEpoch()}, offset{doubt.getElectedEnd()}},
+               leader_epoch{doubt.getAllBelow()}};
   return metadata_record{std::move(r)};
 }
 

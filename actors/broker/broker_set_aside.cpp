@@ -1,0 +1,67 @@
+// The broker's care for records that were set aside: health names those that may have been committed, and retention removes them.
+#include "actors/broker/broker_state.hpp"
+
+#include "persistence/log/set_aside.hpp"
+
+namespace pessoa::actors {
+
+namespace {
+
+using set_aside_entry = persistence::set_aside_store::entry;
+
+// After a failure, the next start checks the entry again.
+void end_check(const environment* env, const set_aside_entry& entry) {
+  static_cast<void>(env->set_aside->mark_checked(entry.name));
+}
+
+// Blocks.
+void check_entry(const environment* env, const set_aside_entry& entry, const doubtful_election& doubt) {
+  if (doubt.epoch == no_epoch) return end_check(env, entry);
+  const auto tip = env->set_aside->tip_of(entry);
+  if (!tip) return env->set_aside->check_later(entry.name);
+  if (!doubt.has_passed_over(*tip)) return end_check(env, entry);
+  auto command = std::make_shared<controller_command>();
+  command->what = record_loss_request{{entry.key, doubt.elected.end, no_offset, env->self}};
+  command->reply = make_responder<controller_outcome>([env, entry](const result<controller_outcome>& done) {
+    if (!done) return env->set_aside->check_later(entry.name);
+    env->reads->post([env, entry] { end_check(env, entry); });
+  });
+  env->ask_controller(std::move(command));
+}
+
+} // namespace
+
+// A whole replica cannot be compared with the leader's log, as a tail is before its truncation. Without a leader, the election that
+// passes it over is still to come.
+void broker_state::check_set_aside() {
+  if (env_->set_aside == nullptr || !env_->ask_controller || stopping_ || !hosting_->is_registered()) return;
+  for (const auto& entry : env_->set_aside->take_unchecked()) {
+    const auto* partition = image_.find(entry.key);
+    if (partition == nullptr || partition->leader == node_id{-1}) {
+      env_->set_aside->check_later(entry.name);
+      continue;
+    }
+    // A topic that syncs later has chosen such losses.
+    const auto doubt =
+        image_.find(entry.key.topic)->settings.syncs_later() ? doubtful_election{} : partition->doubt;
+    env_->reads->post([env = env_, entry, doubt] { check_entry(env, entry, doubt); });
+  }
+}
+
+// Entries of a topic that no record explains stay, like its partitions.
+void broker_state::expire_set_aside() {
+  if (env_->set_aside == nullptr || !hosting_->is_registered()) return;
+  for (auto& entry : env_->set_aside->entries()) {
+    auto* topic = image_.find(entry.key.topic);
+    auto retention_ms = topic != nullptr ? env_->logs.with(topic->settings).retention_ms : -1;
+    const bool expired = retention_ms >= 0 && env_->time->wall() - entry.time > retention_ms;
+    if (!expired && (topic != nullptr || !image_.was_deleted(entry.key.topic))) continue;
+    env_->reads->post([env = env_, name = entry.name] {
+      if (auto removed = env->set_aside->remove(name); !removed)
+        env->log->warn("broker",
+                       "records that were set aside cannot be removed: " + to_string(removed.error()));
+    });
+  }
+}
+
+} // namespace pessoa::actors
