@@ -178,6 +178,8 @@ struct replica_rebuilt { // INTERNAL
 };
 struct leftovers_found { // INTERNAL: the copies on the disk that this life does not host
   std::vector<partition_key> copies;
+  // In a second message: the journal's frames that no copy takes are set aside, except those of these logs.
+  std::optional<std::vector<partition_key>> stranded = {};
 };
 struct broker_stop {
   responder_ptr<bool> reply; // true: every log was closed in order, so the stop is clean

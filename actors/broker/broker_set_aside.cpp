@@ -1,7 +1,10 @@
 // The broker's care for records that were set aside: health names those that may have been committed, and retention removes them.
 #include "actors/broker/broker_state.hpp"
 
+#include "actors/controller/metadata_log.hpp"
+#include "actors/replica/setting_aside.hpp"
 #include "persistence/log/set_aside.hpp"
+#include "schema/base/joined.hpp"
 
 namespace pessoa::actors {
 
@@ -30,6 +33,33 @@ void check_entry(const environment* env, const set_aside_entry& entry, const dou
 }
 
 } // namespace
+
+// The old journal is removed when all hosted logs are open. It may have the last copy of records of other logs: their folder is
+// gone, or the metadata does not explain it.
+void broker_state::save_unclaimed_frames() {
+  if (stopping_) return;
+  std::map<partition_key, std::string> topics;
+  for (const auto& key : env_->commits->unclaimed()) {
+    if (key == metadata_key() || hosting_->find(key) != nullptr) continue;
+    if (const auto* topic = image_.find(key.topic))
+      topics[key] = topic->name;
+    else if (!image_.was_deleted(key.topic))
+      topics[key] = to_string(key.topic);
+  }
+  if (topics.empty()) return;
+  auto report = begin_listing();
+  report->stranded.emplace();
+  for (const auto& [key, name] : topics)
+    report->stranded->push_back(key);
+  env_->reads->post([env = env_, topics = std::move(topics), report = std::move(report)] {
+    for (const auto& [key, name] : topics)
+      if (const auto saved = set_unclaimed_aside(*env, key, name))
+        std::erase(*report->stranded, key);
+      else
+        env->log->warn("broker", joined("the journal's records of ", to_string(key),
+                                        " cannot be set aside: ", to_string(saved.error())));
+  });
+}
 
 // A whole replica cannot be compared with the leader's log, as a tail is before its truncation. Without a leader, the election that
 // passes it over is still to come.

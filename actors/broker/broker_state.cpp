@@ -367,16 +367,18 @@ void broker_state::on_peer_linked(const ptr<peer_linked>& message) {
   }
 }
 
+// The job always reports its end: nothing may read the directory after the clean-stop mark.
+std::shared_ptr<leftovers_found> broker_state::begin_listing() {
+  listing_ = true;
+  return {new leftovers_found, [me = broker_actor{self}](leftovers_found* list) {
+            caf::anon_send(me, std::make_shared<leftovers_found>(std::move(*list)));
+            delete list;
+          }};
+}
+
 // Finds copies that an interrupted deletion left behind, and those that other nodes have taken over.
 void broker_state::list_leftovers() {
-  listing_ = true;
-  // The job always reports its end: nothing may read the directory after the clean-stop mark.
-  auto found =
-      std::shared_ptr<leftovers_found>(new leftovers_found, [me = broker_actor{self}](leftovers_found* list) {
-        caf::anon_send(me, std::make_shared<leftovers_found>(std::move(*list)));
-        delete list;
-      });
-  env_->reads->post([env = env_, found = std::move(found)] {
+  env_->reads->post([env = env_, found = begin_listing()] {
     auto keys = env->list_partitions();
     if (!keys) return env->log->warn("broker", to_string(keys.error()));
     found->copies = std::move(*keys);
@@ -396,6 +398,10 @@ void broker_state::leftovers(const leftovers_found& message) {
                                     + ": its directory is left untouched");
     }
   }
+  if (message.stranded)
+    stranded_.insert(message.stranded->begin(), message.stranded->end());
+  else
+    save_unclaimed_frames();
   check_set_aside();
   check_ready();
   check_stopped();

@@ -106,7 +106,10 @@ private:
   // Tells dispatchers that their coordinator has moved, or that the link to it has changed.
   void announce_coordinators();
   void end_dispatchers();
+  // Sends itself to leftovers() when the last owner lets go.
+  std::shared_ptr<leftovers_found> begin_listing();
   void list_leftovers();
+  void save_unclaimed_frames();
   void look_after_node();
   // With `skips_due`, not those that have asked for an upkeep soon.
   void continue_round(bool skips_due);

@@ -58,4 +58,17 @@ result<void> set_replica_aside(const environment& env, const partition_key& key)
   return forget_in_journal(env, key, folder);
 }
 
+result<void> set_unclaimed_aside(const environment& env, const partition_key& key, const std::string& topic) {
+  if (env.set_aside == nullptr) return error{ec::invalid_argument, "there is no folder to set records aside"};
+  PESSOA_TRY(const auto name,
+             env.set_aside->save_unclaimed(key, env.commits->recovered(key), topic, env.time->wall()));
+  if (name.empty()) return {};
+  env.counters->set_aside.fetch_add(1, std::memory_order_relaxed);
+  env.log->warn("replica",
+                joined(topic, "[", key.index,
+                       "]: this node has no replica for its journal's records, which are set aside in ",
+                       env.set_aside->path_of(name)));
+  return {};
+}
+
 } // namespace pessoa::actors

@@ -9,5 +9,7 @@ namespace pessoa::actors {
 result<void> set_tail_aside(const environment& env, const persistence::partition_log& log, offset from);
 // The whole folder. Requires: the log is closed. The next open finds an empty one.
 result<void> set_replica_aside(const environment& env, const partition_key& key);
+// The frames that the old journal has of a log that this node does not open. After an error, the journal must stay.
+result<void> set_unclaimed_aside(const environment& env, const partition_key& key, const std::string& topic);
 
 } // namespace pessoa::actors

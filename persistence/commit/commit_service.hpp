@@ -91,6 +91,8 @@ public:
   virtual journal_frames recovered(const partition_key& key) = 0;
   // ... and once more after this: it could not be opened with them, and will be tried again.
   virtual void recovered_in_vain(const partition_key& key) = 0;
+  // The logs whose frames nobody has taken.
+  [[nodiscard]] virtual std::vector<partition_key> unclaimed() { return {}; }
   // Every log that will come back has taken its frames and synced them: the old journal can go. Blocking.
   virtual result<void> recovery_complete() = 0;
 

@@ -34,6 +34,7 @@ public:
   void accept_loss() override;
   journal_frames recovered(const partition_key& key) override;
   void recovered_in_vain(const partition_key& key) override;
+  std::vector<partition_key> unclaimed() override;
   result<void> recovery_complete() override;
   void commit_in_steps(std::shared_ptr<partition_log> log, std::vector<frame_input> frames,
                        std::function<void(offset)> written,

@@ -157,6 +157,11 @@ void group_commit::recovered_in_vain(const partition_key& key) {
   recovery_.give_back(key);
 }
 
+std::vector<partition_key> group_commit::unclaimed() {
+  const std::lock_guard lock{recovery_mutex_};
+  return recovery_.untaken();
+}
+
 result<void> group_commit::recovery_complete() {
   std::lock_guard lock{recovery_mutex_};
   if (!recovery_.empty() || recovery_.damage()) PESSOA_CHECK(journal_->remove_marker_if_unused());

@@ -245,6 +245,13 @@ journal_frames journal_recovery::take(const partition_key& key) {
   return frames;
 }
 
+std::vector<partition_key> journal_recovery::untaken() const {
+  std::vector<partition_key> out;
+  for (const auto& [key, places] : places_)
+    if (!taken_.contains(key)) out.push_back(key);
+  return out;
+}
+
 result<void> journal_recovery::read_frames(const partition_key& key, const place& at, journal_frames& into) {
   PESSOA_TRY(auto from, file(at.number));
   std::vector<uint8_t> data(at.length);

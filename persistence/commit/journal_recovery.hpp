@@ -28,6 +28,7 @@ public:
   // Reads a log's frames and verifies them; they are given once, and once more after each give_back().
   journal_frames take(const partition_key& key);
   void give_back(const partition_key& key) { taken_.erase(key); }
+  [[nodiscard]] std::vector<partition_key> untaken() const;
   [[nodiscard]] bool holds(const partition_key& key) const { return places_.count(key) > 0; }
   [[nodiscard]] bool empty() const { return numbers_.empty(); }
   // For the first file of this life.

@@ -111,6 +111,18 @@ result<log_tip> tip_of_segments(storage_env& env, const std::string& folder, con
   return tip;
 }
 
+// A truncation has ended the frames of earlier generations.
+std::vector<uint8_t> batches_from(offset begin, const journal_frames& journal) {
+  std::vector<uint8_t> batches;
+  for (const auto& each : journal.entries) {
+    const auto batch = each.frame.batch.view();
+    const auto header = parse_batch_header(batch);
+    if (header && header->base_offset >= begin && each.generation == journal.entries.back().generation)
+      batches.insert(batches.end(), batch.begin(), batch.end());
+  }
+  return batches;
+}
+
 } // namespace
 
 result<void> set_aside_store::load() {
@@ -151,16 +163,16 @@ result<std::string> set_aside_store::publish(const std::string& folder, const en
   return added.name;
 }
 
-result<std::string> set_aside_store::save_tail(const partition_log& log, offset from,
-                                               const std::string& topic, timestamp now) {
-  PESSOA_TRY(auto added, prepare(log.key(), now));
+result<std::string>
+set_aside_store::write_entry(const partition_key& key, const std::string& topic, timestamp now,
+                             const std::function<result<void>(const std::string& folder)>& fill) {
+  PESSOA_TRY(auto added, prepare(key, now));
   // One name for each partition, so that the next attempt replaces what a crash has left.
-  auto unfinished = path_of(to_string(log.key()) + ".tmp");
+  auto unfinished = path_of(to_string(key) + ".tmp");
   auto write = [&]() -> result<std::string> {
     PESSOA_CHECK(env_.remove_tree(unfinished));
     PESSOA_CHECK(env_.create_directories(unfinished));
-    PESSOA_TRY(auto file, env_.open_file(unfinished + "/records", open_mode::create_new));
-    PESSOA_CHECK(copy_tail(log, from, *file));
+    PESSOA_CHECK(fill(unfinished));
     PESSOA_CHECK(replace_file(env_, unfinished + "/topic", as_bytes(topic))); // syncs the folder too
     return publish(unfinished, added);
   };
@@ -169,19 +181,37 @@ result<std::string> set_aside_store::save_tail(const partition_log& log, offset 
   return name;
 }
 
+result<std::string> set_aside_store::save_tail(const partition_log& log, offset from,
+                                               const std::string& topic, timestamp now) {
+  return write_entry(log.key(), topic, now, [&](const std::string& folder) -> result<void> {
+    PESSOA_TRY(auto file, env_.open_file(folder + "/records", open_mode::create_new));
+    return copy_tail(log, from, *file);
+  });
+}
+
 result<void> set_aside_store::save_journalled(const std::string& folder, const partition_key& key,
                                               const journal_frames& journal) {
   if (journal.entries.empty()) return {};
   PESSOA_TRY(const auto tip, tip_of_segments(env_, folder, key));
-  const auto end = tip.end;
-  std::vector<uint8_t> batches;
-  for (const auto& each : journal.entries) {
-    const auto batch = each.frame.batch.view();
-    const auto header = parse_batch_header(batch);
-    if (header && header->base_offset >= end && each.generation == journal.entries.back().generation)
-      batches.insert(batches.end(), batch.begin(), batch.end());
-  }
+  const auto batches = batches_from(tip.end, journal);
   return batches.empty() ? result<void>{} : replace_file(env_, folder + "/records", batches);
+}
+
+result<std::string> set_aside_store::save_unclaimed(const partition_key& key, const journal_frames& journal,
+                                                    const std::string& topic, timestamp now) {
+  const auto batches = batches_from(offset{0}, journal);
+  const auto has_them = [&](const entry& earlier) {
+    if (earlier.key != key) return false;
+    const auto saved = read_whole_file(env_, path_of(earlier.name) + "/records", batches.size());
+    return saved && std::ranges::equal(*saved, batches);
+  };
+  if (batches.empty() || std::ranges::any_of(entries(), has_them)) return std::string{};
+  PESSOA_TRY(auto name, write_entry(key, topic, now, [&](const std::string& folder) -> result<void> {
+               PESSOA_CHECK(env_.open_file(folder + unchecked_mark, open_mode::create_new));
+               return replace_file(env_, folder + "/records", batches);
+             }));
+  check_later(name);
+  return name;
 }
 
 result<std::string> set_aside_store::move_replica(const std::string& folder, const partition_key& key,

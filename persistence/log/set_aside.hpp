@@ -1,7 +1,7 @@
 // The folder `set-aside/` of a data directory: records that a replica had to give up, and that may exist nowhere else.
 //
 //   set-aside/TOPICID-INDEX.MILLISECONDS/topic      the topic's name
-//   set-aside/TOPICID-INDEX.MILLISECONDS/records    a truncated tail: record batches, one after another
+//   set-aside/TOPICID-INDEX.MILLISECONDS/records    a truncated tail, or frames of the journal: record batches, one after another
 //   set-aside/TOPICID-INDEX.MILLISECONDS/*.log      or the files of a whole replica; `records` then has what only the journal had
 //   set-aside/TOPICID-INDEX.MILLISECONDS/unchecked  empty; nobody has decided yet whether health must name the entry
 //   set-aside/metadata.MILLISECONDS/                the files of a damaged metadata log
@@ -40,6 +40,10 @@ public:
   // For a closed log that is to be moved: saves the journal's frames behind its segments in its folder. A damaged log has not taken them.
   result<void> save_journalled(const std::string& folder, const partition_key& key,
                                const journal_frames& journal);
+  // For a log that is not opened: its frames become an unchecked entry. Returns its name; empty if there are none, or if an
+  // earlier start has saved them.
+  result<std::string> save_unclaimed(const partition_key& key, const journal_frames& journal,
+                                     const std::string& topic, timestamp now);
   // Moves the folder of a closed log. Returns the name of the entry, which is unchecked.
   result<std::string> move_replica(const std::string& folder, const partition_key& key,
                                    const std::string& topic, timestamp now);
@@ -63,6 +67,8 @@ public:
 private:
   // Creates the store's folder, and finds a name that is free.
   result<entry> prepare(const partition_key& key, timestamp now);
+  result<std::string> write_entry(const partition_key& key, const std::string& topic, timestamp now,
+                                  const std::function<result<void>(const std::string& folder)>& fill);
   result<std::string> publish(const std::string& folder, const entry& added);
 
   storage_env& env_;
