@@ -16,6 +16,8 @@ namespace pessoa::api {
 
 namespace {
 
+constexpr auto audit_wait_max = 10 * kj::SECONDS; // shorter than clients wait, so that they hear the reason
+
 result<const actors::topic_route*> writable_topic(const actors::routing_snapshot& routes,
                                                   const topic_id& id) {
   auto* topic = routes.find(id);
@@ -134,20 +136,37 @@ kj::Promise<void> front::after(duration span) {
   return loop().timer().afterDelay(span.count() * kj::NANOSECONDS);
 }
 
-std::function<void()> front::change_logger(const std::string& action) const {
-  return [&sink = log(), auditor = security(), who = who_, action] {
+std::function<kj::Promise<result<void>>()> front::change_logger(const std::string& action) {
+  return [&sink = log(), &on = loop(), auditor = security(), who = who_,
+          action]() -> kj::Promise<result<void>> {
     sink.info("admin", to_string(who) + " " + action);
-    if (auditor != nullptr) auditor->audit(who, {"change", audit_event::verdict::allowed, action});
+    if (auditor == nullptr) return result<void>{};
+    auto line = bridge<bool>(on, {ec::shutting_down, "the node is stopping"});
+    auditor->audit_change(who, action, std::move(line.reply));
+    auto too_late = on.timer().afterDelay(audit_wait_max).then([] {
+      return result<bool>{ec::timed_out, "its disk does not answer"};
+    });
+    return line.promise.exclusiveJoin(kj::mv(too_late)).then([](const result<bool>& synced) -> result<void> {
+      if (synced) return {};
+      return {ec::unknown_result,
+              joined("the change is made, but the audit log may lack it: ", synced.error().message,
+                     "; mend the file that --audit-log names, and do not repeat the change")};
+    });
   };
 }
 
 template <class T>
 kj::Promise<result<T>> front::logged(const std::string& action, kj::Promise<result<T>> done) {
-  return done.then([log_change = change_logger(action)](result<T> outcome) {
-    if (succeeded(outcome)) log_change();
-    return outcome;
+  return done.then([log_change = change_logger(action)](result<T> outcome) -> kj::Promise<result<T>> {
+    if (!succeeded(outcome)) return outcome;
+    return log_change().then([outcome = std::move(outcome)](const result<void>& synced) mutable -> result<T> {
+      PESSOA_CHECK(synced);
+      return std::move(outcome);
+    });
   });
 }
+template kj::Promise<result<controller_outcome>> front::logged(const std::string& action,
+                                                               kj::Promise<result<controller_outcome>> done);
 
 kj::Promise<result<controller_outcome>> front::change_access(access_changed change) {
   auto allowed = permit_access_change(change);
@@ -299,10 +318,9 @@ front::ask_transaction(protocol::transaction_request request) {
   return aborts ? logged("aborted the transaction of " + pessoa::quoted(id), kj::mv(sent)) : kj::mv(sent);
 }
 
-void front::request_abort(const partition_key& key, const producer_identity& producer) {
-  log().info("admin",
-             joined(to_string(who_), " asked to abort the transaction of producer ", producer.producer));
+kj::Promise<result<void>> front::request_abort(const partition_key& key, const producer_identity& producer) {
   send_abort(key, producer);
+  return change_logger(joined("asked to abort the transaction of producer ", producer.producer))();
 }
 
 // -- the cluster ---

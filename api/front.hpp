@@ -289,7 +289,7 @@ public:
   // The producers and open transactions of a partition that this node leads.
   virtual kj::Promise<result<std::shared_ptr<const producer_table>>> producers(const partition_key& key) = 0;
   // Asks the producer's coordinator to abort what is open in that partition. There is no answer.
-  void request_abort(const partition_key& key, const producer_identity& producer);
+  kj::Promise<result<void>> request_abort(const partition_key& key, const producer_identity& producer);
 
   // -- the cut of a backup (front_backup.cpp). Each asks for its rights ---
   // Errors: those of protocol::change_hold(). Needs alter on the cluster, as the next two do.
@@ -392,8 +392,9 @@ private:
   // False: this node has no bucket.
   virtual bool send_to_bucket(const std::shared_ptr<actors::bucket_command>& /*command*/) { return false; }
 
-  // Writes "CALLER ACTION" to the log and the audit log, when it is called.
-  [[nodiscard]] std::function<void()> change_logger(const std::string& action) const;
+  // Writes "CALLER ACTION" to the log and the audit log, when it is called. The change may be answered once the promise
+  // resolves. Error: unknown_result, if the audit log lacks the line.
+  [[nodiscard]] std::function<kj::Promise<result<void>>()> change_logger(const std::string& action);
   // Logs it once `done` has succeeded.
   template <class T>
   kj::Promise<result<T>> logged(const std::string& action, kj::Promise<result<T>> done);

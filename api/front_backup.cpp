@@ -7,13 +7,7 @@ kj::Promise<result<controller_outcome>> front::change_hold(change_hold_request r
   if (auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster); !allowed)
     return result<controller_outcome>{allowed.error()};
   if (request.what != change_hold_request::action::begin) return send_to_controller(std::move(request));
-  return send_to_controller(std::move(request)).then([this](result<controller_outcome> done) {
-    if (!done) return done;
-    const std::string action = "holds compaction and DeleteRecords for a backup";
-    log().info("admin", to_string(who_) + " " + action);
-    audit({"change", audit_event::verdict::allowed, action});
-    return done;
-  });
+  return logged("holds compaction and DeleteRecords for a backup", send_to_controller(std::move(request)));
 }
 
 kj::Promise<result<protocol::transaction_answer>> front::change_pause(partition_id partition,

@@ -19,9 +19,13 @@ kj::Promise<result<actors::bucket_outcome>> front::command_bucket(actors::bucket
   if (!send_to_bucket(std::make_shared<actors::bucket_command>(std::move(command))))
     return outcome{ec::not_found, joined("node ", self(), " has no bucket: start all nodes with --bucket")};
   // Both go on if the caller leaves, so they are logged as they begin.
-  if (what == action::claim) change_logger("asked to claim the bucket")();
-  if (what == action::purge) change_logger("asked to purge folder " + folder + " of the bucket")();
-  return kj::mv(made.promise);
+  if (what != action::claim && what != action::purge) return kj::mv(made.promise);
+  return change_logger(what == action::claim ? "asked to claim the bucket"
+                                             : "asked to purge folder " + folder + " of the bucket")()
+      .then([done = kj::mv(made.promise)](const result<void>& audited) mutable -> kj::Promise<outcome> {
+        if (!audited) return outcome{audited.error()};
+        return kj::mv(done);
+      });
 }
 
 } // namespace pessoa::api

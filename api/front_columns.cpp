@@ -27,13 +27,10 @@ kj::Promise<result<controller_outcome>> front::publish_columns(publish_columns_r
   if (auto checked = check_stored_columns(request.columns); !checked) return outcome{checked.error()};
   if (request.columns.json == topic->columns.get().json) return send_to_controller(std::move(request));
   if (auto charged = charge_mutations(1); !charged) return outcome{charged.error()};
-  const auto note = change_logger(
+  const auto action =
       (request.columns.json.empty() ? "removed the description of topic " : "described the columns of topic ")
-      + pessoa::quoted(topic->name));
-  return send_to_controller(std::move(request)).then([note](outcome done) {
-    if (done) note();
-    return done;
-  });
+      + pessoa::quoted(topic->name);
+  return logged(action, send_to_controller(std::move(request)));
 }
 
 } // namespace pessoa::api

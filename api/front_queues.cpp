@@ -113,14 +113,13 @@ kj::Promise<result<void>> front::configure_queue(const std::string& queue, peer:
           error{ec::invalid_config,
                 pessoa::quoted(queue) + " is a consumer group, and only share groups have settings"}};
     if (auto permitted = permit_dead_letters(*this, change, *before); !permitted) return permitted;
-    auto log_change = change.validate_only
-                          ? std::function<void()>{[] {}}
-                          : change_logger("changed the settings of queue " + pessoa::quoted(queue));
     return call_queue_coordinator({queue, change}, deadline)
-        .then([log_change](const result<peer::queue_configured>& done) -> outcome {
-          PESSOA_CHECK(done);
-          log_change();
-          return {};
+        .then([log_change = change_logger("changed the settings of queue " + pessoa::quoted(queue)),
+               is_change = !change.validate_only](
+                  const result<peer::queue_configured>& done) -> kj::Promise<outcome> {
+          if (!done) return outcome{done.error()};
+          if (!is_change) return outcome{};
+          return log_change();
         });
   };
   return ensure_internal_topic(offsets_topic)

@@ -63,13 +63,9 @@ kj::Promise<result<offset>> front::restore_batches(const partition_key& to, byte
 kj::Promise<result<controller_outcome>> front::adopt_archive(const adopt_archive_request& request) {
   if (auto allowed = api::permit(*this, rights::operate_cluster, resource_kind::cluster); !allowed)
     return result<controller_outcome>{allowed.error()};
-  return send_to_controller(request).then(
-      [note =
-           change_logger(joined(request.rehearsal ? "rehearsed a restore of archive " : "restored archive ",
-                                request.archive))](result<controller_outcome> done) {
-        if (done) note();
-        return done;
-      });
+  return logged(
+      joined(request.rehearsal ? "rehearsed a restore of archive " : "restored archive ", request.archive),
+      send_to_controller(request));
 }
 
 } // namespace pessoa::api

@@ -1,6 +1,7 @@
 // The services of a secured node for the front: logins, the mode and the audit log.
 #pragma once
 
+#include "actors/responder.hpp"
 #include "api/caller.hpp"
 #include "protocol/access/bearer_token.hpp"
 #include "schema/access/security_status.hpp"
@@ -16,7 +17,7 @@ struct audit_event {
     tolerated
   }; // tolerated: served, because the cluster is permissive
 
-  std::string_view kind; // a literal: "login", "access", "connection", "join" or "change"
+  std::string_view kind; // a literal: "login", "access", "connection" or "join"
   verdict outcome = verdict::allowed;
   std::string operation = {}, resource = {};
   std::string reason = {}; // of a refusal
@@ -38,6 +39,9 @@ public:
   [[nodiscard]] virtual bool is_enforcing() const = 0;
   // Never waits for the disk.
   virtual void audit(const caller& who, const audit_event& event) = 0;
+  // Likewise. `synced` is answered when the line is on the disk, or with the reason why it is not.
+  virtual void audit_change(const caller& who, const std::string& action,
+                            actors::responder_ptr<bool> synced) = 0;
   // The most recent callers of the events that were tolerated.
   virtual std::vector<tolerated_caller> tolerated() = 0;
 };

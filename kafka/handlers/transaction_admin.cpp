@@ -114,9 +114,13 @@ kj::Promise<int16_t> abort_open(const exchange& x, const partition_key& key,
     if (!open || (first != no_offset && entry->first != first)) return int16_t{0};
     if (entry->epoch > producer.epoch) return x.number_of(ec::invalid_producer_epoch);
     if (x.to().time().now() >= deadline) return x.number_of(ec::timed_out);
-    if (first == no_offset) x.to().request_abort(key, {producer.producer, entry->epoch});
-    return x.to().after(abort_poll_interval).then([=, first = entry->first] {
-      return abort_open(x, key, producer, deadline, first);
+    auto asked = first == no_offset ? x.to().request_abort(key, {producer.producer, entry->epoch})
+                                    : kj::Promise<result<void>>{result<void>{}};
+    return asked.then([=, first = entry->first](const result<void>& audited) -> kj::Promise<int16_t> {
+      if (!audited) return x.number_of(audited.error().code);
+      return x.to().after(abort_poll_interval).then([=] {
+        return abort_open(x, key, producer, deadline, first);
+      });
     });
   });
 }

@@ -5,8 +5,11 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <condition_variable>
+#include <deque>
 #include <fcntl.h>
+#include <filesystem>
 #include <sys/stat.h>
 #include <thread>
 #include <unistd.h>
@@ -22,6 +25,8 @@ constexpr std::chrono::seconds repeat_window{10};
 constexpr size_t queued_events_max = 10'000, queued_changes_max = 1'000, merged_events_max = 10'000,
                  audited_name_bytes_max = 256;
 constexpr off_t audit_file_bytes_max = 16 << 20;
+// For about a thousand changes on a full disk, so that an administrator can make room.
+constexpr off_t reserved_bytes = 256 << 10;
 constexpr int rotated_files = 4;
 
 // The fields of a line, in its order.
@@ -33,6 +38,8 @@ struct audit_line {
   wall_clock::time_point time;
   audit_values values;
   uint64_t count = 1;
+
+  [[nodiscard]] bool is_change() const { return values[0] == "change"; }
 };
 
 std::string to_json_line(const audit_line& line) {
@@ -49,21 +56,84 @@ std::string to_json_line(const audit_line& line) {
   return json_io::print(out, {.ascii_only = true, .replaces_invalid_utf8 = true}) + '\n';
 }
 
-// Opens the file each time, so that others may rotate it too.
-result<void> append_to_audit_file(const std::string& path, std::string_view text) {
-  if (struct stat status{}; ::lstat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode)
-                            && status.st_size >= audit_file_bytes_max)
-    for (int i = rotated_files; i > 0; --i)
-      static_cast<void>(::rename((i > 1 ? path + '.' + std::to_string(i - 1) : path).c_str(),
-                                 (path + '.' + std::to_string(i)).c_str()));
-  const int file = ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0600);
-  for (ssize_t written = 0;
-       file >= 0 && !text.empty() && (written = ::write(file, text.data(), text.size())) > 0;)
-    text.remove_prefix(static_cast<size_t>(written));
-  const auto reason = std::generic_category().message(errno);
-  if (file >= 0) ::close(file);
-  if (file >= 0 && text.empty()) return {};
-  return {ec::invalid_config, "cannot write the audit log " + path + ": " + reason};
+// Open for one write, so that others may rotate the file too. It may be a pipe or a terminal.
+class open_audit_file {
+public:
+  explicit open_audit_file(const std::string& path) : path_(path) {
+    open();
+    if (struct stat status{}; has_room_ && ::lstat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode)
+                              && status.st_size >= audit_file_bytes_max) {
+      for (int i = rotated_files; i > 0; --i)
+        static_cast<void>(::rename((i > 1 ? path + '.' + std::to_string(i - 1) : path).c_str(),
+                                   (path + '.' + std::to_string(i)).c_str()));
+      open();
+    }
+  }
+  open_audit_file(const open_audit_file&) = delete;
+  open_audit_file& operator=(const open_audit_file&) = delete;
+  ~open_audit_file() {
+    if (file_ >= 0) ::close(file_);
+  }
+
+  // Reserves the space for so many bytes, and reserved_bytes behind them. False: the disk is full.
+  bool reserve(size_t bytes) const {
+    struct stat status {};
+    if (file_ < 0 || ::fstat(file_, &status) != 0 || !S_ISREG(status.st_mode)) return true;
+    return ::fallocate(file_, FALLOC_FL_KEEP_SIZE, status.st_size, static_cast<off_t>(bytes) + reserved_bytes)
+               == 0
+           || (errno != ENOSPC && errno != EDQUOT);
+  }
+
+  result<void> append(std::string_view text) const {
+    if (file_ < 0) return failure(open_error_);
+    for (ssize_t written = 0; !text.empty(); text.remove_prefix(static_cast<size_t>(written)))
+      if (written = ::write(file_, text.data(), text.size()); written <= 0) return failure(errno);
+    return {};
+  }
+
+  // With its name, which may be new. Only regular files can be synced.
+  result<void> sync() const {
+    struct stat status {};
+    if (::fstat(file_, &status) == 0 && !S_ISREG(status.st_mode)) return {};
+    if (::fdatasync(file_) != 0) return failure(errno);
+    const auto parent = std::filesystem::path{path_}.parent_path();
+    const int folder = ::open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder < 0) return errno == EACCES ? result<void>{} : failure(errno);
+    const int problem = ::fsync(folder) == 0 ? 0 : errno;
+    ::close(folder);
+    return problem == 0 || problem == EINVAL ? result<void>{} : failure(problem);
+  }
+
+  [[nodiscard]] error failure(int number) const {
+    return {ec::invalid_config,
+            "cannot write the audit log " + path_ + ": " + std::generic_category().message(number)};
+  }
+
+private:
+  void open() {
+    if (file_ >= 0) ::close(file_);
+    file_ = ::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0600);
+    open_error_ = errno;
+    has_room_ = reserve(0);
+  }
+
+  const std::string& path_;
+  int file_ = -1, open_error_ = 0;
+  bool has_room_ = false; // without, a new file would have no reserve
+};
+
+audit_values values_of(const api::caller& who, const api::audit_event& event) {
+  constexpr std::array outcomes{"allowed", "denied", "tolerated"};
+  return {std::string{event.kind},
+          outcomes.at(static_cast<size_t>(event.outcome)),
+          who.principal.substr(0, audited_name_bytes_max),
+          std::string{api::host_of(who)},
+          who.listener,
+          who.client_id.substr(0, audited_name_bytes_max),
+          event.operation,
+          event.resource,
+          event.reason,
+          event.rule};
 }
 
 class audit_file final : public audit_log {
@@ -82,24 +152,32 @@ public:
   }
 
   void record(const api::caller& who, const api::audit_event& event) override {
-    constexpr std::array outcomes{"allowed", "denied", "tolerated"};
-    audit_values values{std::string{event.kind},
-                        outcomes.at(static_cast<size_t>(event.outcome)),
-                        who.principal.substr(0, audited_name_bytes_max),
-                        std::string{api::host_of(who)},
-                        who.listener,
-                        who.client_id.substr(0, audited_name_bytes_max),
-                        event.operation,
-                        event.resource,
-                        event.reason,
-                        event.rule};
-    const bool is_change = event.kind == "change";
+    auto values = values_of(who, event);
     const std::lock_guard lock{mutex_};
     if (const auto seen = repeats_.find(values); seen != repeats_.end()) return void(++seen->second);
-    if (queue_.size() >= queued_events_max + (is_change ? queued_changes_max : 0)) return void(++dropped_);
-    if (!is_change && repeats_.size() < merged_events_max) repeats_.emplace(values, 0);
+    if (queue_.size() >= queued_events_max) return void(++dropped_);
+    if (repeats_.size() < merged_events_max) repeats_.emplace(values, 0);
     queue_.push_back({wall_clock::now(), std::move(values)});
     has_work_.notify_one();
+  }
+
+  void record_change(const api::caller& who, const std::string& action,
+                     actors::responder_ptr<bool> synced) override {
+    auto values = values_of(who, {"change", api::audit_event::verdict::allowed, action});
+    const std::lock_guard lock{mutex_};
+    if (queue_.size() >= queued_events_max + queued_changes_max) {
+      ++dropped_;
+      return synced->answer(error{ec::overloaded, "too many lines wait for the audit log " + path_});
+    }
+    queue_.push_back({wall_clock::now(), std::move(values)});
+    if (is_answering_) waits_.push_back(std::move(synced));
+    has_work_.notify_one();
+  }
+
+  void stop_answering() override {
+    const std::lock_guard lock{mutex_};
+    is_answering_ = false;
+    waits_.clear();
   }
 
 private:
@@ -113,39 +191,69 @@ private:
       auto lines = std::exchange(queue_, {});
       const auto repeats = is_window_over ? std::exchange(repeats_, {}) : decltype(repeats_){};
       unreported_losses_ += std::exchange(dropped_, 0);
+      auto answers = waits_.size();
       lock.unlock();
       if (is_window_over) window_end = std::chrono::steady_clock::now() + repeat_window;
       for (const auto& [values, count] : repeats)
         if (count > 0) lines.push_back({wall_clock::now(), values, count});
-      write(lines);
+      const auto written = write(std::move(lines));
+      lock.lock();
+      for (; answers > 0 && !waits_.empty(); --answers, waits_.pop_front())
+        waits_.front()->answer(written ? result<bool>{true} : written.error());
     }
   }
 
-  void write(const std::vector<audit_line>& lines) {
-    // A failed write may have left a part of a line.
-    std::string text = has_failed_ ? "\n" : "";
+  [[nodiscard]] std::string text_of(const std::vector<audit_line>& lines) const {
+    std::string text = is_torn_ ? "\n" : "";
     if (unreported_losses_ > 0) text += to_json_line({wall_clock::now(), {"lost"}, unreported_losses_});
     for (const auto& line : lines)
       text += to_json_line(line);
-    if (text.empty()) return;
-    const auto written = append_to_audit_file(path_, text);
-    if (!written && !has_failed_)
-      log_.warn("security", written.error().message + "; events are lost, and counted");
-    has_failed_ = !written;
+    return text;
+  }
+
+  void warn_once(const error& why) {
+    if (!std::exchange(has_warned_, true))
+      log_.warn("security", why.message + "; events are lost, and counted");
+  }
+
+  // Returns whether the changes among the lines are on the disk.
+  result<void> write(std::vector<audit_line> lines) {
+    if (lines.empty() && unreported_losses_ == 0) return {};
+    const open_audit_file file{path_};
+    auto text = text_of(lines);
+    const bool has_room = file.reserve(text.size());
+    if (!has_room) { // the reserve is for changes
+      for (const auto& line : lines)
+        if (!line.is_change()) unreported_losses_ += line.count;
+      std::erase_if(lines, [](const audit_line& line) { return !line.is_change(); });
+      if (unreported_losses_ > 0) warn_once(file.failure(ENOSPC));
+      if (lines.empty()) return {};
+      text = text_of(lines);
+    }
+    auto written = file.append(text);
+    is_torn_ = !written;
+    if (written && std::ranges::any_of(lines, &audit_line::is_change)) written = file.sync();
+    if (!written) warn_once(written.error());
+    has_warned_ = has_warned_ && !(written && has_room);
     for (const auto& line : lines)
       unreported_losses_ += line.count;
     if (written) unreported_losses_ = 0;
+    return written;
   }
 
   const std::string path_;
   log_sink& log_;
-  uint64_t unreported_losses_ = 0; // the writer's, as is the next
-  bool has_failed_ = false;
-  std::mutex mutex_; // for the next five
+  uint64_t unreported_losses_ = 0; // the writer's, as are the next two
+  bool is_torn_ = false;           // a failed write may have left a part of a line
+  bool has_warned_ = false;
+  std::mutex mutex_; // for the next seven
   std::condition_variable has_work_;
   std::vector<audit_line> queue_;
   std::map<audit_values, uint64_t> repeats_;
   uint64_t dropped_ = 0;
+  std::deque<actors::responder_ptr<bool>>
+      waits_; // of the changes that are being written, then of those in the queue
+  bool is_answering_ = true;
   bool is_stopped_ = false;
   std::thread writer_;
 };
@@ -153,7 +261,7 @@ private:
 } // namespace
 
 result<std::unique_ptr<audit_log>> open_audit_log(const std::string& path, log_sink& log) {
-  PESSOA_CHECK(append_to_audit_file(path, ""));
+  PESSOA_CHECK(open_audit_file{path}.append(""));
   return std::unique_ptr<audit_log>{std::make_unique<audit_file>(path, log)};
 }
 

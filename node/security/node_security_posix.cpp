@@ -136,6 +136,7 @@ public:
     lock.unlock();
     stopped_.notify_all();
     if (reloader_.joinable()) reloader_.join();
+    if (has_audit_log_) audit_log_->stop_answering();
   }
 
   [[nodiscard]] std::shared_ptr<transport_security> transport() const override { return endpoint_; }
@@ -169,6 +170,12 @@ public:
     if (event.outcome == api::audit_event::verdict::tolerated)
       tolerated_.note(who, event.reason, clock_->now());
     if (has_audit_log_) audit_log_->record(who, event);
+  }
+
+  void audit_change(const api::caller& who, const std::string& action,
+                    actors::responder_ptr<bool> synced) override {
+    if (!has_audit_log_) return synced->answer(true);
+    audit_log_->record_change(who, action, std::move(synced));
   }
 
   void run_costly(std::function<void()> work) override {
