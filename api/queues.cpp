@@ -82,6 +82,7 @@ kj::Promise<result<void>> change_unused(front& node, const std::string& queue,
 
 queue_report make_queue_report(const front& node, protocol::queue_described known) {
   queue_report out{std::move(known.settings), known.workers};
+  out.created = known.created;
   const auto routes = node.routes();
   for (const auto& [id, first_partitions] : known.topics) {
     const auto* topic = routes->find(id);

@@ -24,6 +24,7 @@ struct queue_report {
   // All partitions of its topics, in order of name and index, but for the topics that the caller may not describe.
   std::vector<queue_partition_report> partitions = {};
   int32_t hidden_topics = 0;
+  int64_t created = 0; // as in queue_changed
 };
 
 kj::Promise<result<queue_report>> describe_queue(front& node, const std::string& queue);

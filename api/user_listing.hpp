@@ -10,6 +10,7 @@ inline std::vector<user_change> list_users(const protocol::access_state& state) 
   std::vector<user_change> out;
   for (const auto& [name, account] : state.users) {
     auto& shown = out.emplace_back(user_change{name, user_change::action::put, account.admin});
+    shown.created = account.created;
     for (size_t i = 0; i < shown.verifiers.size(); ++i)
       shown.verifiers[i].emplace().iterations = account.verifiers[i].iterations;
   }

@@ -15,6 +15,7 @@ struct stored_queue_topic {
 struct stored_queue {
   queue_description described;
   std::map<std::string, stored_queue_topic> topics = {}; // by name
+  int64_t created = 0; // tells it from earlier queues of its name; 0: from before feature level 6
 };
 
 // Errors: those of queue_admin::describe(). `described` has no log bounds.

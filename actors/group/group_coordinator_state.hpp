@@ -32,6 +32,7 @@ public:
   [[nodiscard]] std::set<std::string> racks_of(const partition_key& partition) const override;
   [[nodiscard]] leader_epoch epoch_of(const partition_key& partition) const override;
   [[nodiscard]] bool is_compacted(const std::string& name) const override;
+  [[nodiscard]] int32_t feature_level() const override { return routes_->feature_level; }
 
 private:
   std::shared_ptr<const routing_snapshot> routes_ = std::make_shared<const routing_snapshot>();

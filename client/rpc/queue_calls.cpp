@@ -95,6 +95,7 @@ kj::Promise<result<stored_queue>> describe_from(engine& core, const std::shared_
     out.config = read_queue_config(in.getConfig());
     out.chosen_config = read_queue_config(in.getChosen());
     out.workers = in.getWorkers();
+    so_far->created = in.getCreated();
     out.hidden_topics = in.getHiddenTopics();
     for (const auto partition : in.getPartitions())
       PESSOA_CHECK(add_queue_partition(partition, *so_far));

@@ -79,8 +79,11 @@ export_access(const api::front& to,
   const auto state = to.routes()->access;
   access_changed all{{}, {state->rules.begin(), state->rules.end()}};
   for (const auto& [name, account] : state->users)
-    all.users.push_back(
-        {name, user_change::action::create, account.admin, {account.verifiers[0], account.verifiers[1]}});
+    all.users.push_back({name,
+                         user_change::action::create,
+                         account.admin,
+                         {account.verifiers[0], account.verifiers[1]},
+                         account.created});
   to.audit({"access", api::audit_event::verdict::allowed, "export", "the users' password verifiers"});
   wire::write_access_change(all, context.getResults().initAll());
   return kj::READY_NOW;

@@ -74,6 +74,7 @@ void write_queue_header(const api::queue_report& report, wire::QueueDescription:
   write_settings(config, out.initConfig(static_cast<unsigned>(config.size())));
   write_settings(report.settings, out.initChosen(static_cast<unsigned>(report.settings.size())));
   out.setWorkers(report.workers);
+  out.setCreated(report.created);
   out.setHiddenTopics(report.hidden_topics);
 }
 

@@ -111,7 +111,7 @@ void access_state::apply(const access_changed& change) {
       users.erase(user.name);
       continue;
     }
-    auto& account = users[user.name];
+    auto& account = users.try_emplace(user.name, user_account{.created = user.created}).first->second;
     account.admin = user.admin.value_or(account.admin);
     for (size_t i = 0; i < account.verifiers.size(); ++i)
       account.verifiers[i] = user.verifiers[i].value_or(account.verifiers[i]);
@@ -133,8 +133,11 @@ std::vector<access_changed> access_state::as_changes() const {
     return entries++ % entries_per_record == 0 ? out.emplace_back() : out.back();
   };
   for (const auto& [name, account] : users)
-    last().users.push_back(
-        {name, user_change::action::put, account.admin, {account.verifiers[0], account.verifiers[1]}});
+    last().users.push_back({name,
+                            user_change::action::put,
+                            account.admin,
+                            {account.verifiers[0], account.verifiers[1]},
+                            account.created});
   for (const auto& rule : rules)
     last().added.push_back(rule);
   for (const auto& [key, rate] : quotas)

@@ -15,6 +15,7 @@ inline constexpr size_t users_max = 5'000, access_rules_max = 10'000, quotas_max
 struct user_account {
   bool admin = false;
   std::array<scram_verifier, 2> verifiers = {}; // by digest_kind
+  int64_t created = 0;                          // as in user_change
 
   [[nodiscard]] bool has_password() const {
     return verifiers[0].iterations > 0 || verifiers[1].iterations > 0;

@@ -16,7 +16,7 @@ class member_ids {
 public:
   explicit member_ids(leader_epoch life) : life_(life) {}
   std::string next(std::string_view client_id);
-  // For the claims of queues. Never 0.
+  // For queues and their claims. Never 0.
   int64_t next_claim() { return (int64_t{life_.value()} << 32U) + static_cast<int64_t>(++count_); }
 
 private:
@@ -44,6 +44,7 @@ public:
   epoch_of(const partition_key& partition) const = 0; // no_epoch: there is none
   // Whether the topic exists, and compaction removes its records.
   [[nodiscard]] virtual bool is_compacted(const std::string& name) const = 0;
+  [[nodiscard]] virtual int32_t feature_level() const = 0; // of the cluster
 };
 
 // As members of the classic protocol are told. Topics that are gone are left out.

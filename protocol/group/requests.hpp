@@ -225,6 +225,7 @@ struct queue_described {
   share_settings settings = {};
   std::map<topic_id, int32_t> topics = {}; // as in queue_changed
   int32_t workers = 0;
+  int64_t created = 0; // as in queue_changed
 };
 
 // Adds the topics to a queue that exists. With settings, it creates the queue instead, and changes none that exists.

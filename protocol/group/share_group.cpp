@@ -2,6 +2,7 @@
 
 #include "protocol/queue/queue_config.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
 #include "schema/topic_config.hpp"
 
@@ -42,7 +43,8 @@ void share_group::apply(const group_record& record) {
 void share_group::begin(instant now) { workers_known_at_ = now + first_reports_wait; }
 
 void share_group::log_header(const group_context& at) {
-  is_logged_ = true;
+  if (!std::exchange(is_logged_, true))
+    header_.created = at.topics.feature_level() >= level_with_safe_defaults ? at.ids.next_claim() : 0;
   at.out.decide({header_});
 }
 
@@ -213,6 +215,7 @@ void share_group::perform(request_id id, const describe_queue& /*asked*/, const 
                            *progress};
   }
   out.exists = !is_blank();
+  out.created = header_.created;
   out.settings = header_.settings;
   out.topics = header_.topics;
   out.workers = count_workers(at.now);

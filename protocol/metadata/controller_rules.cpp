@@ -77,7 +77,8 @@ struct decider {
   }
   decision operator()(const access_changed& change) const {
     const auto checked = check_access_change(change, image);
-    return checked ? decision{{change}, {}, {}} : decision{{}, {}, checked.error()};
+    return checked ? decision{{with_creation_marks(change, image)}, {}, {}}
+                   : decision{{}, {}, checked.error()};
   }
   decision operator()(const describe_controller_request&) const {
     decision out;

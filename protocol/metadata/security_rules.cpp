@@ -1,6 +1,7 @@
 #include "protocol/metadata/security_rules.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 
 #include <algorithm>
 
@@ -11,6 +12,13 @@ result<void> check_access_change(const access_changed& change, const metadata_im
     if (change.mode == security_mode::enforcing && node.registration.security == security_mode::none)
       return {ec::denied, joined("node ", id, " has no secret: restart it with --secret-file, or remove it")};
   return image.access()->check(change);
+}
+
+access_changed with_creation_marks(access_changed change, const metadata_image& image) {
+  const bool can_mark = image.feature_level() >= level_with_safe_defaults;
+  for (auto& user : change.users)
+    user.created = can_mark && !image.access()->users.contains(user.name) ? image.last().value() + 1 : 0;
+  return change;
 }
 
 result<void> check_node_security(const node_registered& coming, const metadata_image& image) {

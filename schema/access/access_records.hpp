@@ -63,6 +63,8 @@ struct user_change {
   action what = action::put;
   std::optional<bool> admin = {};
   std::array<std::optional<scram_verifier>, 2> verifiers = {}; // by digest_kind
+  // Tells the user from earlier ones of its name: the controller's metadata index at its creation. 0: from before feature level 6.
+  int64_t created = 0;
 
   friend bool operator==(const user_change&, const user_change&) = default;
 };

@@ -41,7 +41,7 @@ constexpr auto fields_of(const last_marker_changed&) {
   return std::tuple{&r::epoch, &r::number, &r::at};
 }
 constexpr auto fields_of(const queue_changed&) {
-  return std::tuple{&queue_changed::settings, &queue_changed::topics};
+  return std::tuple{&queue_changed::settings, &queue_changed::topics, &queue_changed::created};
 }
 constexpr auto fields_of(const progress_changed&) {
   using r = progress_changed;
@@ -99,7 +99,11 @@ encoded_group_record to_bytes(const last_marker_changed& r) {
 encoded_group_record to_bytes(const last_marker_removed& r) {
   return {key_of(kind::last_marker, r.producer), std::nullopt};
 }
-encoded_group_record to_bytes(const queue_changed& r) { return {key_of(kind::queue, r.group), value_of(r)}; }
+encoded_group_record to_bytes(const queue_changed& r) {
+  auto value = value_of(r);
+  if (r.created == 0) value.pop_back(); // earlier releases refuse the field
+  return {key_of(kind::queue, r.group), std::move(value)};
+}
 encoded_group_record to_bytes(const queue_removed& r) { return {key_of(kind::queue, r.group), std::nullopt}; }
 encoded_group_record to_bytes(const progress_changed& r) {
   return {key_of(kind::queue_progress, r.group, r.partition), value_of(r)};
@@ -204,7 +208,7 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
   case kind::last_marker:
     return read_value(v, last_marker_changed{producer});
   case kind::queue:
-    return read_value(v, queue_changed{group});
+    return read_value(v, queue_changed{group}, 1);
   case kind::queue_progress:
     return read_value(v, progress_changed{group, partition});
   }

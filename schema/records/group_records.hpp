@@ -130,7 +130,8 @@ struct queue_changed {
   std::string group;
   share_settings settings;
   std::map<topic_id, int32_t>
-      topics; // that it has read, each with its number of partitions at the first read
+      topics;          // that it has read, each with its number of partitions at the first read
+  int64_t created = 0; // tells it from earlier queues of its name; 0: from before feature level 6
   friend bool operator==(const queue_changed&, const queue_changed&) = default;
 };
 struct queue_removed {

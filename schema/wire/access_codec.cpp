@@ -73,9 +73,10 @@ result<access_rule> read_rule(AccessRule::Reader in) {
 void write_access_change(const access_changed& change, AccessChange::Builder out) {
   auto users = out.initUsers(static_cast<unsigned>(change.users.size()));
   for (unsigned i = 0; i < users.size(); ++i) {
-    const auto& [name, what, admin, verifiers] = change.users[i];
+    const auto& [name, what, admin, verifiers, created] = change.users[i];
     users[i].setName(access_text(name));
     users[i].setAction(static_cast<UserChange::Action>(what));
+    users[i].setCreated(created);
     if (admin) users[i].setAdmin(*admin ? 1 : 0);
     if (const auto& verifier = verifiers[0]) write_verifier(*verifier, users[i].initSha256());
     if (const auto& verifier = verifiers[1]) write_verifier(*verifier, users[i].initSha512());
@@ -96,6 +97,7 @@ result<access_changed> read_access_change(AccessChange::Reader in) {
       return error{ec::invalid_argument, "a user's action is not one of put, create, alter, remove"};
     auto& added = out.users.emplace_back(
         user_change{access_string(user.getName()), static_cast<user_change::action>(user.getAction())});
+    added.created = user.getCreated();
     if (user.getAdmin() >= 0) added.admin = user.getAdmin() == 1;
     if (user.hasSha256()) added.verifiers[0] = read_verifier(user.getSha256());
     if (user.hasSha512()) added.verifiers[1] = read_verifier(user.getSha512());

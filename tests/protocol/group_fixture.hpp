@@ -30,7 +30,9 @@ class named_topics final : public p::group_topics {
 public:
   leader_epoch epoch{0}; // of every partition
   std::set<std::string> compacted;
+  int32_t level = 0;
 
+  [[nodiscard]] int32_t feature_level() const override { return level; }
   [[nodiscard]] leader_epoch epoch_of(const partition_key& /*partition*/) const override { return epoch; }
   [[nodiscard]] bool is_compacted(const std::string& name) const override { return compacted.contains(name); }
   void set(const std::string& name, int32_t partitions) {

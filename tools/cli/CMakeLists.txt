@@ -7,6 +7,7 @@ pessoa_library(pessoa_cli_apply PRECOMPILED pessoa_cli_headers
     apply/apply.cpp
     apply/cluster_state.cpp
     apply/execution.cpp
+    apply/identities.cpp
     apply/ownership_log.cpp
     apply/plan.cpp
     apply/plan_access.cpp

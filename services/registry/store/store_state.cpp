@@ -44,8 +44,14 @@ void store_state::take(const put_schema& next) {
 
 void store_state::take(const put_version& next) {
   if (!schemas_.contains(next.id)) return;
+  auto& entry = subjects_[next.subject];
+  if (!next.deleted
+      && std::ranges::all_of(entry.versions, [](const auto& each) { return each.second.deleted; })) {
+    entry.created = revision();
+    if (entry.first_created == 0) entry.first_created = entry.created;
+  }
   take(remove_version{next.subject, next.version});
-  subjects_[next.subject].versions[next.version] = {next.id, next.deleted};
+  entry.versions[next.version] = {next.id, next.deleted};
   ++uses_[next.id];
 }
 

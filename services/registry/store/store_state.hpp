@@ -23,6 +23,8 @@ struct subject_entry {
   bool guarded = false;
   std::optional<bool> validates;
   std::optional<bool> has_fixed_scales;
+  // The revisions that gave it a version while all others were deleted: the first, and the latest. 0: none.
+  int64_t first_created = 0, created = 0;
 
   // Ascending.
   [[nodiscard]] std::vector<int32_t> version_numbers(bool with_deleted) const;

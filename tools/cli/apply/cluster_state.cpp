@@ -80,7 +80,9 @@ private:
       }
       const auto queue = client::read_stored_queue(cluster_, group.id);
       if (!queue && queue.error().code != ec::not_found) return queue.error();
-      if (queue) out_.queues[group.id] = queue->described;
+      if (!queue) continue;
+      out_.queues[group.id] = queue->described;
+      out_.queue_identities[group.id] = identity_of(*queue);
     }
     return {};
   }

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "services/registry/store/store_state.hpp"
-#include "tools/cli/apply/ownership.hpp"
+#include "tools/cli/apply/identities.hpp"
 #include "tools/cli/apply/wanted_state.hpp"
 
 #include "pessoa/admin.hpp"
@@ -19,6 +19,7 @@ struct cluster_state {
   std::map<std::string, client::topic_info> topics;
   std::map<std::string, setting_map> chosen_configs; // of the topics that the file lists
   std::map<std::string, client::queue_description> queues;
+  identity_map queue_identities;
   std::set<std::string> other_groups;       // their names are taken
   std::map<std::string, user_change> users; // with their verifiers, if the file lists a user
   std::set<access_rule> rules;

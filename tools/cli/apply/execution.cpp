@@ -5,6 +5,7 @@
 #include "schema/access/scram.hpp"
 #include "services/registry/store/store.hpp"
 #include "services/registry/store/topic_guards.hpp"
+#include "tools/cli/apply/identities.hpp"
 
 #include "pessoa/threads.hpp"
 
@@ -18,6 +19,8 @@ constexpr size_t access_batch_max = 500; // a node accepts 1,000 entries
 constexpr std::chrono::milliseconds retry_pause{100};
 
 using change_span = std::span<const change>;
+
+bool has_identity(const resource& what) { return what.kind != kinds::rule && what.kind != kinds::quota; }
 
 // Neighbouring changes of users, rules and quotas are one atomic request.
 change_span next_batch(change_span rest) {
@@ -73,11 +76,14 @@ public:
     for (change_span rest{plan_.changes}; !rest.empty();) {
       const auto batch = next_batch(rest);
       for (const auto& each : batch)
-        if (each.action == verb::create) owned_.creators[each.what] = {plan_.owner};
+        if (each.action == verb::create)
+          owned_.creators[each.what] = {plan_.owner, "", has_identity(each.what)};
       PESSOA_CHECK(store_ownership());
+      PESSOA_CHECK(with_retries([&] { return check_removals(batch); }));
       if (const auto made = with_retries([&] { return make(batch); }); !made)
         return give_up(batch, made.error());
       done += batch.size();
+      PESSOA_CHECK(with_retries([&] { return confirm_creations(batch); }));
       for (const auto& each : batch)
         if (each.action == verb::remove) owned_.creators.erase(each.what);
       PESSOA_CHECK(store_ownership());
@@ -97,6 +103,61 @@ private:
     return with_retries([this] { return log_.store(owned_); });
   }
 
+  // Has at least `what`, if that exists. All users come at once, so a batch needs one call.
+  client::result<identity_map> read_identities(const resource& what) {
+    identity_map out;
+    if (what.kind == kinds::topic) {
+      const auto topic = find_confirmed_topic(cluster_, what.name);
+      if (!topic && topic.error().code != ec::unknown_topic) return topic.error();
+      if (topic) out[what.name] = {topic->id, false};
+    } else if (what.kind == kinds::queue) {
+      const auto queue = client::read_stored_queue(cluster_, what.name);
+      if (!queue && queue.error().code != ec::not_found) return queue.error();
+      if (queue) out[what.name] = identity_of(*queue);
+    } else if (what.kind == kinds::user) {
+      PESSOA_TRY(const auto listed, client::access_control{cluster_}.list());
+      for (const auto& user : listed.users)
+        out[user.name] = identity_of(user);
+    } else {
+      const auto read = schemas_.read([&out](const registry::store_view& view) {
+        out = subject_identities(view.state);
+        return registry::outcome<>{};
+      });
+      if (!read) return read.error().to_error();
+    }
+    return out;
+  }
+
+  // A deletion goes by name, so the identity is compared once more just before it.
+  client::result<void> check_removals(change_span batch) {
+    std::optional<identity_map> present;
+    for (const auto& each : batch) {
+      if (each.action != verb::remove || !has_identity(each.what)) continue;
+      if (!present) {
+        PESSOA_TRY(present, read_identities(each.what));
+      }
+      const auto found = present->find(each.what.name);
+      if (found != present->end() && !owned_.creators.at(each.what).has_created(found->second))
+        return {each.what.kind == kinds::topic ? ec::topic_exists : ec::invalid_argument,
+                each.what.text() + ": it was deleted and created again meanwhile"};
+    }
+    return {};
+  }
+
+  // One that the node does not show yet stays pending, until the next run finds it.
+  client::result<void> confirm_creations(change_span batch) {
+    std::optional<identity_map> present;
+    for (const auto& each : batch) {
+      if (each.action != verb::create || !owned_.creators.at(each.what).is_pending) continue;
+      if (!present) {
+        PESSOA_TRY(present, read_identities(each.what));
+      }
+      if (const auto found = present->find(each.what.name); found != present->end())
+        owned_.creators.at(each.what) = {plan_.owner, found->second.id};
+    }
+    return {};
+  }
+
   // After a refusal, a thing of this name is somebody else's. A subject takes several requests, so it may exist all the same.
   client::error give_up(change_span batch, client::error why) {
     if (!why.in_doubt() && why.code != ec::timed_out) {
@@ -114,7 +175,7 @@ private:
 
   client::result<void> perform(change_span batch, const client::new_topic& topic) {
     PESSOA_TRY(const auto created, client::admin{cluster_}.create_topic(topic));
-    owned_.creators.at(batch[0].what).id = created.id;
+    owned_.creators.at(batch[0].what) = {plan_.owner, created.id};
     return {};
   }
 
@@ -123,12 +184,9 @@ private:
     return {};
   }
 
-  // The deletion goes by name, so the id is compared once more just before it.
-  client::result<void> perform(change_span batch, const topic_removal& removal) {
-    const auto topic = find_confirmed_topic(cluster_, batch[0].what.name);
-    if (!topic) return topic.error().code == ec::unknown_topic ? client::result<void>{} : topic.error();
-    if (topic->id != removal.id) return {ec::topic_exists, "it was deleted and created again meanwhile"};
-    return client::admin{cluster_}.delete_topic(topic->name);
+  client::result<void> perform(change_span batch, const topic_removal& /*removal*/) {
+    const auto deleted = client::admin{cluster_}.delete_topic(batch[0].what.name);
+    return !deleted && deleted.error().code == ec::unknown_topic ? client::result<void>{} : deleted;
   }
 
   client::result<void> perform(change_span /*batch*/, const client::new_queue& queue) {

@@ -22,10 +22,20 @@ struct resource {
   friend auto operator<=>(const resource&, const resource&) = default;
 };
 
+// Tells a thing from earlier ones of its name. Rules and quotas have none, nor have users and queues from before feature level 6.
+struct identity {
+  std::string id = {};
+  bool is_first = true; // no earlier one is known
+};
+
 struct creator {
   std::string file;
-  std::string id = {}; // of a topic; empty until its creation is confirmed
+  std::string id = {};     // as in identity; also empty if release 0.6 has recorded anything but a topic
+  bool is_pending = false; // the creation is not confirmed, so the id is unknown
 
+  [[nodiscard]] bool has_created(const identity& present) const {
+    return id == present.id || (id.empty() && !is_pending && present.is_first);
+  }
   friend bool operator==(const creator&, const creator&) = default;
 };
 

@@ -12,11 +12,15 @@ namespace pessoa::cli::apply {
 namespace {
 
 constexpr std::chrono::seconds write_wait_max{30};
+constexpr const char* pending_word = "pending";
 
 client::record creator_record(const resource& of, const creator* by) {
   client::record out{.key = program::print(program::json::array({"created", of.kind, of.name})),
                      .partition = 0};
-  if (by != nullptr) out.value = program::print(program::json::array({by->file, by->id}));
+  if (by == nullptr) return out;
+  auto value = program::json::array({by->file, by->id});
+  if (by->is_pending) value.push_back(pending_word);
+  out.value = program::print(value);
   return out;
 }
 
@@ -49,7 +53,9 @@ client::result<void> take_record(const client::received& record, ownership& into
   } else if (is_listing) {
     into.listings.erase({{key[1], key[2]}, key[3]});
   } else if (is_creator && value.size() >= 2) {
-    into.creators[{key[1], key[2]}] = {value[0], value[1]};
+    const bool is_pending =
+        (value.size() > 2 && value[2] == pending_word) || (key[1] == kinds::topic && value[1].empty());
+    into.creators[{key[1], key[2]}] = {value[0], value[1], is_pending};
   } else if (is_creator && !record.value) {
     into.creators.erase({key[1], key[2]});
   } else {

@@ -7,9 +7,10 @@ namespace pessoa::cli::apply {
 namespace {
 
 // Returns whether the file is still the creator.
-bool confirm_creator(creator& by, const std::string* present_id) {
-  if (present_id == nullptr || (!by.id.empty() && by.id != *present_id)) return false;
-  by.id = *present_id; // an earlier run may have ended before it could record the id
+bool confirm_creator(creator& by, const identity* present) {
+  // An earlier run may have ended before it could record the id.
+  if (present == nullptr || !(by.is_pending || by.has_created(*present))) return false;
+  by = {by.file, present->id};
   return true;
 }
 
@@ -31,7 +32,7 @@ int rank_of(const change& next) {
 } // namespace
 
 std::set<std::string> planner::settle(const std::string& kind, const std::set<std::string>& listed,
-                                      const std::map<std::string, std::string>& existing) {
+                                      const identity_map& existing) {
   auto& creators = out.owned.creators;
   std::erase_if(out.owned.listings, [&](const auto& listing) {
     return listing.first.kind == kind
@@ -47,10 +48,10 @@ std::set<std::string> planner::settle(const std::string& kind, const std::set<st
       continue;
     const auto present = existing.find(what.name);
     const auto* id = present == existing.end() ? nullptr : &present->second;
-    auto& by = creators[what] = {wanted.owner, before.id};
+    auto& by = creators[what] = {wanted.owner, before.id, before.is_pending};
     if (is_listed) {
       if (!confirm_creator(by, id)) creators.erase(what);
-    } else if (id == nullptr || *id != by.id) {
+    } else if (id == nullptr || !by.has_created(*id)) {
       if (id != nullptr)
         note(what.text() + " is not known to be the one that this file has created, so it is never pruned");
       creators.erase(what);

@@ -9,9 +9,7 @@
 
 namespace pessoa::cli::apply {
 
-struct topic_removal {
-  std::string id;
-};
+struct topic_removal {};
 struct queue_update {
   setting_map config;
   std::vector<std::string> new_topics;

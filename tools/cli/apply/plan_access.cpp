@@ -35,7 +35,10 @@ public:
   explicit access_planner(planner& p) : p_(p) {}
 
   void run() {
-    pruned_users_ = p_.settle(kinds::user, names_in(p_.wanted.users), without_ids(p_.found.users));
+    identity_map existing;
+    for (const auto& [name, user] : p_.found.users)
+      existing[name] = identity_of(user);
+    pruned_users_ = p_.settle(kinds::user, names_in(p_.wanted.users), existing);
     for (const auto& [name, user] : p_.wanted.users)
       future_users_.push_back(outline_of(name, user));
     for (const auto& [name, user] : p_.found.users)
@@ -67,7 +70,7 @@ private:
 
   void plan_rules() {
     std::set<std::string> listed;
-    std::map<std::string, std::string> existing;
+    identity_map existing;
     for (const auto& [rule, line] : p_.wanted.rules) {
       listed.insert(to_string(rule));
       if (p_.found.rules.contains(rule)) continue;
@@ -93,7 +96,7 @@ private:
 
   void plan_quotas() {
     std::set<std::string> listed;
-    std::map<std::string, std::string> existing;
+    identity_map existing;
     for (const auto& [key, quota] : p_.wanted.quotas) {
       listed.insert(to_string(key));
       const auto present = p_.found.quotas.find(key);

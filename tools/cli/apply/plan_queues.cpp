@@ -99,7 +99,7 @@ void check_remaining_queue(planner& p, const client::queue_description& queue) {
 } // namespace
 
 void plan_queues(planner& p) {
-  const auto pruned = p.settle(kinds::queue, names_in(p.wanted.queues), without_ids(p.found.queues));
+  const auto pruned = p.settle(kinds::queue, names_in(p.wanted.queues), p.found.queue_identities);
   for (const auto& [name, queue] : p.wanted.queues) {
     if (const auto present = p.found.queues.find(name); present != p.found.queues.end())
       plan_present_queue(p, present->second, queue);

@@ -13,10 +13,7 @@ public:
   explicit schema_planner(planner& p) : p_(p), state_(p.found.schemas) {}
 
   void run() {
-    std::map<std::string, std::string> existing;
-    for (const auto& [name, subject] : state_.subjects())
-      if (!subject.version_numbers(false).empty()) existing[name];
-    auto pruned = p_.settle(kinds::subject, names_in(p_.wanted.subjects), existing);
+    auto pruned = p_.settle(kinds::subject, names_in(p_.wanted.subjects), subject_identities(state_));
     for (const auto& entry : p_.wanted.subjects)
       plan_after_references(entry.first);
     // A subject can go only after those that refer to it.

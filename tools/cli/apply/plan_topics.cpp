@@ -166,13 +166,13 @@ std::optional<topic_config> planner::future_config(const std::string& topic) con
 }
 
 void plan_topics(planner& p) {
-  std::map<std::string, std::string> ids;
+  identity_map ids;
   for (const auto& [name, topic] : p.found.topics)
-    ids[name] = topic.id;
+    ids[name] = {topic.id, false};
   p.pruned_topics = p.settle(kinds::topic, names_in(p.wanted.topics), ids);
   for (const auto& name : p.pruned_topics)
     p.removals.push_back(
-        {verb::remove, {kinds::topic, name}, topic_removal{ids.at(name)}, {}, {"its records are deleted"}});
+        {verb::remove, {kinds::topic, name}, topic_removal{}, {}, {"its records are deleted"}});
   for (const auto& [name, topic] : p.wanted.topics) {
     if (const auto present = p.found.topics.find(name); present != p.found.topics.end())
       plan_present_topic(p, present->second, topic);

@@ -17,9 +17,9 @@ struct planner {
   void refuse(line_number line, std::string why) { out.mistakes.push_back({line, std::move(why)}); }
   void note(std::string text) { out.notes.push_back(std::move(text)); }
 
-  // Brings the ownership of one kind up to date, and returns the names to prune. `existing` has the ids, which only topics have.
+  // Brings the ownership of one kind up to date, and returns the names to prune.
   std::set<std::string> settle(const std::string& kind, const std::set<std::string>& listed,
-                               const std::map<std::string, std::string>& existing);
+                               const identity_map& existing);
   // The settings of a topic after the plan; none if it does not exist then. Requires: plan_topics() has run.
   [[nodiscard]] std::optional<topic_config> future_config(const std::string& topic) const;
 };
@@ -29,14 +29,6 @@ std::set<std::string> names_in(const std::map<std::string, Value>& all) {
   std::set<std::string> out;
   for (const auto& entry : all)
     out.insert(entry.first);
-  return out;
-}
-
-template <class Value>
-std::map<std::string, std::string> without_ids(const std::map<std::string, Value>& all) {
-  std::map<std::string, std::string> out;
-  for (const auto& entry : all)
-    out[entry.first];
   return out;
 }
 
