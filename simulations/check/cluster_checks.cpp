@@ -79,6 +79,8 @@ void cluster_checks::learn(const protocol::metadata_image& image) {
       auto& known = partitions_[key];
       look_at_move(key, known, topic.partitions[i]);
       look_at_empty_log(key, known, image);
+      known.was_compared =
+          known.was_compared || (topic.partitions[i].isr.empty() && !topic.partitions[i].suspect.empty());
       known.eligible = topic.partitions[i].eligible;
       std::erase_if(known.eligible,
                     [&](node_id node) { return protocol::contains(topic.partitions[i].suspect, node); });
@@ -299,8 +301,10 @@ std::optional<std::string> cluster_checks::trouble(const node_place& node) const
   auto view = node::view_of(env);
   const auto is_excused = [this](const records_lost& loss) {
     const auto known = partitions_.find(loss.key);
-    return known != partitions_.end() && known->second.looks_lost
-           && loss == records_lost{loss.key, offset{0}};
+    if (known == partitions_.end()) return false;
+    // After an election among restarted replicas, no node can know that a tail was never committed. After a failover it must.
+    if (loss.end == no_offset && loss.kept_by != node_id{-1}) return known->second.was_compared;
+    return known->second.looks_lost && loss == records_lost{loss.key, offset{0}};
   };
   if (std::ranges::any_of(view.routes->losses, is_excused)) {
     auto others = std::make_shared<actors::routing_snapshot>(*view.routes);

@@ -83,7 +83,8 @@ private:
     // When it last had no leader: whether an eligible replica was stale, and the other eligible ones.
     bool had_stale = false;
     std::vector<node_id> not_stale;
-    bool looks_lost = false; // see look_at_empty_log()
+    bool was_compared = false; // no member of its in-sync set had stayed up
+    bool looks_lost = false;   // see look_at_empty_log()
   };
 
   bool compare(const partition_key& key, const partition& all, leader_epoch number, const epoch& one);

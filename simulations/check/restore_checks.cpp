@@ -108,7 +108,10 @@ void restore_checks::judge() {
   for (auto& one : must_stay_)
     if (!anywhere.contains(one) && !may_be_removed(one))
       return world_.fail(last_disk, name(one) + " was on a disk after the restore, and is on none now");
-  for (auto& one : must_stay_or_be_named_) {
+  auto named_if_lost = must_stay_or_be_named_;
+  for (const auto& one : on_disks(where::anywhere))
+    if (must_stay_.contains(one)) named_if_lost.insert(one);
+  for (auto& one : named_if_lost) {
     auto named = [&](auto& node) { return names_loss(node, std::get<partition_key>(one)); };
     if (!in_logs.contains(one) && !may_be_removed(one)
         && std::none_of(world_.nodes().begin(), world_.nodes().end(), named))

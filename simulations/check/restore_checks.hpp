@@ -21,7 +21,7 @@ public:
       "a node never acts on metadata that contradicts what its directory has acted on";
   static constexpr const char* loss_named = "loss_is_named";
   static constexpr const char* loss_named_about =
-      "health names the loss when directories of earlier starts have taken records with them";
+      "health names committed records that are only set aside, or went with directories of earlier starts";
   static constexpr const char* new_ids = "producer_ids_are_new";
   static constexpr const char* new_ids_about =
       "a single node that has lost its journal gives no producer id again";

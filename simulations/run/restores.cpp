@@ -6,6 +6,7 @@
 #include "persistence/commit/journal_marker.hpp"
 #include "persistence/log/log_files.hpp"
 #include "simulations/check/copies.hpp"
+#include "simulations/run/operator_actions.hpp"
 #include "simulations/run/targets.hpp"
 
 #include <algorithm>
@@ -93,7 +94,7 @@ void restores::directory_goes_back() {
 }
 
 // Of three replicas, one is rolled back, one stops early, and the last starts late. That one is no voter, so that the others
-// have all metadata.
+// have all metadata. The operator gives up waiting for it only where that cannot lose records.
 void restores::roll_back_before_late_start() {
   const auto voters = all_[0]->environment()->routes->load()->voters;
   std::stable_partition(all_.begin(), all_.end(),
@@ -102,11 +103,12 @@ void restores::roll_back_before_late_start() {
   auto cluster_ends = [this] {
     end(all_, false, [this] {
       restore({all_[0]});
+      if (checks_.others_can_refute(*all_[0])) end_waits(world_.now() + 15 * second);
       finish(all_.back(), 15 * second);
     });
   };
   when_whole([this, cluster_ends] {
-    end({all_[1]}, true, [this, cluster_ends] { world_.time().after(2 * second, cluster_ends); });
+    end({all_[1]}, coin(), [this, cluster_ends] { world_.time().after(2 * second, cluster_ends); });
   });
 }
 
@@ -125,6 +127,7 @@ void restores::majority_goes_back() {
       majority_went_back_ = true;
       world_.check_only({restore_checks::last_disk, restore_checks::own_history, restore_checks::loss_named});
       restore(stale, how == earlier_starts);
+      if (is_late) end_waits(world_.now() + 20 * second);
       finish(intact, is_late ? 20 * second : 0);
     });
   };
@@ -277,23 +280,23 @@ void restores::restore(const nodes& which, bool detectable) {
   for (auto* node : which) {
     world_.say_fault("the directory of " + node->name() + " goes back to its copy");
     node->disk().restore(node->settings().data, backups_.at(node));
-    // A simulated disk has no inodes, so it is like a snapshot that is rolled back in place. The files of a real copy have
-    // other inodes, so that its boot note no longer fits, and the others wait for a late node.
-    if (const auto note = node->settings().data + "/boot";
-        !may_roll_back_in_place(*node) && node->disk().content(note))
-      node->disk().flip_bit(note, 0);
   }
   backups_.clear();
   checks_.restores().after_restore(which);
 }
 
-// A rollback in place loses records if no replica that knows of them takes part in the election. Of three nodes one does, since a
-// controller needs two. Among more, other faults may keep both away.
-bool restores::may_roll_back_in_place(const node_place& node) const {
-  const auto is_down = [](const node_place* each) { return each->life() == nullptr; };
-  if (majority_went_back_ || !std::ranges::all_of(all_, is_down)) return !has_other_faults_;
-  if (all_.size() == 3 && !has_other_faults_) return true; // no node is late
-  return (all_.size() == 3 || !has_other_faults_) && checks_.others_can_refute(node);
+void restores::end_waits(world_time until) {
+  if (calm_ || world_.now() >= until) return;
+  world_.time().after(second, [this, until] { end_waits(until); });
+  const auto up = std::ranges::find_if(all_, [](const auto* node) { return takes_requests(*node); });
+  if (up == all_.end()) return;
+  const auto routes = (*up)->environment()->routes->load();
+  for (const auto& [id, topic] : routes->topics)
+    for (int32_t index = 0; index < std::ssize(topic->partitions); ++index)
+      if (topic->partitions[static_cast<size_t>(index)].leader == node_id{-1})
+        send_to_controller(
+            **up,
+            elect_leader_request{.topic = topic->name, .partition = partition_id{index}, .ends_wait = true});
 }
 
 void restores::finish(node_place* late, world_time delay) {

@@ -25,7 +25,7 @@ public:
 
   // Requires: at least three nodes, or one for journal_removed.
   void add(const std::string& kind, random_source& random, int64_t times);
-  // They may keep the node with the newest logs away for longer than the others wait for it.
+  // They may keep the node with the newest metadata out of the first election.
   void expect_other_faults() { has_other_faults_ = true; }
   // Faults that have not ended their nodes yet are given up.
   void calm() { calm_ = true; }
@@ -66,8 +66,10 @@ private:
   void await_end(const nodes& which, const step& then);
   // `restarted`: the node is killed for the copy, which is then of an earlier start.
   void back_up(node_place& node, bool restarted);
+  // A simulated disk has no inodes, so this is like a snapshot that is rolled back in place.
   void restore(const nodes& which, bool detectable = false);
-  [[nodiscard]] bool may_roll_back_in_place(const node_place& node) const;
+  // An operator runs 'pessoa cluster stop-waiting' every second.
+  void end_waits(world_time until);
   // Lets all nodes start, `late` only after `delay`.
   void finish(node_place* late = nullptr, world_time delay = 0);
   [[nodiscard]] random_source& random() const { return *current_.random; }
