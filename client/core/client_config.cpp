@@ -270,12 +270,13 @@ const std::vector<row>& table() {
        {},
        "1",
        "100000"},
-      {{"auto.offset.reset", "one of earliest, latest, none", "latest", "consumer",
-        "Where to read when there is no position, or it is out of range; none makes the latter an error."},
+      {{"auto.offset.reset", "one of strict, earliest, latest, none", "strict", "consumer",
+        "Where to read without a position, or if it is out of range. strict begins at the oldest record and "
+        "fails in the second case; none fails in both."},
        kind::choice,
        0,
        0,
-       {"earliest", "latest", "none", "start=earliest", "beginning=earliest", "end=latest"}},
+       {"strict", "earliest", "latest", "none", "start=earliest", "beginning=earliest", "end=latest"}},
       {{"group.id", "text", "", "consumer",
         "The group whose members share the topics that they subscribe to."},
        kind::text},
@@ -504,9 +505,10 @@ result<client_config> client_config::from(const settings& settings) {
   c.fetch_ahead_bytes_max = in.bytes("fetch.max.bytes");
   c.poll_records_max = in.bytes("max.poll.records");
   auto reset = in.text("auto.offset.reset");
-  c.reset = reset == "earliest" ? offset_reset::start
-            : reset == "latest" ? offset_reset::end
-                                : offset_reset::none;
+  c.reset = reset == "strict"     ? offset_reset::strict
+            : reset == "earliest" ? offset_reset::start
+            : reset == "latest"   ? offset_reset::end
+                                  : offset_reset::none;
   c.group = in.text("group.id");
   c.group_instance = in.text("group.instance.id");
   c.rack = in.text("client.rack");

@@ -15,7 +15,8 @@
 
 namespace pessoa::client {
 
-enum class offset_reset { start, end, none };
+// `strict` begins at the start, and fails if its position is out of range.
+enum class offset_reset { strict, start, end, none };
 enum class ack_level : int8_t { all = -1, none = 0, leader = 1 };
 
 struct client_config {
@@ -52,7 +53,7 @@ struct client_config {
   size_t fetch_ahead_bytes_max = 0;
   duration fetch_wait{};
   size_t poll_records_max = 0;
-  offset_reset reset = offset_reset::end;
+  offset_reset reset = offset_reset::strict;
   std::string group; // empty: none
   std::string group_instance;
   std::string rack;

@@ -2,6 +2,7 @@
 
 #include "schema/base/assert.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -54,7 +55,7 @@ private:
 } // namespace
 
 place_to_find fetch_plan::reset_place() const {
-  if (settings_.reset == offset_reset::start) return at_start{};
+  if (settings_.reset == offset_reset::strict || settings_.reset == offset_reset::start) return at_start{};
   return at_end{}; // also with `none`, whose sense is only that out of range is an error
 }
 
@@ -151,7 +152,7 @@ void fetch_plan::forget(part& p) {
   asked_ends_.erase(std::exchange(p.asked_end, 0));
   p.leader_end.reset();
   p.failure.reset();
-  p.dead = p.wants_start = p.is_first_start = false;
+  p.dead = p.is_at_gap = p.wants_start = p.is_first_start = false;
   p.lost_from.reset();
   p.chunks_taken = 0;
   p.failures = 0;
@@ -391,10 +392,19 @@ bool fetch_plan::leaves_follower(part& p, const result<fetched>& answer, instant
   return true;
 }
 
+std::string fetch_plan::remedy_for_gap(const topic_partition& at) const {
+  const auto seek = settings_.group.empty()
+                        ? "call seek_to_start()"
+                        : "stop the group's members and run "
+                              + cited(command_for("group seek", settings_.group, "--topic", at.topic,
+                                                  "--partition", at.partition, "--to start"));
+  return "to go on at the oldest record, " + seek + "; auto.offset.reset=earliest always does that";
+}
+
 fetch_plan::effect fetch_plan::out_of_range(part& p, const error& why, instant now, random_source& random) {
   // If the start has moved since it was looked up, the reader still wants the start, whatever the reset policy.
   if (!p.wants_start) {
-    const bool resets = settings_.reset != offset_reset::none;
+    const bool resets = skips_gaps();
     // Records fetched before are still valid; the reset is asked for again when its turn comes.
     if (!p.chunks.empty() || (resets && p.chunks_taken > 0)) {
       p.not_before = now + settings_.backoff.pause(1, random);
@@ -403,6 +413,11 @@ fetch_plan::effect fetch_plan::out_of_range(part& p, const error& why, instant n
     if (!resets) {
       p.failure = error{ec::offset_out_of_range, to_string(*p.at) + ": " + why.message, why.reason};
       p.dead = true;
+      p.is_at_gap = settings_.reset == offset_reset::strict;
+      if (p.is_at_gap) {
+        p.failure->hint = remedy_for_gap(*p.at);
+        p.not_before = now + settings_.backoff.pause(++p.resets, random);
+      }
       return {.ready = true};
     }
   }
@@ -578,7 +593,7 @@ void fetch_plan::led_in(const topic_partition& at, int32_t epoch) {
 
 void fetch_plan::lost(const topic_partition& at, const error& why) {
   auto found = parts_.find(at);
-  if (found == parts_.end() || found->second.dead) return;
+  if (found == parts_.end() || (found->second.dead && !found->second.is_at_gap)) return;
   forget(found->second);
   found->second.failure = why;
   found->second.dead = true;
@@ -598,7 +613,7 @@ bool fetch_plan::rewind_truncated() {
     if (auto& p = parts_.at(*at); rewinds(p)) due.push_back(&p);
   for (auto* p : due) {
     seek(*p->at, std::min(p->position.value_or(0), p->truncated_at.value_or(0)));
-    p->wants_start = true;
+    p->wants_start = skips_gaps();
   }
   return !due.empty();
 }
@@ -681,6 +696,8 @@ std::optional<error> fetch_plan::take_error() {
     if (!p.chunks.empty() || p.paused || rewinds(p)) continue;
     auto e = std::move(p.failure);
     p.failure.reset();
+    // Otherwise a program that polls on would take the partition for an empty one.
+    if (std::exchange(p.is_at_gap, false)) p.dead = false;
     line_up(p);
     return e;
   }

@@ -33,9 +33,10 @@ struct fetch_settings {
   size_t bytes_max = 1u << 20; // of one fetch
   size_t ahead_bytes_max = 32u << 20;
   duration wait = std::chrono::milliseconds{500}; // of a fetch at the node, for new records
-  offset_reset reset = offset_reset::end;
+  offset_reset reset = offset_reset::strict;
   backoff_policy backoff;
   bool has_rack = false;
+  std::string group = {}; // for remedies
 };
 
 // The place to read from, given by the user or the reset policy.
@@ -83,7 +84,7 @@ struct partition_read {
 
 class fetch_plan {
 public:
-  explicit fetch_plan(fetch_settings settings) : settings_(settings) {}
+  explicit fetch_plan(fetch_settings settings) : settings_(std::move(settings)) {}
 
   // -- what and where ---
   // Replaces the assignment; kept partitions of the same topic id go on.
@@ -193,8 +194,9 @@ private:
     deletion_watch deletions;
     uint32_t chunks_taken = 0; // and not released
     bool paused = false;
-    bool dead = false;  // told an error that ends reading here, until a seek
-    uint64_t asked = 0; // the question under way
+    bool dead = false;      // told an error that ends reading here, until a seek
+    bool is_at_gap = false; // that error is of the policy `strict`, and comes again
+    uint64_t asked = 0;     // the question under way
     instant asked_at{};
     int64_t end = -1;
     std::optional<instant> at_end_as_of;
@@ -244,6 +246,10 @@ private:
   [[nodiscard]] bool rewinds(const part& p) const {
     return p.truncated_at && settings_.reset != offset_reset::none;
   }
+  [[nodiscard]] bool skips_gaps() const {
+    return settings_.reset == offset_reset::start || settings_.reset == offset_reset::end;
+  }
+  [[nodiscard]] std::string remedy_for_gap(const topic_partition& at) const;
   void note_end(part& p, const fetched& answer, instant now);
   static void compare_with_leader_end(part& p);
   static void note_download(part& p, const fetched& answer, instant now);

@@ -20,6 +20,7 @@ fetch_settings settings_for_plan(const client_config& c) {
   s.reset = c.reset;
   s.backoff = {c.backoff, c.backoff_max};
   s.has_rack = !c.rack.empty();
+  s.group = c.group;
   return s;
 }
 
@@ -215,9 +216,11 @@ result<records> consumer_engine::take() {
   if (failure) return *failure;
   if (entries.empty()) {
     std::lock_guard lock{mutex_};
-    if (auto e = plan_.take_error()) return *e;
+    failure = plan_.take_error();
   }
-  return records{std::move(entries), std::move(owners)};
+  if (!failure) return records{std::move(entries), std::move(owners)};
+  wake(); // its partition may ask again
+  return *failure;
 }
 
 std::vector<offset_gap> consumer_engine::take_gaps() {

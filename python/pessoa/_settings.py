@@ -9,8 +9,7 @@ from .types import Settings
 
 FilePath = str | os.PathLike[str]
 
-# A new consumer begins at the start, as the command does.
-_DEFAULTS = {"bootstrap.servers": "127.0.0.1:18880", "auto.offset.reset": "earliest"}
+_DEFAULTS = {"bootstrap.servers": "127.0.0.1:18880"}
 _LOGIN_PREFIXES = ("security.", "sasl.", "ssl.", "cluster.secret")
 
 

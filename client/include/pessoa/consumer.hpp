@@ -2,7 +2,6 @@
 //
 //   auto consumer = pessoa::client::consumer::create(*cluster);
 //   consumer->assign("orders").value();                       // all its partitions
-//   consumer->seek_to_start().value();
 //   for (const auto& record : consumer->until_end()) use(record);
 //
 //   settings.set("group.id", "billing").value();              // shares topics with all that say the same
@@ -12,9 +11,9 @@
 //   member->drain().value();                                  // commits, and lets the others take over
 //
 // Promises: records of a partition come in order of offset, each once, from the position on. Compaction leaves
-// out the records that it has removed. If retention or DeleteRecords removes the record at the position, the
-// consumer goes on where "auto.offset.reset" says: the default, "latest", also skips all records that remain.
-// Each such jump is reported (see on_gap()). Fetching goes ahead of poll(), bounded by "fetch.max.bytes" over
+// out the records that it has removed. A consumer without a position begins at the oldest record. If retention or
+// DeleteRecords removes the record at the position, reading fails until a seek, unless "auto.offset.reset" says where
+// to go on; each such jump is reported (see on_gap()). Fetching goes ahead of poll(), bounded by "fetch.max.bytes" over
 // all partitions. Reading continues by itself when leaders move and nodes restart.
 //
 // A consumer is for one thread; only stop() may be called from another (or from a signal's thread, not its
@@ -158,7 +157,7 @@ public:
   // -- reading ---
   // Waits up to `timeout` for records, returns up to "max.poll.records" of them as soon as there are any. An
   // empty batch is no error: nothing came. After an error of one partition the others go on with the next
-  // call. Errors: offset_out_of_range (with "auto.offset.reset" = none), corrupt_message and invalid_record
+  // call. Errors: offset_out_of_range (the next record was deleted), corrupt_message and invalid_record
   // (a batch that is damaged: the position stays; the message names the offset), unknown_topic_id (deleted),
   // denied, shutting_down. Passing troubles (leader moved, node gone) are no errors: they are retried;
   // troubles() tells them.

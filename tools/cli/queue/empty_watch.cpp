@@ -3,6 +3,7 @@
 #include "client/scan.hpp"
 #include "services/program/values.hpp"
 #include "services/reports/open_transactions.hpp"
+#include "tools/cli/queue/lost_jobs.hpp"
 #include "tools/cli/queue/queue.hpp"
 
 #include <algorithm>
@@ -99,7 +100,10 @@ client::result<bool> empty_watch::is_empty() {
   // A topic was deleted, which the worker is about to report.
   if (queue->topics().size() < topics_.size()) return false;
   const auto lag = queue->lag();
-  if (lag == 0 || (lag && queue->counts().unfinished() == 0 && has_only_gaps_left())) return true;
+  // Until the worker's fetch has passed deleted jobs, the next run would report them again.
+  if (lag == 0 || (lag && queue->counts().unfinished() == 0 && has_only_gaps_left()))
+    return std::ranges::all_of(queue->partitions,
+                               [&](const auto& each) { return unread_deleted_offsets(*queue, each) == 0; });
 
   note_obstacle(*queue);
   PESSOA_TRY(const auto timeout_ms, cluster_.settings().get("default.api.timeout.ms"));

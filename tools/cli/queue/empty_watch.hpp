@@ -19,12 +19,12 @@ public:
   void tell_of_unread_records();
   // They do not count as work that is left.
   void tell_of_scheduled_jobs() const;
+  [[nodiscard]] client::result<client::queue_description> describe_own_topics() const;
 
 private:
   enum class obstacle : uint8_t { none, no_leader, dying, held, delayed, unread };
   using clock = std::chrono::steady_clock;
 
-  client::result<client::queue_description> describe_own_topics() const;
   [[nodiscard]] bool has_only_gaps_left() const;
   [[nodiscard]] std::string explain(const client::queue_description& queue) const;
   client::result<std::string> explain_unread(const client::queue_description& queue);

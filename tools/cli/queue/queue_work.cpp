@@ -5,6 +5,7 @@
 #include "services/schemas/record_schemas.hpp"
 #include "tools/cli/queue/empty_watch.hpp"
 #include "tools/cli/queue/job_runner.hpp"
+#include "tools/cli/queue/lost_jobs.hpp"
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/records/periodic_request.hpp"
 
@@ -38,9 +39,24 @@ result<std::chrono::milliseconds> parse_job_timeout(const std::string& text) {
   return error{ec::invalid_argument, pessoa::quoted(text) + " leaves a job no time"};
 }
 
+int report_lost_jobs(program::console& term, const empty_watch& watch,
+                     const client::queue_description& before) {
+  const auto after = watch.describe_own_topics();
+  if (!after) return fail_for_queue(term, after.error());
+  const auto lost = count_lost_jobs(before, *after);
+  if (lost == 0) return program::exit_ok;
+  return term.refuse(
+      program::exit_failed,
+      joined("queue ", after->name, " has lost up to ", number_of(lost, "job"),
+             ", which retention or a deletion has removed before they were finished"),
+      "send them again, and raise the topic's retention; all other jobs are done, and the next "
+      "run does not report these");
+}
+
+// `before`: with -e, the queue as it was before the worker began.
 int run_jobs(program::console& term, const queue_work_options& o, const client::cluster& cluster,
-             client::queue_worker& worker, job_processes& processes,
-             const schemas::decoding_setup& decoding) {
+             client::queue_worker& worker, job_processes& processes, const schemas::decoding_setup& decoding,
+             const client::queue_description& before) {
   using enum job_runner::stop_cause::kind;
   constexpr std::chrono::milliseconds empty_check_interval{100}, idle_check_interval{2000};
   std::unique_ptr<error_relay> relay;
@@ -86,7 +102,7 @@ int run_jobs(program::console& term, const queue_work_options& o, const client::
     return term.refuse(program::exit_failed,
                        "the cluster has not confirmed " + number_of(static_cast<int64_t>(lost), "lost job"),
                        "run a worker again, which gets the jobs that are not finished");
-  return program::exit_ok;
+  return o.until_empty ? report_lost_jobs(term, watch, before) : program::exit_ok;
 }
 
 int work_on_queue(program::console& term, const queue_work_options& o) {
@@ -102,8 +118,11 @@ int work_on_queue(program::console& term, const queue_work_options& o) {
   if (!cluster) return program::fail(term, cluster.error());
   const auto schemas = schemas::open_record_schemas(o.schemas, *cluster, term);
   if (!schemas) return program::fail(term, schemas.error());
+  auto before = o.until_empty ? client::queue_admin{*cluster}.describe(o.name) : client::queue_description{};
+  if (!before && before.error().code == ec::not_found) before = client::queue_description{};
+  if (!before) return fail_for_queue(term, before.error());
   auto worker = client::queue_worker::create(*cluster, o.name, o.topics);
-  if (worker) return run_jobs(term, o, *cluster, *worker, **processes, schemas->decoding);
+  if (worker) return run_jobs(term, o, *cluster, *worker, **processes, schemas->decoding, *before);
   auto why = worker.error();
   if (why.code == ec::not_found && o.topics.empty()) why.hint = "name the topics of its jobs with --from";
   return fail_for_queue(term, why);

@@ -22,6 +22,7 @@ struct consume_options {
   std::optional<int64_t> count;
   bool stop_at_end = false;
   bool latest = false;
+  bool has_start = false; // the user has said where to begin
   bool uncommitted = false;
   std::optional<std::string> group;
   std::optional<std::string> rack;

@@ -56,6 +56,7 @@ int run_consume(program::console& term, const consume_arguments& typed) {
   if (auto chosen = choose_format(typed, o.output); !chosen) return refuse(chosen.error().message);
   if (const auto why = o.schemas.find_contradiction()) return refuse(*why);
   o.stop_at_end = o.stop_at_end || o.latest;
+  o.has_start = typed.from_beginning || typed.has_offset;
   return o.group ? consume_in_group(term, o) : consume_alone(term, o);
 }
 

@@ -50,12 +50,13 @@ public:
     }
     consumer_.on_gap([this](const client::offset_gap& gap) { term_.warn(gap_message(gap)); }, false);
     output_.push_header(printer_.take_header());
-    consumer_.begin_at([this](const client::topic_partition& at) -> client::result<int64_t> {
-      PESSOA_TRY(const auto log, consumer_.offsets(at));
-      PESSOA_TRY(const auto found, reports::offsets_of_place(cluster_, o_.range.from, {at}, {log},
-                                                             [this] { return signals_.raised(); }));
-      return found.front();
-    });
+    if (o_.has_start)
+      consumer_.begin_at([this](const client::topic_partition& at) -> client::result<int64_t> {
+        PESSOA_TRY(const auto log, consumer_.offsets(at));
+        PESSOA_TRY(const auto found, reports::offsets_of_place(cluster_, o_.range.from, {at}, {log},
+                                                               [this] { return signals_.raised(); }));
+        return found.front();
+      });
     auto release = [this](const std::vector<client::topic_partition>& partitions) {
       revoked_ = true;
       return output_.release(partitions);
@@ -269,8 +270,8 @@ int consume_in_group(program::console& term, const consume_options& o) {
   auto to = program::resolve(o.connection, term);
   if (!to) return term.fail(to.error());
   auto settings = program::settings_for(*to);
-  for (auto& [key, value] : std::map<std::string, std::string>{
-           {"group.id", *o.group}, {"auto.offset.reset", "earliest"}, {"max.poll.records", "10000"}})
+  for (auto& [key, value] :
+       std::map<std::string, std::string>{{"group.id", *o.group}, {"max.poll.records", "10000"}})
     if (auto set = settings.set(key, value); !set) return program::fail(term, set.error());
   set_reading_options(settings, o);
   auto opened = open_topics(settings, o.topics);

@@ -57,7 +57,11 @@ public:
 
   client::result<void> run(streams::test_driver& driver) {
     for (auto advanced_to = steady_clock::now(); !signals_.raised() && !term_.reader_gone();) {
-      PESSOA_TRY(const auto records, reader_.poll(milliseconds{100}));
+      auto polled = reader_.poll(milliseconds{100});
+      if (!polled && polled.error().code == ec::offset_out_of_range)
+        return client::with_remedy(ec::offset_out_of_range, polled.error().message,
+                                   "records were deleted before they were read: start it again");
+      PESSOA_TRY(const auto records, std::move(polled));
       empty_polls_ = records.empty() ? empty_polls_ + 1 : 0;
       report_troubles();
       PESSOA_CHECK(enqueue(records, driver));
@@ -67,7 +71,6 @@ public:
       advanced_to += passed;
       driver.advance(passed);
       resume_processed(driver);
-      report_deleted();
       const bool done = options_.ends && behind_.empty();
       if (done) driver.finish();
       print(driver);
@@ -75,10 +78,7 @@ public:
       if (done && !early_end_.empty()) term_.warn(early_end_);
       if (done) break;
     }
-    if (!options_.ends || !has_lost_records_) return {};
-    return client::with_remedy(
-        ec::offset_out_of_range,
-        "the results are incomplete, because records were deleted before they were read", "start it again");
+    return {};
   }
 
   void print(streams::test_driver& driver) {
@@ -101,13 +101,6 @@ public:
   }
 
 private:
-  void report_deleted() {
-    for (const auto& each : reader_.take_omissions()) {
-      has_lost_records_ = true;
-      term_.warn(omission_message(each));
-    }
-  }
-
   void report_troubles() {
     constexpr int64_t quiet_polls = 10;
     if (empty_polls_ == 0 || empty_polls_ % quiet_polls != 0) return;
@@ -174,7 +167,6 @@ private:
   std::string early_end_;                    // the warning, if an open transaction hides records
   std::string last_trouble_;
   int64_t empty_polls_ = 0;
-  bool has_lost_records_ = false;
 };
 
 void report_skipped(const streams::metrics& counted, program::console& term) {
@@ -191,7 +183,7 @@ void report_skipped(const streams::metrics& counted, program::console& term) {
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
                              const preview_options& options, program::console& term,
                              const program::interrupts& signals) {
-  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::skip, .settings = {}}));
+  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::fail, .settings = {}}));
   previewer input{std::move(reader), options, term, signals};
   PESSOA_TRY(const auto partitions, input.assign(cluster));
   if (const auto plan = streams::plan::make(app.internals());

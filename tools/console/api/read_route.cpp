@@ -53,6 +53,9 @@ result<scan_request> parse_scan_request(const call& c) {
   PESSOA_TRY(wanted.partitions, partition_parameters(c.http));
   PESSOA_TRY(wanted.follow, flag_parameter(c.http, "follow"));
   wanted.is_cancelled = [cancelled = c.http.cancelled] { return cancelled->load(); };
+  const auto on_deleted = text_parameter(c.http, "onDeleted").value_or("stop");
+  PESSOA_CHECK(check_name(on_deleted, {"stop", "skip"}, "value of onDeleted"));
+  if (on_deleted == "skip") wanted.deleted = client::on_deleted::skip;
   wanted.cursor = text_parameter(c.http, "cursor");
   if (const auto resumed = c.http.header("last-event-id"); !resumed.empty()) wanted.cursor = resumed;
   return wanted;
@@ -247,7 +250,6 @@ std::string notice_line(const read_options& options, std::string_view event, con
                                       : line;
 }
 
-// An export has no place for a notice, so it fails at its end if records were deleted before it had read them.
 bool stream_records(record_scan& scan, read_options& options, bool follows, const body_writer& write) {
   std::string chunk{options.format == "csv" ? csv_header : ""};
   auto written_at = scan_clock::now();
@@ -276,12 +278,7 @@ bool stream_records(record_scan& scan, read_options& options, bool follows, cons
     if (!chunk.empty()) written_at = scan_clock::now();
     if (!write(std::exchange(chunk, {}))) return false;
   }
-  const auto deleted = scan.take_deleted();
-  if (deleted.empty()) return write(std::move(chunk));
-  std::string message = "the export is incomplete";
-  for (const auto& each : deleted)
-    message += "; it " + omission_message(each);
-  return fail({ec::offset_out_of_range, message});
+  return write(std::move(chunk));
 }
 
 // An export has only records, so the warnings of its condition and its schemas come from a trial before its headers are sent.
@@ -352,11 +349,12 @@ reply read_records(const call& c) {
 } // namespace
 
 void add_read_route(route_table& routes) {
-  routes.push_back({"GET",
-                    "topics/{topic}/records",
-                    read_records,
-                    {"offset", "partition", "cursor", "limit", "key", "contains", "header", "where",
-                     "timeZone", "onBadRecord", "preview", "follow", "format", "decode", "keepBytes"}});
+  routes.push_back(
+      {"GET",
+       "topics/{topic}/records",
+       read_records,
+       {"offset", "partition", "cursor", "limit", "key", "contains", "header", "where", "timeZone",
+        "onBadRecord", "onDeleted", "preview", "follow", "format", "decode", "keepBytes"}});
 }
 
 } // namespace pessoa::console

@@ -23,7 +23,7 @@ constexpr std::chrono::milliseconds scan_poll_wait{50};
 
 client::result<record_scan> record_scan::open(const client::cluster& cluster, const scan_request& wanted) {
   PESSOA_TRY(const auto topic, cluster.topic(wanted.topic));
-  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::skip, .settings = {}}));
+  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = wanted.deleted, .settings = {}}));
   record_scan scan{std::move(reader), topic};
   PESSOA_CHECK(wanted.cursor ? scan.parse_cursor(*wanted.cursor, topic.partitions.size())
                              : scan.locate_range(cluster, topic, wanted));
@@ -118,7 +118,11 @@ client::result<const client::received*> record_scan::next() {
   if (!has_buffered()) {
     batch_ = {};
     index_ = 0;
-    PESSOA_TRY(batch_, reader_.poll(scan_poll_wait));
+    auto polled = reader_.poll(scan_poll_wait);
+    if (!polled && polled.error().code == ec::offset_out_of_range)
+      return client::with_remedy(ec::offset_out_of_range, polled.error().message,
+                                 "begin again without a cursor, or pass deleted records with onDeleted=skip");
+    PESSOA_TRY(batch_, std::move(polled));
   }
   const auto* record = has_buffered() ? &batch_[index_++] : nullptr;
   if (record != nullptr) spans_[record->partition].position = record->offset + 1;

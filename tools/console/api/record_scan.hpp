@@ -15,6 +15,7 @@ struct scan_request {
   std::optional<std::string> cursor;      // replaces range and partitions
   bool follow = false;                    // go on beyond the present end
   client::cancel_check is_cancelled = {}; // ends the count for +N and -N
+  client::on_deleted deleted = client::on_deleted::fail;
 };
 
 class record_scan {

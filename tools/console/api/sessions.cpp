@@ -30,8 +30,7 @@ const std::map<std::string, std::string> client_limits{{"client.id", "pessoa-con
                                                        {"buffer.memory", "17825792"},
                                                        {"max.request.size", "17825792"},
                                                        {"fetch.max.bytes", "1048576"},
-                                                       {"max.partition.fetch.bytes", "524288"},
-                                                       {"auto.offset.reset", "earliest"}};
+                                                       {"max.partition.fetch.bytes", "524288"}};
 
 // Serializers should hear of an unreachable cluster before they give up.
 const std::map<std::string, std::string> registry_limits{

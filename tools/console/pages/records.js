@@ -51,7 +51,7 @@ class Reading {
   read(wanted, order) {
     return this.run('reading', async signal => {
       for (let found = 0; found < wanted;) {
-        const answer = await get(this.route, {...this.query, cursor: this.cursor, limit: wanted - found}, signal);
+        const answer = await get(this.route, {...this.query, onDeleted: 'skip', cursor: this.cursor, limit: wanted - found}, signal);
         found += answer.records.length;
         const all = [...this.rows, ...answer.records];
         this.rows = order ? all.sort(order).slice(0, ROWS_MAX) : all.slice(-ROWS_MAX);
@@ -73,7 +73,7 @@ class Reading {
   async tail() {
     const timer = setInterval(this.changed, TAIL_INTERVAL_MS);
     await this.run('tailing', async signal => {
-      const response = await request('GET', this.route, {query: {...this.query, follow: true, onBadRecord: 'report'}, signal});
+      const response = await request('GET', this.route, {query: {...this.query, follow: true, onBadRecord: 'report', onDeleted: 'skip'}, signal});
       this.heldBack = response.headers.get('Pessoa-Blocked');
       for await (const lines of jsonLines(response)) {
         const failure = lines.find(line => line.error), bad = lines.filter(line => line.badRecord);
