@@ -63,6 +63,7 @@ pessoa_library(pessoa_client PLANTED
     runtime_posix.cpp
     sought_epochs.cpp
     threads.cpp
+    transaction_wait.cpp
     core/scan_plan.cpp
     scan.cpp
     group_survey.cpp

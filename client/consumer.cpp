@@ -4,6 +4,7 @@
 #include "client/hand_out.hpp"
 #include "client/rpc/place_questions.hpp"
 #include "client/runtime.hpp"
+#include "client/transaction_wait.hpp"
 #include "schema/base/joined.hpp"
 
 #include <algorithm>
@@ -276,20 +277,16 @@ consumer::state::find_offsets(const std::vector<topic_partition>& partitions, bo
   return out;
 }
 
-result<readable_logs> consumer::state::find_readable(const std::vector<topic_partition>& partitions,
-                                                     duration wait) const {
-  constexpr duration retry_interval = std::chrono::milliseconds{50};
+result<readable_logs> consumer::state::find_readable(const std::vector<topic_partition>& partitions) const {
   // The high watermarks come first. Otherwise a plain write between the two requests would look like a transaction.
   PESSOA_TRY(const auto written, find_offsets(partitions, false));
   if (!core->config().read_committed) return readable_logs{written, {}};
-  for (const auto deadline = home->time->now() + wait;; home->host->sleep_for(retry_interval)) {
-    readable_logs out;
-    PESSOA_TRY(out.ranges, find_offsets(partitions, true));
-    for (size_t i = 0; i < partitions.size(); ++i)
-      if (out.ranges[i].end < written[i].end)
-        out.blocked.push_back({partitions[i], {out.ranges[i].end, written[i].end}});
-    if (out.blocked.empty() || home->time->now() >= deadline) return out;
-  }
+  readable_logs out;
+  PESSOA_TRY(out.ranges, find_offsets(partitions, true));
+  for (size_t i = 0; i < partitions.size(); ++i)
+    if (out.ranges[i].end < written[i].end)
+      out.blocked.push_back({partitions[i], {out.ranges[i].end, written[i].end}});
+  return out;
 }
 
 result<std::optional<int64_t>> consumer::offset_at_time(const topic_partition& at,
@@ -416,10 +413,9 @@ consumer::range consumer::until_end() {
   range r;
   state_->ends = {};
   if (!state_->begin_loop()) return r;
-  if (auto noted = state_->note_ends(); !noted.ok()) {
-    state_->failure = noted.error();
-    return r;
-  }
+  const auto noted = state_->note_ends([this] { return state_->stopped.load(); });
+  if (!noted) state_->failure = noted.error();
+  if (!noted || !*noted) return r;
   r.begin_.bounded_ = true;
   r.begin_.from_ = this;
   r.begin_.fill();
@@ -428,21 +424,21 @@ consumer::range consumer::until_end() {
 
 const std::vector<omission>& consumer::omissions() const { return state_->ends.omissions; }
 
-result<void> consumer::state::note_ends() {
+result<bool> consumer::state::note_ends(const cancel_check& is_cancelled) {
   if (group) return {ec::invalid_argument, "a group has no end of its own: use follow()"};
   PESSOA_CHECK(check_lone_beginning());
   release_overrun();
   const auto assigned = core->assignment();
-  PESSOA_TRY(auto logs, find_readable(assigned, {}));
   ends = {};
+  const auto patience = std::chrono::ceil<std::chrono::milliseconds>(core->config().api_timeout);
+  const auto logs = await_ends(consumer{shared_from_this()}, assigned,
+                               {.is_cancelled = is_cancelled, .patience = patience});
+  if (!logs && logs.error().code == ec::shutting_down && is_cancelled()) return false;
+  PESSOA_CHECK(logs);
   for (size_t i = 0; i < assigned.size(); ++i)
-    ends.set(assigned[i], {scan::log_start, logs.ranges[i].end});
-  ends.omissions = std::move(logs.blocked);
-  // Once only, because a program that loops beside a transactional writer meets one almost every time.
-  if (logs_gaps && !ends.omissions.empty() && !std::exchange(has_logged_open_transaction, true))
-    current_runtime().log_warning("until_end() " + omission_message(ends.omissions.front()));
+    ends.set(assigned[i], {scan::log_start, (*logs)[i].end});
   follow_positions();
-  return {};
+  return true;
 }
 
 records consumer::state::cut_at_ends(records batch) {

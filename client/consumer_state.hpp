@@ -42,8 +42,7 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   [[nodiscard]] result<std::vector<offset_range>> find_offsets(const std::vector<topic_partition>& partitions,
                                                                bool stable) const;
   // As find_readable_logs().
-  [[nodiscard]] result<readable_logs> find_readable(const std::vector<topic_partition>& partitions,
-                                                    duration wait) const;
+  [[nodiscard]] result<readable_logs> find_readable(const std::vector<topic_partition>& partitions) const;
 
   // As consumer::poll(). If `is_bounded`, it keeps within `ends`, and does not wait once it has reached them.
   result<records> poll(duration timeout, bool is_bounded);
@@ -84,8 +83,8 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   void read_again(const first_unread& unread, const places& ends) const;
 
   // -- until_end() and scans ---
-  // Sets `ends` to those of the assigned partitions.
-  result<void> note_ends();
+  // Sets `ends` to those of the assigned partitions, after open transactions have ended. False: that wait was cancelled.
+  result<bool> note_ends(const cancel_check& is_cancelled);
   // The records within `ends`. A partition with later records goes back to the first of them, and is paused until release_overrun().
   records cut_at_ends(records batch);
   // Tells `ends` the positions.
@@ -104,7 +103,6 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   scan_plan ends;                       // of the last until_end(), or of the scan
   bool is_scan = false;                 // a partition is paused at its end, until the scan resumes it
   std::vector<missed_deletions> missed; // the certain ones, for the scan
-  bool has_logged_open_transaction = false;
   std::function<void(const offset_gap&)> gap_handler;
   bool logs_gaps = true;
   std::mutex seeking;

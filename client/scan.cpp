@@ -47,10 +47,9 @@ result<consumer> create_lone_consumer(const cluster& on, const std::map<std::str
   return consumer::state::create(on, own, false);
 }
 
-result<readable_logs> find_readable_logs(const cluster& on, const std::vector<topic_partition>& partitions,
-                                         std::chrono::milliseconds wait) {
+result<readable_logs> find_readable_logs(const cluster& on, const std::vector<topic_partition>& partitions) {
   PESSOA_TRY(const auto reader, create_lone_consumer(on));
-  return reader.internals()->find_readable(partitions, wait);
+  return reader.internals()->find_readable(partitions);
 }
 
 result<void> check_right_to_read(const cluster& on, const std::vector<topic_partition>& partitions) {
@@ -187,7 +186,7 @@ result<void> scan::add_to_end(const std::vector<topic_partition>& partitions, on
   if (choice == on_open_transaction::wait) {
     PESSOA_TRY(logs.ranges, state_->own.find_offsets(partitions, false));
   } else {
-    PESSOA_TRY(logs, state_->own.find_readable(partitions, {}));
+    PESSOA_TRY(logs, state_->own.find_readable(partitions));
   }
   partition_ranges added;
   for (size_t i = 0; i < partitions.size(); ++i)

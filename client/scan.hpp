@@ -28,10 +28,8 @@ struct readable_logs {
   std::vector<offset_range> ranges; // in the order of the partitions
   std::vector<omission> blocked;    // by open transactions; none with read_uncommitted
 };
-// At the isolation level of the cluster's settings. Transactions that are open at the call get up to `wait` to end; later
-// ones do not count as blocking. Errors: those of consumer::offsets_of().
-result<readable_logs> find_readable_logs(const cluster& on, const std::vector<topic_partition>& partitions,
-                                         std::chrono::milliseconds wait = {});
+// At the isolation level of the cluster's settings. Errors: those of consumer::offsets_of().
+result<readable_logs> find_readable_logs(const cluster& on, const std::vector<topic_partition>& partitions);
 
 // A reader whose ranges are empty fetches nothing, and so would not learn that it may not read. Error also: topic_denied.
 result<void> check_right_to_read(const cluster& on, const std::vector<topic_partition>& partitions);

@@ -98,6 +98,10 @@ void engine::remove(const engine_part* part) {
   std::erase_if(parts_, [&](const auto& p) { return p.get() == part; });
 }
 
+bool engine::has_open_transaction(const topic_partition& at, instant since) const {
+  return std::ranges::any_of(parts_, [&](const auto& part) { return part->has_open_transaction(at, since); });
+}
+
 std::optional<std::string> engine::check_invariants() const {
   for (auto& part : parts_)
     if (auto broken = part->check_invariants()) return broken;

@@ -42,6 +42,10 @@ public:
   virtual void look_again() = 0;
   // Answer all waiting calls with `why`, and release everything on the loop.
   virtual void end(const error& why) = 0;
+  // Whether it has a transaction with records for this partition, which began no later than `since`.
+  [[nodiscard]] virtual bool has_open_transaction(const topic_partition& /*at*/, instant /*since*/) {
+    return false;
+  }
   // The first broken invariant in words, between two steps of the loop: for simulations.
   [[nodiscard]] virtual std::optional<std::string> check_invariants() = 0;
 };
@@ -66,6 +70,7 @@ public:
   void add(std::shared_ptr<engine_part> part);
   void remove(const engine_part* part);
   // Of all parts.
+  [[nodiscard]] bool has_open_transaction(const topic_partition& at, instant since) const;
   [[nodiscard]] std::optional<std::string> check_invariants() const;
   [[nodiscard]] bool stopped() const { return stopped_; }
 

@@ -61,6 +61,7 @@ public:
   void start(std::function<void(result<void>)> done); // gets a producer id
   void look_again() override;
   void end(const error& why) override;
+  [[nodiscard]] bool has_open_transaction(const topic_partition& at, instant since) override;
   [[nodiscard]] std::optional<std::string> check_invariants() override;
 
   // -- the loop, for transaction_engine: a transactional producer takes records only between the first two ---
@@ -206,6 +207,7 @@ private:
   // -- of the loop ---
   std::optional<int64_t> id_;
   std::optional<producer_identity> transaction_;
+  instant transaction_began_{};
   bool transaction_has_batches_ = false;
   std::vector<mark> unflushed_;
   kj::Own<kj::PromiseFulfiller<void>> flushed_;

@@ -1,6 +1,8 @@
 // The records of a transaction: which are accepted, under which identity, and whether all were stored.
 #include "client/rpc/producer_engine.hpp"
 
+#include <algorithm>
+
 namespace pessoa::client {
 
 // -- any thread ---
@@ -29,9 +31,18 @@ error producer_engine::outside_transaction() {
 
 void producer_engine::open_transaction(const producer_identity& as) {
   transaction_ = as;
+  transaction_began_ = cluster_->now();
   transaction_has_batches_ = false;
   const std::lock_guard lock{error_mutex_};
   accepting_ = true;
+}
+
+bool producer_engine::has_open_transaction(const topic_partition& at, instant since) {
+  if (!transaction_ || transaction_began_ > since) return false;
+  return std::ranges::any_of(all_sinks(), [&at](const sink_ptr& sink) {
+    const auto topic = sink->topic.lock();
+    return !sink->ids.empty() && sink->index == at.partition && topic && topic->name == at.topic;
+  });
 }
 
 // A partition that asks for the second time has lost a batch.

@@ -196,6 +196,12 @@ future consumer_binding::wait(double timeout, bool is_bounded) {
   });
 }
 
+future consumer_binding::note_ends() {
+  return submit([expected = state_->interruptions + 1](consumer& reader, state& own) {
+    return reader.internals()->note_ends([&own, expected] { return own.interruptions != expected; });
+  });
+}
+
 nb::object consumer_binding::next_record() {
   worker_.check_process();
   if (!worker_.idle()) return {};
@@ -454,10 +460,7 @@ void bind_consumer(nb::module_& module) {
       .def("fill", &consumer_binding::fill)
       .def("wait", &consumer_binding::wait)
       .def("is_at_ends", &consumer_binding::is_at_ends)
-      .def("note_ends",
-           [](consumer_binding& self) {
-             return self.submit([](consumer& reader, auto&) { return reader.internals()->note_ends(); });
-           })
+      .def("note_ends", &consumer_binding::note_ends)
       .def("omissions",
            [](consumer_binding& self) {
              return self.submit([](consumer& reader, auto&) { return client::result{reader.omissions()}; });

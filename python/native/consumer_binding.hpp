@@ -64,6 +64,8 @@ public:
 
   // Begins a loop or a poll. False: the worker is busy.
   bool begin();
+  // For until_end(). False: another call or stop() has ended its wait for open transactions.
+  future note_ends();
   // Whether the batch has a record to hand out. Never waits.
   // If `is_bounded`, it fetches no record beyond the ends that were noted for until_end().
   bool fill(bool is_bounded);

@@ -127,8 +127,7 @@ nb::object to_python(const client::history_page& page) {
 }
 
 nb::object to_python(const client::omission& left_out) {
-  const std::string cause =
-      left_out.cause == client::omission_cause::deleted ? "deleted" : "open_transaction";
+  const std::string cause = "deleted"; // until_end() waits for open transactions
   return construct("Omission", left_out.at, left_out.missing.start, left_out.missing.end, cause);
 }
 

@@ -38,7 +38,6 @@ class Consumer(Closable):
         self._gap_handler: GapHandler | None = None
         self._gaps: list[t.OffsetGap] = []
         self._processing = False
-        self._has_logged_open_transaction = False
         session.consumers.append(self)
 
     async def ready(self) -> None:
@@ -50,11 +49,11 @@ class Consumer(Closable):
         return _Loop(self, bounded=False)
 
     def until_end(self) -> AsyncIterator[t.Record]:
-        """Reads up to where the partitions end when the loop begins. Not for a member of a group."""
+        """Reads up to where the partitions end when the loop begins, after open transactions have ended. Not for a member of a group."""
         return _Loop(self, bounded=True)
 
     async def omissions(self) -> list[t.Omission]:
-        """The offsets that the last until_end() has left out, because of open transactions or because they were deleted."""
+        """The offsets that auto.offset.reset has made the last until_end() skip."""
         return await self._session.waiter.result(self._native.omissions())
 
     async def poll(self, timeout: float | None = None) -> list[t.Record]:
@@ -277,17 +276,9 @@ class Consumer(Closable):
         if bounded and self._in_group:
             raise t.Error("invalid_argument", "a member of a group has no end of its own", "iterate over the consumer, or leave group out")
         await self._begin()
-        if not bounded:
-            return
-        await self._session.waiter.result(self._native.note_ends())
-        # Once only, because a program that loops beside a transactional writer meets one almost every time.
-        if not self._has_logged_open_transaction:
-            for (topic, partition), start, end, cause in await self.omissions():
-                if cause == "open_transaction":
-                    self._has_logged_open_transaction = True
-                    _log.warning("until_end() stopped before an open transaction, without offsets %d to %d of %s-%d",
-                                 start, end - 1, topic, partition)
-                    break
+        while bounded and not self._native.stop_requested and not self._closed:
+            if await self._session.waiter.result(self._native.note_ends()):
+                break
 
     async def _next_batch(self, bounded: bool) -> bool:
         """Waits until there are records to hand out. False: the loop ends."""

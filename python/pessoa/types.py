@@ -105,7 +105,7 @@ class Omission(NamedTuple):
     partition: TopicPartition
     start: int
     end: int  # one past the last
-    cause: str  # "open_transaction" or "deleted"
+    cause: str  # "deleted"
 
 
 @dataclass(frozen=True)

@@ -83,7 +83,7 @@ client::result<void> topic_reader::explain_wait() {
   PESSOA_CHECK(find_same_topic());
   PESSOA_TRY(const auto blocked, scan_.find_blocked());
   if (!blocked.empty() && !std::exchange(has_explained_, true))
-    say_("waiting for open transactions: " + reports::describe_blocked(client::admin{cluster_}, blocked));
+    say_(reports::describe_wait(client::admin{cluster_}, blocked));
   if (const auto troubles = scan_.source().troubles();
       !troubles.empty() && !std::exchange(has_explained_, true))
     say_("waiting: " + troubles.back());

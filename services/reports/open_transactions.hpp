@@ -13,5 +13,9 @@ std::vector<client::transaction_info> unfinished_transactions(const client::admi
 
 // offsets 5 to 9 of orders[0], held back by transaction "loader"; ...
 std::string describe_blocked(const client::admin& admin, const std::vector<blocked_partition>& blocked);
+// The notice of a reader that has an end.
+inline std::string describe_wait(const client::admin& admin, const std::vector<blocked_partition>& blocked) {
+  return "waiting for open transactions: " + describe_blocked(admin, blocked);
+}
 
 } // namespace pessoa::reports

@@ -242,10 +242,11 @@ public:
   };
   // Follows for ever: the loop ends with stop() or an error, which error() then has.
   [[nodiscard]] range follow();
-  // Ends where the assigned partitions end at the time of the call (or with stop() or an error).
+  // Ends where the assigned partitions end at the time of the call (or with stop() or an error). It first waits for the transactions
+  // that are open in them. Errors also: timed_out (one has outlasted "default.api.timeout.ms"), invalid_transaction_state (a
+  // producer of this connection has kept it open for 3 s).
   [[nodiscard]] range until_end();
-  // The offsets that the last until_end() has left out. If there are none, and neither error() nor stop() has ended it, then it
-  // has returned all records between its positions and the high watermarks. The first open transaction is also logged, as gaps are.
+  // The offsets that "auto.offset.reset" has made the last until_end() skip.
   [[nodiscard]] const std::vector<omission>& omissions() const;
   // The error that ended the last loop; none when it ended as it should.
   [[nodiscard]] const std::optional<client::error>& error() const;

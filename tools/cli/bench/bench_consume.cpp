@@ -1,7 +1,6 @@
 // pessoa bench consume: reads a topic from the start as fast as possible. Latency is the time of a poll that
 // returned records.
 #include "client/scan.hpp"
-#include "services/reports/open_transactions.hpp"
 #include "services/reports/partition_choice.hpp"
 #include "tools/cli/bench/bench.hpp"
 #include "tools/cli/records/consume.hpp"
@@ -23,13 +22,13 @@ public:
 
   // Takes the partitions whose index leaves `rest` when divided by `clients`.
   client::result<void> take(const std::vector<client::topic_partition>& all,
-                            const client::readable_logs& logs, int64_t rest, int64_t clients) {
+                            const std::vector<client::offset_range>& logs, int64_t rest, int64_t clients) {
     std::vector<client::topic_partition> mine;
     client::partition_ranges ranges;
     for (size_t i = 0; i < all.size(); ++i) {
       if (all[i].partition % clients != rest) continue;
       mine.push_back(all[i]);
-      ranges[all[i]] = logs.ranges[i];
+      ranges[all[i]] = logs[i];
     }
     PESSOA_CHECK(reader_.add(ranges));
     // Opens the connections to the leaders before the clock starts.
@@ -87,7 +86,10 @@ int bench_consume(program::console& term, bench_options& o) {
     term.warn(
         fmt::format("{} has {} partitions: only that many clients have something to read", o.topic, clients));
   const auto partitions = reports::partitions_of({*topic});
-  const auto logs = find_readable_logs(*cluster, partitions, open_transaction_wait);
+  const auto asker = create_lone_consumer(*cluster);
+  if (!asker) return program::fail(term, asker.error());
+  program::interrupts signals;
+  const auto logs = await_ends(*asker, partitions, announced_wait(term, *cluster, signals));
   if (!logs) return program::fail(term, logs.error());
   bench_progress progress;
   std::vector<std::unique_ptr<consume_worker>> workers;
@@ -100,7 +102,6 @@ int bench_consume(program::console& term, bench_options& o) {
     if (auto taken = workers.back()->take(partitions, *logs, c, clients); !taken)
       return program::fail(term, taken.error());
   }
-  program::interrupts signals;
   bench_reporter reporter{term, o, progress};
   program::end_watch watch{signals, -1, [&] {
                              progress.stop = true;
@@ -114,10 +115,7 @@ int bench_consume(program::console& term, bench_options& o) {
       term.warn(omission_message(each));
   const auto read = progress.records.load();
   if (progress.stop || read >= static_cast<uint64_t>(o.records)) return status;
-  if (logs->blocked.empty())
-    term.say(fmt::format("{} holds {} records, fewer than {}", o.topic, read, o.records));
-  else
-    term.warn(early_end_warning(*cluster, logs->blocked));
+  term.say(fmt::format("{} holds {} records, fewer than {}", o.topic, read, o.records));
   return status;
 }
 

@@ -55,11 +55,11 @@ public:
     printer_.note_topics(opened.topics);
     for (auto& topic : opened.topics)
       sizes_.push_back(topic.partitions.size());
-    const client::cancel_check is_cancelled = [&signals] { return signals.raised(); };
+    const auto wait = announced_wait(term_, opened.cluster, signals);
     PESSOA_TRY(auto all, reports::select_partitions(opened.topics, o_.partitions));
-    PESSOA_TRY(plan_, plan_consume(opened.cluster, o_, all, is_cancelled));
+    PESSOA_TRY(plan_, plan_consume(opened.cluster, o_, all, wait));
     if (printer_.takes_samples() && !plan_.waits && !o_.latest)
-      PESSOA_CHECK(sample_ranges(opened.cluster, is_cancelled));
+      PESSOA_CHECK(sample_ranges(opened.cluster, wait.is_cancelled));
     if (signals.raised()) return {};
     auto ranges = plan_.ranges;
     // Retention may move the start before the first fetch.
@@ -94,7 +94,6 @@ public:
           return outcome_;
       }
     }
-    has_read_all_ = reader_.is_done();
     return {};
   }
 
@@ -119,7 +118,6 @@ public:
     term_.write(printer_.take_header()); // of a table without rows
     term_.flush();
     printer_.warn_of_omissions();
-    if (has_read_all_ && !stopped_ && !plan_.early_end.empty()) term_.warn(plan_.early_end);
   }
 
   // From the watch's thread.
@@ -196,7 +194,7 @@ private:
   std::vector<size_t> sizes_;    // the number of partitions of each topic
   client::result<void> outcome_; // an error after a record that the format cannot show
   int64_t printed_ = 0;
-  bool follows_ = false, has_read_all_ = false;
+  bool follows_ = false;
   std::atomic<bool> stopped_{false};
   std::string told_;
 };
@@ -225,16 +223,16 @@ int consume_alone(program::console& term, const consume_options& o) {
 
   program::interrupts signals;
   consume_run run{term, o, *reader, schemas->decoding};
-  const auto succeed = [&] {
-    if (signals.raised() && (o.stop_at_end || o.range.to)) term.warn(interrupted_warning);
-    return program::exit_ok;
+  const auto status = [&]() -> int {
+    if (!signals.raised() || (!o.stop_at_end && !o.range.to)) return program::exit_ok;
+    return program::fail(term, interrupted_before_end());
   };
   const auto ready = [&] {
     const auto watch =
         program::exit_soon_after_signal(signals); // a leader may need the controller to confirm its end
     return run.prepare(*opened, signals);
   }();
-  if (!ready) return signals.raised() ? succeed() : program::fail(term, ready.error());
+  if (!ready) return signals.raised() ? status() : program::fail(term, ready.error());
   auto ended = [&] {
     std::optional<growth_watch> growth;
     if (run.grows()) growth.emplace(opened->cluster, o.topics);
@@ -246,7 +244,7 @@ int consume_alone(program::console& term, const consume_options& o) {
   }();
   if (!ended && !signals.raised()) return program::fail(term, ended.error());
   run.conclude();
-  return succeed();
+  return status();
 }
 
 } // namespace pessoa::cli

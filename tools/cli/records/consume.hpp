@@ -30,9 +30,6 @@ struct consume_options {
   schemas::schema_flags schemas;
 };
 
-// A transaction that is open when the command starts gets this long to end. Those of stream applications do.
-inline constexpr std::chrono::seconds open_transaction_wait{1};
-
 struct opened_topics {
   client::cluster cluster;
   std::vector<client::topic_info> topics;

@@ -8,6 +8,7 @@
 #include "services/reports/place_offsets.hpp"
 #include "tools/cli/records/assignment_wait.hpp"
 #include "tools/cli/records/consume.hpp"
+#include "tools/cli/records/early_end.hpp"
 #include "tools/cli/records/output_queue.hpp"
 #include "tools/cli/records/transaction_watch.hpp"
 
@@ -40,11 +41,10 @@ public:
   client::result<void> join() {
     if (o_.stop_at_end) {
       auto all = reports::partitions_of(topics_);
-      PESSOA_TRY(const auto logs, find_readable_logs(cluster_, all, open_transaction_wait));
       PESSOA_CHECK(check_right_to_read(cluster_, all));
+      PESSOA_TRY(const auto logs, await_ends(consumer_, all, announced_wait(term_, cluster_, signals_)));
       for (size_t i = 0; i < all.size(); ++i)
-        plan_.set(all[i], {client::scan::log_start, logs.ranges[i].end});
-      early_end_ = describe_early_end(cluster_, logs.blocked);
+        plan_.set(all[i], {client::scan::log_start, logs[i].end});
     } else if (!o_.uncommitted) {
       transactions_.emplace(term_, cluster_, o_.topics, o_.partitions);
     }
@@ -83,8 +83,6 @@ public:
       if (std::exchange(revoked_, false) || !step) PESSOA_CHECK(check_topics());
     }
     printer_.warn_of_omissions();
-    if (outcome_.ok() && !enough() && !stopped_ && !output_.closed() && !early_end_.empty())
-      term_.warn(early_end_);
     return outcome_;
   }
 
@@ -248,7 +246,6 @@ private:
   output_queue output_;
   assignment_wait wait_;
   client::scan_plan plan_;                        // with -e
-  std::string early_end_;                         // likewise: the warning of an open transaction
   std::optional<transaction_watch> transactions_; // without -e
   client::result<void> outcome_;                  // an error after a record that the format cannot show
   int idle_seconds_ = 0, unread_timeouts_ = 0;
@@ -292,6 +289,7 @@ int consume_in_group(program::console& term, const consume_options& o) {
   auto left = run.leave();
   if (!ended && !signals.raised()) return program::fail(term, ended.error());
   if (!left) return program::fail(term, left.error());
+  if (signals.raised() && o.stop_at_end) return program::fail(term, interrupted_before_end());
   if (run.output_error() == 0) return program::exit_ok;
   term.report_error(std::string{"cannot write to standard output: "} + std::strerror(run.output_error()));
   return program::exit_failed;

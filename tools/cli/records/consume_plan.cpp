@@ -2,7 +2,6 @@
 
 #include "services/reports/open_transactions.hpp"
 #include "services/reports/place_offsets.hpp"
-#include "tools/cli/records/transaction_watch.hpp"
 
 #include <fmt/format.h>
 
@@ -43,23 +42,11 @@ std::vector<reports::blocked_partition> missed_offsets(const std::vector<reports
   return out;
 }
 
-} // namespace
-
-client::result<consume_plan> plan_consume(const client::cluster& cluster, const consume_options& o,
+client::result<consume_plan> place_ranges(const client::cluster& cluster, const consume_options& o,
                                           const std::vector<client::topic_partition>& partitions,
+                                          const client::readable_logs& logs,
                                           const client::cancel_check& is_cancelled) {
   consume_plan out;
-  const bool has_end = o.range.to || o.stop_at_end;
-  // The end is not asked for: a leader that has lost its followers cannot report it, and still serves records.
-  if (o.range.from == formats::place{} && !has_end) {
-    for (const auto& at : partitions)
-      out.ranges[at] = {0, client::scan::no_end};
-    out.waits = true;
-    return out;
-  }
-  PESSOA_TRY(const auto logs, find_readable_logs(cluster, partitions,
-                                                 has_end ? open_transaction_wait : std::chrono::seconds{0}));
-  if (has_end) PESSOA_CHECK(check_right_to_read(cluster, partitions));
   PESSOA_TRY(const auto begins,
              reports::offsets_of_place(cluster, o.range.from, partitions, logs.ranges, is_cancelled));
   std::vector<int64_t> ends(partitions.size(), client::scan::no_end);
@@ -74,8 +61,33 @@ client::result<consume_plan> plan_consume(const client::cluster& cluster, const 
     out.ranges[partitions[i]] = {begins[i], end};
     out.waits = out.waits || end > log.end;
   }
-  out.early_end = describe_early_end(cluster, missed_offsets(logs.blocked, out.ranges, o.range));
   return out;
+}
+
+} // namespace
+
+client::result<consume_plan> plan_consume(const client::cluster& cluster, const consume_options& o,
+                                          const std::vector<client::topic_partition>& partitions,
+                                          const client::transaction_wait& wait) {
+  const bool has_end = o.range.to || o.stop_at_end;
+  // The end is not asked for: a leader that has lost its followers cannot report it, and still serves records.
+  if (o.range.from == formats::place{} && !has_end) {
+    consume_plan out{.ranges = {}, .waits = true};
+    for (const auto& at : partitions)
+      out.ranges[at] = {0, client::scan::no_end};
+    return out;
+  }
+  PESSOA_TRY(auto logs, find_readable_logs(cluster, partitions));
+  if (has_end) PESSOA_CHECK(check_right_to_read(cluster, partitions));
+  auto plan = place_ranges(cluster, o, partitions, logs, wait.is_cancelled);
+  if (!has_end || (!plan && plan.error().code != ec::offset_out_of_range)) return plan;
+  // A start that is not in the log may lie among the blocked offsets.
+  auto needed = plan ? missed_offsets(logs.blocked, plan->ranges, o.range) : logs.blocked;
+  if (needed.empty()) return plan;
+  PESSOA_TRY(const auto reader, create_lone_consumer(cluster));
+  PESSOA_CHECK(await_transactions(reader, std::move(needed), wait));
+  PESSOA_TRY(logs, find_readable_logs(cluster, partitions));
+  return place_ranges(cluster, o, partitions, logs, wait.is_cancelled);
 }
 
 } // namespace pessoa::cli

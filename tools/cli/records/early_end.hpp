@@ -1,18 +1,27 @@
-// The warnings of a command that is to read to the end of a topic, and stops before it.
+// For commands that are to read to the end of a topic: they wait for open transactions, and fail if they stop before that end.
 #pragma once
 
+#include "client/transaction_wait.hpp"
+#include "client/worker/remedy.hpp"
+#include "services/program/console.hpp"
+#include "services/program/interrupt.hpp"
 #include "services/reports/open_transactions.hpp"
 
 namespace pessoa::cli {
 
-inline constexpr const char* interrupted_warning = "interrupted before the end, so the output is incomplete";
+inline client::error interrupted_before_end() {
+  return client::with_remedy(ec::shutting_down, "interrupted before the end, so the output is incomplete",
+                             "run the command again");
+}
 
-// Requires: `blocked` is not empty. It ends with a remedy, to which a command may add its own.
-inline std::string early_end_warning(const client::cluster& cluster,
-                                     const std::vector<reports::blocked_partition>& blocked) {
-  return "stopped before an open transaction, without "
-         + reports::describe_blocked(client::admin{cluster}, blocked)
-         + "\n  try: 'pessoa txn list --open' shows transactions";
+// It names the transactions, and ends at a signal. `term` and `signals` outlive it.
+inline client::transaction_wait announced_wait(program::console& term, const client::cluster& cluster,
+                                               const program::interrupts& signals) {
+  return {.is_cancelled = [&signals] { return signals.raised(); },
+          .on_delay =
+              [&term, cluster](const auto& blocked) {
+                term.say(reports::describe_wait(client::admin{cluster}, blocked));
+              }};
 }
 
 } // namespace pessoa::cli

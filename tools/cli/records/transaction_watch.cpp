@@ -2,7 +2,6 @@
 
 #include "services/reports/open_transactions.hpp"
 #include "services/reports/partition_choice.hpp"
-#include "tools/cli/records/early_end.hpp"
 
 #include <algorithm>
 #include <set>
@@ -55,12 +54,6 @@ client::result<void> transaction_watch::check(const client::cluster& cluster) {
     term_.warn("waiting for an open transaction: " + reports::describe_blocked(client::admin{cluster}, news)
                + open_transaction_remedy);
   return {};
-}
-
-std::string describe_early_end(const client::cluster& cluster,
-                               const std::vector<reports::blocked_partition>& blocked) {
-  if (blocked.empty()) return {};
-  return early_end_warning(cluster, blocked) + ", and --uncommitted reads past them";
 }
 
 } // namespace pessoa::cli

@@ -32,8 +32,4 @@ private:
   periodic_request request_;
 };
 
-// The warning for a reader that stops at the last stable offsets; empty if nothing is blocked.
-std::string describe_early_end(const client::cluster& cluster,
-                               const std::vector<reports::blocked_partition>& blocked);
-
 } // namespace pessoa::cli

@@ -4,7 +4,6 @@
 #include "client/worker/remedy.hpp"
 #include "pessoa/streams/test_driver.hpp"
 #include "services/program/values.hpp"
-#include "services/reports/open_transactions.hpp"
 #include "services/streams/core/plan.hpp"
 #include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/early_end.hpp"
@@ -35,14 +34,14 @@ public:
       for (const auto& each : topic.partitions)
         partitions.push_back({name, each.index});
     }
-    PESSOA_TRY(const auto logs,
-               find_readable_logs(cluster, partitions, options_.ends ? open_transaction_wait : seconds{0}));
-    if (!logs.blocked.empty() && options_.ends) early_end_ = early_end_warning(cluster, logs.blocked);
+    const auto& source = reader_.source();
+    PESSOA_TRY(const auto logs, options_.ends
+                                    ? await_ends(source, partitions, announced_wait(term_, cluster, signals_))
+                                    : source.offsets_of(partitions));
     client::partition_ranges ranges;
     for (size_t i = 0; i < partitions.size(); ++i) {
-      ranges[partitions[i]] = {logs.ranges[i].start,
-                               options_.ends ? logs.ranges[i].end : client::scan::no_end};
-      ends_[partitions[i]] = logs.ranges[i].end;
+      ranges[partitions[i]] = {logs[i].start, options_.ends ? logs[i].end : client::scan::no_end};
+      ends_[partitions[i]] = logs[i].end;
       behind_.insert(partitions[i]);
     }
     PESSOA_CHECK(reader_.add(ranges));
@@ -75,7 +74,6 @@ public:
       if (done) driver.finish();
       print(driver);
       if (options_.check) PESSOA_CHECK(options_.check(driver.metrics(), driver.stored_bytes()));
-      if (done && !early_end_.empty()) term_.warn(early_end_);
       if (done) break;
     }
     return {};
@@ -164,7 +162,6 @@ private:
   std::map<client::topic_partition, int64_t> ends_;
   std::set<client::topic_partition> behind_; // not read up to their ends
   std::set<client::topic_partition> paused_; // their records wait for another input
-  std::string early_end_;                    // the warning, if an open transaction hides records
   std::string last_trouble_;
   int64_t empty_polls_ = 0;
 };
@@ -198,11 +195,12 @@ client::result<void> preview(const streams::topology& app, const client::cluster
     driver.emplace(app, streams::driver_options{partitions, settings, wall.count()});
     auto ended = input.run(*driver);
     report_skipped(driver->metrics(), term);
-    if (options.ends && signals.raised()) term.warn(interrupted_warning);
+    if (options.ends && signals.raised()) return interrupted_before_end();
     return ended;
   } catch (const streams::stopped& e) {
     if (driver) input.print(*driver);
-    return e.error.code == ec::shutting_down && signals.raised() ? client::result<void>{} : e.error;
+    if (e.error.code != ec::shutting_down || !signals.raised()) return e.error;
+    return options.ends ? interrupted_before_end() : client::result<void>{};
   }
 }
 

@@ -1,4 +1,5 @@
 // GET topics/T/records: one page with a cursor, or a stream that follows or exports.
+#include "client/transaction_wait.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/json_io.hpp"
@@ -316,6 +317,9 @@ std::string warnings_as_header(std::vector<std::string> warnings) {
   }
 }
 
+// For open transactions, before the response begins. A thread of the server is busy meanwhile.
+constexpr std::chrono::seconds export_wait_max{8};
+
 reply read_records(const call& c) {
   PESSOA_TRY(const auto wanted, parse_scan_request(c));
   PESSOA_TRY(auto options, parse_read_options(c, wanted.follow));
@@ -323,6 +327,12 @@ reply read_records(const call& c) {
   if (options.format == "page") return read_page(scan, options, c);
   PESSOA_TRY(const auto topic, c.caller->cluster.topic(wanted.topic));
   options.partitions = static_cast<int32_t>(topic.partitions.size());
+  if (!wanted.follow && !scan.blocked().empty()) {
+    PESSOA_TRY(const auto reader, create_lone_consumer(c.caller->cluster));
+    PESSOA_CHECK(await_transactions(reader, scan.blocked(),
+                                    {.is_cancelled = wanted.is_cancelled, .patience = export_wait_max}));
+    PESSOA_TRY(scan, record_scan::open(c.caller->cluster, wanted));
+  }
   response out;
   out.content_type = options.format == "csv"      ? "text/csv; charset=utf-8"
                      : options.format == "events" ? "text/event-stream"
@@ -332,7 +342,7 @@ reply read_records(const call& c) {
     out.headers["Content-Disposition"] =
         joined("attachment; filename=\"", c.name(), '.', options.format, '"');
   // The body has only records. The text has no control characters: describe_blocked() escapes them.
-  if (!scan.blocked().empty())
+  if (wanted.follow && !scan.blocked().empty())
     out.headers["Pessoa-Blocked"] =
         reports::describe_blocked(c.admin(), scan.blocked()).substr(0, header_bytes_max);
   if ((options.filter.where || options.decoder.is_on()) && !wanted.follow) {
