@@ -55,6 +55,7 @@ pessoa_library(pessoa_client PLANTED
     rpc/producer_engine_transactions.cpp
     rpc/queue_calls.cpp
     rpc/queue_engine.cpp
+    rpc/table_passes.cpp
     rpc/transaction_calls.cpp
     rpc/transaction_engine.cpp
     rpc/wire_words.cpp

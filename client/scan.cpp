@@ -1,12 +1,10 @@
 #include "client/scan.hpp"
 
-#include "client/backup_access.hpp"
 #include "client/consumer_state.hpp"
 #include "client/rpc/place_questions.hpp"
+#include "client/rpc/table_passes.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/batch/stored_batches.hpp"
-#include "schema/limits.hpp"
 
 #include <algorithm>
 #include <set>
@@ -17,22 +15,6 @@ namespace pessoa::client {
 namespace {
 
 constexpr duration cancel_check_time = std::chrono::milliseconds{50};
-// A shorter pass leaves a record no time to be written, closed in a segment and compacted.
-constexpr duration compaction_time_min = std::chrono::milliseconds{5};
-constexpr duration catch_up_time_max = std::chrono::seconds{90};
-
-// A consumer cannot tell removed records from markers and aborted ones.
-result<bool> was_compacted(const cluster& on, const topic_info& topic, int32_t partition,
-                           offset_range range) {
-  while (range.start < range.end) {
-    PESSOA_TRY(const auto got, backup_access{on}.read(topic, partition, range.start, fetch_bytes_max));
-    if (got.compacted) return true;
-    PESSOA_TRY(const auto batches, split_stored_batches(got.data));
-    PESSOA_ASSERT(!batches.empty(), range.start);
-    range.start = batches.back().header.next_offset().value();
-  }
-  return false;
-}
 
 } // namespace
 
@@ -69,10 +51,9 @@ struct scan::state {
   std::map<std::string, known_topic> topics =
       {}; // as first seen, so that no topic of the same name is taken for one
   std::vector<topic_partition> starting = {}; // paused until the next poll
-  // For reading past compaction: the ranges that the caller has asked for, and those of the present pass.
-  partition_ranges asked = {}, pass = {};
-  instant asked_at = {};
-  std::optional<instant> first_pass_ended = {};
+  // For reading past compaction: the ranges that the caller has asked for, and the present pass.
+  partition_ranges asked = {};
+  std::map<topic_partition, table_pass> pass = {};
 
   result<void> find_partition(const topic_partition& at) {
     const auto known = topics.find(at.topic);
@@ -115,44 +96,34 @@ struct scan::state {
     if (options.compaction == on_compaction::ignore) return;
     pass.clear();
     for (const auto& [at, position] : plan.unread())
-      pass[at] = {position, plan.ranges().at(at).end};
+      pass[at] = {.at = at,
+                  .range = {position, plan.ranges().at(at).end},
+                  .has_fixed_end = options.compaction == on_compaction::fail};
     asked = plan.ranges();
-    asked_at = own.home->time->now();
-    first_pass_ended.reset();
   }
 
-  // Compaction stays below the last stable offset, so the successor of a removed record is below it too. The keys are complete
-  // after a pass from which nothing was removed.
-  result<void> read_past_compaction() {
-    const auto now = own.home->time->now();
-    if (options.compaction == on_compaction::read_past_if_slow && now - asked_at <= compaction_time_min)
-      pass.clear();
-    partition_ranges next;
-    topic_info topic;
-    for (const auto& [at, range] : pass) {
-      if (topic.name != at.topic) {
-        PESSOA_TRY(topic, on.topic(at.topic)); // its policy may have changed
-      }
-      if (!is_compacted(topic)) continue;
-      // After the first pass, reading on is cheaper than checking the whole log.
-      PESSOA_TRY(const bool may_lack_keys,
-                 first_pass_ended ? was_compacted(on, topic, at.partition, range) : result<bool>{true});
-      if (!may_lack_keys) continue;
-      PESSOA_TRY(const auto stable, own.find_offsets({at}, true));
-      const auto end = stable.front().end;
-      if (end <= range.end) continue;
-      if (now - first_pass_ended.value_or(now) > catch_up_time_max
-          && end - range.end >= range.end - range.start)
-        return with_remedy(ec::timed_out,
-                           to_string(at)
-                               + " is written and compacted faster than it is read, so keys would be missing",
-                           "raise the topic's min.compaction.lag.ms, or pause its producers");
-      next[at] = {range.end, end};
+  void count_records(const records& batch) {
+    if (pass.empty()) return;
+    auto current = pass.begin();
+    for (const auto& record : batch) {
+      if (current == pass.end() || current->first.partition != record.partition
+          || current->first.topic != record.topic)
+        current = pass.find({std::string{record.topic}, record.partition});
+      if (current != pass.end()) ++current->second.records;
     }
-    first_pass_ended = first_pass_ended.value_or(now);
+  }
+
+  result<void> read_past_compaction() {
+    std::map<topic_partition, table_pass> next;
+    for (const auto& entry : pass) {
+      if (!entry.second.has_holes()) continue;
+      PESSOA_TRY(auto further, own.home->wait<std::optional<table_pass>>(
+                                   [done = entry.second](engine& core) { return next_pass(core, done); }));
+      if (further) next[entry.first] = std::move(*further);
+    }
     pass = std::move(next);
-    for (const auto& [at, range] : pass)
-      extend(at, range.end);
+    for (const auto& [at, further] : pass)
+      extend(at, further.range.end);
     return {};
   }
 
@@ -216,6 +187,7 @@ result<records> scan::poll(std::chrono::milliseconds wait) {
   for (const auto& at : std::exchange(state_->starting, {}))
     pause(at, false);
   PESSOA_TRY(auto batch, state_->own.poll(wait, true));
+  state_->count_records(batch);
   PESSOA_CHECK(state_->check_tombstones());
   if (const auto at = std::exchange(state_->plan.went_back, std::nullopt))
     return with_remedy(ec::offset_out_of_range, to_string(*at) + " has lost records that were already read",

@@ -49,7 +49,7 @@ enum class on_deleted {
 enum class on_compaction {
   ignore,
   read_past, // until no key is missing; it fails with offset_out_of_range if it has missed a tombstone
-  read_past_if_slow, // the same, but not after a pass that was too short for a record to be written and compacted
+  fail,      // with offset_out_of_range; otherwise as read_past
 };
 
 struct scan_options {

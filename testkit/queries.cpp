@@ -17,7 +17,7 @@ client::result<std::vector<client::record>> read_committed(const client::cluster
   for (const auto& each : found.partitions)
     partitions.push_back({topic, each.index});
   PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::fail,
-                                                       .compaction = client::on_compaction::read_past_if_slow,
+                                                       .compaction = client::on_compaction::read_past,
                                                        .settings = {}}));
   PESSOA_CHECK(reader.add_to_end(partitions, client::on_open_transaction::stop));
   std::vector<client::record> all;

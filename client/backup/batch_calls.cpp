@@ -24,11 +24,11 @@ struct batch_read {
 };
 
 // A fetch leaves out the gaps before its first record.
-bool lacks_records(byte_view batches, int64_t from) {
+bool any_lacks_records(byte_view batches, int64_t from) {
   for (offset next{from}; !batches.empty();) {
     const auto header = parse_batch_header(batches);
     if (!header || header->size() > batches.size()) break;
-    if (header->base_offset > next || header->record_count <= header->last_offset_delta) return true;
+    if (lacks_records(*header, next)) return true;
     next = header->next_offset();
     batches = batches.subspan(header->size());
   }
@@ -138,7 +138,7 @@ kj::Promise<result<fetched_batches>> fetch_batches(engine& core, const topic_inf
 }
 
 committed_batches committed_part(fetched_batches fetched, int64_t from) {
-  const bool compacted = lacks_records(fetched.data, from);
+  const bool compacted = any_lacks_records(fetched.data, from);
   const auto committed = pessoa::without_aborted(bytes::take(std::move(fetched.data)), fetched.left_out);
   return {without_transactions(committed), compacted, fetched.marks};
 }

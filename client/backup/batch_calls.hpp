@@ -7,6 +7,7 @@
 #include "client/rpc/engine.hpp"
 #include "pessoa/admin.hpp"
 #include "schema/base/bytes.hpp"
+#include "schema/batch/batch_filter.hpp"
 
 namespace pessoa::client {
 
@@ -23,6 +24,10 @@ struct fetched_batches {
 kj::Promise<result<fetched_batches>> fetch_batches(engine& core, const topic_info& topic, int32_t partition,
                                                    int64_t from, uint32_t bytes_max,
                                                    const std::vector<aborted_range>& open);
+// Whether compaction has removed records from this batch, or between `from` and it.
+[[nodiscard]] inline bool lacks_records(const batch_header& header, offset from) {
+  return header.base_offset > from || has_lost_records(header);
+}
 // Any thread. `from` is that of the fetch.
 [[nodiscard]] committed_batches committed_part(fetched_batches fetched, int64_t from);
 

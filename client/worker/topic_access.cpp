@@ -4,8 +4,8 @@
 #include "client/core/scan_plan.hpp"
 #include "client/rpc/admin_calls.hpp"
 #include "client/rpc/place_questions.hpp"
+#include "client/rpc/table_passes.hpp"
 #include "client/rpc/transaction_calls.hpp"
-#include "client/scan.hpp"
 #include "schema/base/joined.hpp"
 
 namespace pessoa::client {
@@ -15,6 +15,30 @@ namespace {
 constexpr duration topic_pause = std::chrono::milliseconds{20};
 // The transactions of workers end sooner.
 constexpr duration transaction_check_interval = std::chrono::seconds{2};
+
+// Returns the number of records, and moves `from` to the end. Each pass has a reader of its own, because the one before may have gone beyond its end.
+routine<int64_t> read_pass(cluster_access& cluster, topic_id topic, table_pass pass, reader_position& from,
+                           const record_visitor& visit) {
+  const auto& at = pass.at;
+  scan_plan plan;
+  plan.set(at, pass.range);
+  partition_reader reader{cluster, at, topic, from};
+  for (auto watching = watch_open_transactions(cluster, {std::pair{at, pass.range.end}}); !plan.is_done();) {
+    watching.poll();
+    PESSOA_CO_TRY(auto slice, reader.read());
+    if (slice.missed && slice.missed->is_certain) // the next attempt needs none of them
+      co_return error{ec::timed_out, to_string(*slice.missed)};
+    const bool is_idle = slice.records.empty();
+    const auto within = plan.cut(std::move(slice.records));
+    for (const auto& record : within.kept)
+      PESSOA_CO_CHECK(visit(record));
+    pass.records += std::ssize(within.kept);
+    plan.advance(at, slice.position.value_or(0));
+    PESSOA_AWAIT_CHECK(cluster.yield(is_idle && !plan.is_done() ? duration::max() : duration::zero()));
+  }
+  from = {.offset = pass.range.end, .deletions = reader.deletions()};
+  co_return pass.records;
+}
 
 } // namespace
 
@@ -97,7 +121,8 @@ result<position_verdicts> check_group_positions(const cluster& on, const std::st
 }
 
 routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t partition,
-                         std::optional<int64_t> end, record_visitor visit, reader_position from) {
+                         std::optional<int64_t> end, record_visitor visit, reader_position from,
+                         on_compaction compaction) {
   const topic_partition at{topic.info.name, partition};
   if (!end) {
     PESSOA_AWAIT_TRY(const auto ends, cluster.call<std::vector<place_found>>([at](engine& core) {
@@ -105,27 +130,22 @@ routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t par
     }));
     end = ends.front().offset.value_or(0);
   }
-  scan_plan plan;
-  plan.set(at, {0, *end});
-  partition_reader reader{cluster, at, topic.id, from};
-  for (auto watching = watch_open_transactions(cluster, {std::pair{at, *end}}); !plan.is_done();) {
-    watching.poll();
-    PESSOA_CO_TRY(auto slice, reader.read());
-    if (slice.missed && slice.missed->is_certain) // the next attempt needs none of them
-      co_return error{ec::timed_out, to_string(*slice.missed)};
-    const bool is_idle = slice.records.empty();
-    const auto within = plan.cut(std::move(slice.records));
-    for (const auto& record : within.kept)
-      PESSOA_CO_CHECK(visit(record));
-    plan.advance(at, slice.position.value_or(0));
-    PESSOA_AWAIT_CHECK(cluster.yield(is_idle && !plan.is_done() ? duration::max() : duration::zero()));
+  std::optional pass = table_pass{.at = at,
+                                  .range = {std::max<int64_t>(from.offset, 0), *end},
+                                  .has_fixed_end = compaction == on_compaction::fail};
+  while (pass) {
+    PESSOA_AWAIT_TRY(pass->records, read_pass(cluster, topic.id, *pass, from, visit));
+    if (compaction == on_compaction::ignore || !pass->has_holes()) break;
+    auto asking = cluster.call<std::optional<table_pass>>(
+        [done = *pass](engine& core) { return next_pass(core, done); });
+    PESSOA_AWAIT_TRY(pass, std::move(asking));
   }
   co_return result<void>{};
 }
 
 result<void> read_partition(const cluster& from, const topic_partition& at, const record_visitor& visit) {
   PESSOA_TRY(auto reader, scan::open(from, {.deleted = on_deleted::fail,
-                                            .compaction = on_compaction::read_past_if_slow,
+                                            .compaction = on_compaction::read_past,
                                             .settings = {{"isolation.level", "read_uncommitted"}}}));
   PESSOA_CHECK(reader.add_to_end({at}, on_open_transaction::wait));
   return reader.for_each(visit);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "client/rpc/group_engine.hpp"
+#include "client/scan.hpp"
 #include "client/worker/cluster_access.hpp"
 #include "pessoa/admin.hpp"
 
@@ -28,9 +29,11 @@ result<position_verdicts> check_group_positions(const cluster& on, const std::st
 routine<void> watch_open_transactions(cluster_access& cluster, std::map<topic_partition, int64_t> ends);
 
 using record_visitor = std::function<result<void>(const received&)>;
-// Visits the records below `end`, by default the high watermark; from the first one, unless `from` is given.
+// Visits the records below `end`, by default the high watermark, and then those that may have replaced some of them.
+// It begins at the first record, unless `from` is given.
 routine<void> read_up_to(cluster_access& cluster, known_topic topic, int32_t partition,
-                         std::optional<int64_t> end, record_visitor visit, reader_position from = {});
+                         std::optional<int64_t> end, record_visitor visit, reader_position from = {},
+                         on_compaction compaction = on_compaction::read_past);
 // Visits all records, also those of open and aborted transactions; for a thread that may block. Error also: unknown_topic.
 result<void> read_partition(const cluster& from, const topic_partition& at, const record_visitor& visit);
 

@@ -26,12 +26,11 @@ struct followed_state {
 result<void> read_new_records(const client::cluster& cluster, const client::topic_partition& at,
                               followed_state& into) {
   if (!into.reader) {
-    PESSOA_TRY(into.reader,
-               client::scan::open(cluster, {.deleted = client::on_deleted::fail,
-                                            .compaction = client::on_compaction::read_past_if_slow,
-                                            .settings = {{"isolation.level", "read_committed"},
-                                                         {"fetch.max.bytes", "1048576"}},
-                                            .patience = transaction_wait_max}));
+    PESSOA_TRY(into.reader, client::scan::open(cluster, {.deleted = client::on_deleted::fail,
+                                                         .compaction = client::on_compaction::read_past,
+                                                         .settings = {{"isolation.level", "read_committed"},
+                                                                      {"fetch.max.bytes", "1048576"}},
+                                                         .patience = transaction_wait_max}));
   }
   PESSOA_CHECK(into.reader->add_to_end({at}, client::on_open_transaction::wait));
   auto read = into.reader->for_each([&](const auto& record) { return into.state.apply(record); });

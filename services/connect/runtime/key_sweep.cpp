@@ -49,14 +49,16 @@ client::routine<uint64_t> key_sweep::run(sweep_step step) {
     add_tombstone(record, step);
     return result<void>{};
   };
+  // The source itself has written any record that replaces one of these, so that key is up to date.
+  constexpr auto compaction = client::on_compaction::ignore;
   uint64_t count = 0;
   PESSOA_AWAIT_TRY(const auto topic, find_topic(cluster_, topic_));
   for (const auto& partition : topic.info.partitions) {
     unmarked_.clear();
-    PESSOA_AWAIT_CHECK(read_up_to(cluster_, topic, partition.index, std::nullopt, note));
+    PESSOA_AWAIT_CHECK(read_up_to(cluster_, topic, partition.index, std::nullopt, note, {}, compaction));
     count += unmarked_.size();
     if (step.does == sweep_step::action::remove && !unmarked_.empty())
-      PESSOA_AWAIT_CHECK(read_up_to(cluster_, topic, partition.index, std::nullopt, remove));
+      PESSOA_AWAIT_CHECK(read_up_to(cluster_, topic, partition.index, std::nullopt, remove, {}, compaction));
   }
   co_return count;
 }

@@ -81,9 +81,8 @@ client::result<ownership_log> ownership_log::read(const client::cluster& cluster
   if (!topic && topic.error().code == ec::unknown_topic) return out;
   PESSOA_CHECK(topic);
   out.has_topic_ = true;
-  PESSOA_TRY(auto reader,
-             client::scan::open(cluster, {.deleted = client::on_deleted::skip,
-                                          .compaction = client::on_compaction::read_past_if_slow}));
+  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::skip,
+                                                       .compaction = client::on_compaction::read_past}));
   PESSOA_CHECK(reader.add_to_end({{topic->name, 0}}, client::on_open_transaction::wait));
   PESSOA_CHECK(
       reader.for_each([&out](const client::received& record) { return take_record(record, out.stored_); }));
