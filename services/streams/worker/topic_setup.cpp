@@ -75,7 +75,7 @@ public:
     PESSOA_AWAIT_CHECK(ensure_outputs(home.topic.info));
     for (const auto& each : plan_.stages)
       for (const auto& input : each.inputs)
-        if (!each.has_rows && reads_table_again(input)) PESSOA_AWAIT_CHECK(warn_of_lost_offsets(input.topic));
+        if (!each.has_rows && reads_table_again(input)) PESSOA_AWAIT_CHECK(check_lost_offsets(input.topic));
     PESSOA_AWAIT_CHECK(delete_forgotten());
     client::record_writer writer{cluster_};
     PESSOA_AWAIT_CHECK(writer.write(record_topic, recorded_.changes_to(wanted_)));
@@ -216,8 +216,8 @@ private:
     co_return std::ranges::any_of(ends, [](const auto& each) { return each.offset.value_or(0) > 0; });
   }
 
-  // Only the offsets tell which tombstones the application has read.
-  routine<void> warn_of_lost_offsets(std::string table) {
+  // Only the offsets tell which tombstones the application has read. While the table has them all, reading it again is right.
+  routine<void> check_lost_offsets(std::string table) {
     std::vector<client::topic_partition> partitions;
     for (const auto& each : layout_.topics.at(table).info.partitions)
       partitions.push_back({table, each.index});
@@ -231,14 +231,25 @@ private:
     PESSOA_AWAIT_TRY(const bool is_running, has_workers());
     if (is_running) co_return result<void>{};
     PESSOA_AWAIT_TRY(const bool has_written, has_results());
-    if (has_written)
-      options_.log(
-          joined("warning: the application has run before, but has no offsets in the table ", table,
-                 ", as when they have expired or were deleted. Its earlier results keep the deleted keys "
-                 "whose tombstones compaction has removed; for exact results, stop it, delete the output "
-                 "topics, and ",
-                 start_over()));
+    if (!has_written) co_return result<void>{};
+    auto describing = cluster_.call<client::topic_description>(
+        [table](engine& core) { return client::describe_topic(core, table); });
+    PESSOA_AWAIT_TRY(const auto described, std::move(describing));
+    for (const auto& log : described.partitions) {
+      if (log.error) co_return error{ec::timed_out, log.error->message};
+      if (log.tombstones_end > 0 || log.log_start > 0) co_return lost_offsets(table);
+    }
     co_return result<void>{};
+  }
+
+  [[nodiscard]] client::error lost_offsets(const std::string& table) const {
+    return with_remedy(
+        ec::invalid_config,
+        joined("the application has run before, but its offsets in the table ", table,
+               " are gone, and the table no longer has all its tombstones, so the results would keep deleted "
+               "keys"),
+        joined("delete the output topics, and ", start_over(), "; to go on with those keys instead: ",
+               command_for("group seek", plan_.application(), "--topic", table, "--to start")));
   }
 
   // In another topic, keys may belong to other tasks. Their former tasks would delete the new results.
