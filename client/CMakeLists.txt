@@ -26,6 +26,7 @@ pessoa_library(pessoa_client PLANTED
     core/key_placement.cpp
     core/partition_queue.cpp
     core/replica_choice.cpp
+    core/split_keys.cpp
     core/work_plan.cpp
     error.cpp
     hand_out.cpp
@@ -89,6 +90,7 @@ pessoa_library(pessoa_client_worker
   SOURCES
     worker/cluster_access.cpp
     worker/column_publishing.cpp
+    worker/key_survey.cpp
     worker/reader_position.cpp
     worker/record_writer.cpp
     worker/topic_access.cpp

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <tuple>
+#include <utility>
 
 namespace pessoa::lake {
 
@@ -20,8 +21,11 @@ void key_changes::note(const client::received& record, uint32_t file, int64_t po
        static_cast<uint32_t>(changes_.size())});
 }
 
-bool key_changes::replaces(const key_entry& later, const key_entry& earlier) {
-  has_split_key_ = has_split_key_ || later.partition != earlier.partition;
+bool key_changes::replaces(const key_entry& later, const key_entry& earlier, bool has_value) {
+  client::key_places places;
+  places.add(earlier.partition, has_value);
+  places.add(later.partition, has_value);
+  if (places.is_split()) split_key_ = places;
   return later.replaces(earlier);
 }
 
@@ -35,7 +39,9 @@ void key_changes::keep_latest() {
   change* latest = nullptr;
   for (auto& each : changes_) {
     const bool is_rival = latest != nullptr && latest->entry.key == each.entry.key;
-    if (is_rival) drop(replaces(each.entry, latest->entry) ? *latest : each);
+    if (is_rival)
+      drop(replaces(each.entry, latest->entry, each.file != tombstone || latest->file != tombstone) ? *latest
+                                                                                                    : each);
     if (!each.has_lost) latest = &each;
   }
   std::erase_if(changes_, [](const change& each) { return each.has_lost; });
@@ -48,7 +54,7 @@ void key_changes::compare_with_tombstones() {
     for (; next != tombstones_.end() && next->key < each.entry.key; ++next)
       kept.push_back(*next);
     if (next != tombstones_.end() && next->key == each.entry.key) {
-      if (replaces(each.entry, *next))
+      if (replaces(each.entry, *next, each.file != tombstone))
         ++next;
       else
         drop(each);
@@ -97,7 +103,7 @@ result<void> key_changes::apply(const table& of, const row_layout& layout, table
       for (auto& each : changes_) {
         PESSOA_TRY(const auto* earlier, rows.find(each.entry.key));
         if (earlier == nullptr || file.is_dead(earlier->position)) continue;
-        if (replaces(each.entry, *earlier))
+        if (replaces(each.entry, *earlier, true))
           file.kill(earlier->position);
         else
           drop(each);

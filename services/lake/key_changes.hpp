@@ -1,13 +1,14 @@
 // Finds the rows that updates and deletes replace. They are gathered, sorted, and merged with the index of each data file.
 #pragma once
 
+#include "client/core/split_keys.hpp"
 #include "services/lake/record_rows.hpp"
 #include "services/lake/table_content.hpp"
 
 #include <algorithm>
 #include <deque>
+#include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace pessoa::lake {
@@ -26,8 +27,8 @@ public:
 
   // Marks the rows that the noted versions replace, and forgets these. Requires: `content` has their files.
   result<void> apply(const table& of, const row_layout& layout, table_content& content);
-  // True once after a key was found in two partitions.
-  bool take_split_key() { return std::exchange(has_split_key_, false); }
+  // Of a key that apply() has found in two partitions.
+  [[nodiscard]] const std::optional<client::key_places>& split_key() const { return split_key_; }
 
 private:
   struct change {
@@ -36,7 +37,7 @@ private:
     bool has_lost = false;
   };
 
-  bool replaces(const key_entry& later, const key_entry& earlier);
+  bool replaces(const key_entry& later, const key_entry& earlier, bool has_value);
   void drop(change& loser);
   void keep_latest();
   void compare_with_tombstones();
@@ -48,7 +49,7 @@ private:
   std::vector<content_file*> files_; // of those paths, during apply()
   // Sorted. Partitions are read side by side, so an older row of the key may still come from another one.
   std::vector<key_entry> tombstones_;
-  bool has_split_key_ = false;
+  std::optional<client::key_places> split_key_;
   spill_file runs_; // it must outlive the content's runs
 };
 

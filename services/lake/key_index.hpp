@@ -24,7 +24,7 @@ struct key_entry {
   int32_t partition = 0;
   uint32_t position = 0; // of its row
 
-  // As in SQL: the order of a partition counts, and between partitions the timestamp.
+  // The order of a partition counts. A topic that has replaced the row's may have other partitions, and then the timestamp does.
   [[nodiscard]] bool replaces(const key_entry& earlier) const {
     return partition == earlier.partition || timestamp_ms >= earlier.timestamp_ms;
   }

@@ -232,10 +232,10 @@ result<void> table_writer::seal() {
   if (changes_.bytes() == 0) return {};
   PESSOA_CHECK(follow_table());
   PESSOA_CHECK(changes_.apply(*table_, layout_, content_));
-  if (changes_.take_split_key())
-    events_.warnings.push_back("topic " + topic_
-                               + " has a key in two partitions; the record with the later timestamp counts");
-  return {};
+  // The rows of a former topic of this name have its partitions.
+  if (!changes_.split_key() || offsets_.size() > 1) return {};
+  const auto why = client::split_key_error({topic_}, std::nullopt, *changes_.split_key());
+  return connect::blocked(why.message, why.hint);
 }
 
 size_t table_writer::buffered_bytes() const {

@@ -1,8 +1,8 @@
 #include "pessoa/streams/test_driver.hpp"
 
+#include "client/core/split_keys.hpp"
 #include "pessoa/streams/topology.hpp"
 #include "schema/base/murmur2.hpp"
-#include "services/streams/core/key_sample.hpp"
 #include "services/streams/core/task.hpp"
 
 namespace pessoa::streams {
@@ -111,7 +111,10 @@ public:
                           given.on_bad_record,
                           given.close_when_idle};
       wanted.wait_after_idle = given.wait_after_idle;
-      wanted.keys = keys_;
+      auto& keys = keys_[each.stage];
+      if (auto topics = external_inputs(plan_->stages[each.stage]); !keys && !topics.empty())
+        keys = std::make_shared<client::split_keys>(std::move(topics), options_.partitions);
+      wanted.keys = keys;
       each.running = or_throw(task::open(std::move(wanted), state));
     }
     failure_.reset();
@@ -261,8 +264,8 @@ private:
   std::map<std::string, std::vector<memory_partition>> inputs_;
   std::map<std::string, std::vector<client::record>> outputs_;
   std::vector<memory_task> tasks_;
-  std::shared_ptr<key_sample> keys_ = std::make_shared<key_sample>();
-  std::set<std::string> logged_; // subjects
+  std::map<size_t, std::shared_ptr<client::split_keys>> keys_; // by stage
+  std::set<std::string> logged_;                               // subjects
   instant now_{};
   std::optional<error> failure_; // until restart()
 };

@@ -131,7 +131,6 @@ pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
   SOURCES
     streams/administration.cpp
     streams/event_time.cpp
-    streams/key_sample.cpp
     streams/pipeline.cpp
     streams/preview.cpp
     streams/run.cpp

@@ -157,7 +157,8 @@ struct sink_runner::session {
   bool has_foreign_offset =
       false; // the group's offset lacks the mark, so it does not tell what the sink has read
   bool at_end = false;
-  int64_t from = 0, next = 0; // the offsets that are gathered
+  std::optional<bool> keeps_table; // none: the sink has not been asked yet
+  int64_t from = 0, next = 0;      // the offsets that are gathered
   std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
   size_t bytes = 0, payload_bytes = 0;
   std::optional<instant> since;
@@ -592,6 +593,7 @@ routine<void> sink_runner::flush(session& at) {
     PESSOA_AWAIT_CHECK(commit(at, at.from));
   }
   PESSOA_AWAIT_CHECK(save_mark(at));
+  PESSOA_AWAIT_CHECK(check_keys(at));
   auto& gathered = *at.gathered;
   const bool has_repeats =
       std::ranges::any_of(gathered.entries, [](const auto& each) { return is_repeated_row(*each.record); });
@@ -623,6 +625,27 @@ routine<void> sink_runner::flush(session& at) {
                      {}});
   at.clear();
   context_.cluster.step_within(duration::zero());
+  co_return result<void>{};
+}
+
+// Only a compacted topic says that its keys identify the destination's rows.
+routine<void> sink_runner::check_keys(session& at) {
+  const auto& topic = at.partition->topic;
+  if (!client::is_compacted(topic) || topic.partitions.size() == 1) co_return result<void>{};
+  if (!at.keeps_table) {
+    const std::function<result<std::string>()> ask = [to = share_->destination, partition = at.partition] {
+      return to->how_to_empty(*partition);
+    };
+    PESSOA_AWAIT_TRY(const auto emptying, context_.call<std::string>(ask));
+    at.keeps_table = !emptying.empty();
+  }
+  if (!*at.keeps_table) co_return result<void>{};
+  const auto partitions = static_cast<int32_t>(topic.partitions.size());
+  auto& survey = share_->surveys.try_emplace(at.topic, std::vector{at_.topic}, partitions).first->second;
+  for (const auto& each : at.gathered->entries)
+    if (const auto& record = *each.record; record.key)
+      PESSOA_CO_CHECK(survey.keys()->use(*record.key, at_.partition, record.value.has_value()));
+  PESSOA_AWAIT_CHECK(survey.check(context_.cluster));
   co_return result<void>{};
 }
 

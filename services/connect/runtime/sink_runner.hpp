@@ -2,6 +2,7 @@
 // staged sink after its commit.
 #pragma once
 
+#include "client/worker/key_survey.hpp"
 #include "services/connect/runtime/task.hpp"
 #include "services/connect/runtime/topic_staging.hpp"
 
@@ -16,6 +17,7 @@ struct sink_share {
   std::map<client::topic_partition, int64_t> ends; // with -e: where to stop
   positions marks;                                 // as the state topic has them
   bool is_judging_input = false;                   // see replaced_input.hpp
+  std::map<topic_id, client::key_survey> surveys;  // of the topics that it keeps as tables
 };
 
 class sink_runner final : public task {
@@ -51,6 +53,7 @@ private:
   routine<void> check_deletions(session& at);
   [[nodiscard]] bool is_due(const session& at) const;
   routine<void> flush(session& at);
+  routine<void> check_keys(session& at);
   routine<void> notice_promotion(session& at);
   routine<size_t> write_part(session& at, size_t first, size_t& count_max);
   routine<void> set_aside(session& at, size_t first, size_t last);

@@ -1,6 +1,5 @@
 #include "services/sql/execution/row_table.hpp"
 
-#include "schema/base/joined.hpp"
 #include "services/sql/values/comparison.hpp"
 #include "services/sql/values/value_codec.hpp"
 
@@ -22,9 +21,11 @@ void row_table::apply(const client::received& record) {
     append_integer(key, record.partition);
     append_ordered(key, record.offset);
   }
-  const auto [at, is_new] = entries_.try_emplace(std::move(key), entry{.indexed = index_.end()});
+  const auto at = entries_.try_emplace(std::move(key), entry{.indexed = index_.end()}).first;
   auto& held = at->second;
-  if (!is_new && !is_superseded(held, record)) return;
+  held.places.add(record.partition, record.value.has_value());
+  if (held.places.is_split())
+    throw query_failure{client::split_key_error({source_.topic}, record.key, held.places)};
   on_change_ ? fill_and_report(held, record) : fill(held, record);
   if (!source_.is_table && held.is != entry::state::live) {
     const auto dropped = std::move(held);
@@ -39,22 +40,9 @@ void row_table::apply(const client::received& record) {
   memory_.resize(std::exchange(held.memory, bytes), bytes);
 }
 
-// Partitions have no order among them, so timestamps decide for a key that is in two.
-bool row_table::is_superseded(const entry& held, const client::received& record) {
-  if (held.origin.partition == record.partition) return true;
-  if (!std::exchange(has_split_key_, true))
-    split_key_warning_ =
-        joined("the key ", describe(std::string{*record.key}), " of ", source_.topic, " is in partitions ",
-               held.origin.partition, " and ", record.partition,
-               "; the record with the later timestamp counts. Let all its producers use one partitioner");
-  return std::pair{record.timestamp_ms, record.partition}
-         > std::pair{held.timestamp_ms, held.origin.partition};
-}
-
 void row_table::fill(entry& into, const client::received& record) {
   if (into.indexed != index_.end()) index_.erase(std::exchange(into.indexed, index_.end()));
   into.origin = {record.partition, record.offset};
-  into.timestamp_ms = record.timestamp_ms;
   into.is = entry::state::absent;
   std::string{}.swap(into.bytes);
   if (!record.value && record.key) reader_.note_deleted_row(*record.key);
@@ -133,12 +121,6 @@ void row_table::visit_all(const std::function<bool(const source_row&)>& visit) c
     decode(held, found);
     if (!visit(found)) return;
   }
-}
-
-std::vector<std::string> row_table::take_warnings(bool at_end) {
-  auto out = reader_.take_warnings(at_end);
-  if (split_key_warning_) out.push_back(*std::exchange(split_key_warning_, std::nullopt));
-  return out;
 }
 
 } // namespace pessoa::sql

@@ -4,6 +4,7 @@
 // A table's record is bad only while it is the latest of its key, so that results do not depend on compaction.
 #pragma once
 
+#include "client/core/split_keys.hpp"
 #include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/execution/row_reader.hpp"
 
@@ -29,7 +30,7 @@ public:
   // Forgets all rows, and reports none of them.
   void clear();
 
-  // Throws query_failure. Requires: a stream's record has a value.
+  // Throws query_failure, also for a key in two partitions. Requires: a stream's record has a value.
   void apply(const client::received& record);
   // For a moment at which all partitions are read to their ends: reports the bad records, and forgets deleted keys.
   void settle();
@@ -40,7 +41,7 @@ public:
   // In the order of their keys, until `visit` returns false.
   void visit_all(const std::function<bool(const source_row&)>& visit) const;
 
-  std::vector<std::string> take_warnings(bool at_end);
+  std::vector<std::string> take_warnings(bool at_end) { return reader_.take_warnings(at_end); }
   [[nodiscard]] const row_reader& reader() const { return reader_; }
 
 private:
@@ -49,7 +50,7 @@ private:
   struct entry {
     enum class state : uint8_t { live, absent, bad };
     record_origin origin;
-    int64_t timestamp_ms = 0;
+    client::key_places places = {};
     std::string bytes; // the encoded columns, or why the record is bad
     index::iterator indexed;
     size_t memory = 0;
@@ -58,7 +59,6 @@ private:
   };
   using entries = std::map<std::string, entry>;
 
-  bool is_superseded(const entry& held, const client::received& record);
   void fill(entry& into, const client::received& record);
   void fill_and_report(entry& into, const client::received& record);
   static void decode(const entry& from, source_row& out);
@@ -74,9 +74,7 @@ private:
   std::deque<entries::iterator> unsettled_;
   source_row scratch_;
   std::string buffer_;
-  std::optional<std::string> split_key_warning_;
   uint64_t bad_rows_ = 0;
-  bool has_split_key_ = false;
 };
 
 } // namespace pessoa::sql

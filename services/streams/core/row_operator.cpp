@@ -2,7 +2,6 @@
 
 #include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
-#include "services/streams/core/key_sample.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/core/statement_tag.hpp"
 
@@ -30,6 +29,7 @@ row_operator::row_operator(task_context& context, const detail::row_node& node, 
 // -- records ---
 
 bool row_operator::read(const client::received& record) {
+  context_.check_key_partition();
   is_first_read_ = !is_rereading() || record.offset >= progress_.read_until;
   has_row_ = false;
   columns_.clear();
@@ -156,7 +156,6 @@ store::slot row_operator::add_row(std::string_view key) {
   const auto at = state_.insert(key_.assign(1, row_space).append(key));
   at->value = detail::make_box(row_entry{});
   ++progress_.rows;
-  if (has_row_) sample_key(key);
   return at;
 }
 
@@ -201,21 +200,7 @@ void row_operator::remove(store::slot at) {
   update_index(key_of(at), row_of(at).lookups, {});
   if (row_of(at).is_bad) --progress_.bad_rows;
   --progress_.rows;
-  if (const auto& sample = context_.options.keys)
-    sample->remove(context_.options.stage, key_of(at), context_.options.partition);
   state_.erase(at);
-}
-
-void row_operator::sample_key(std::string_view key) {
-  const auto& options = context_.options;
-  const auto other = options.keys ? options.keys->add(options.stage, key, options.partition) : std::nullopt;
-  if (!other) return;
-  context_.warnings["split key"] =
-      joined("warning: the key ", pessoa::quoted(key), " of topic ", context_.stage().inputs.front().topic,
-             " has rows in partitions ", std::min(*other, options.partition), " and ",
-             std::max(*other, options.partition),
-             ", so it counts as two rows; write a tombstone to its old partition, and then the row again to "
-             "its new one");
 }
 
 } // namespace pessoa::streams

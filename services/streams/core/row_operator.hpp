@@ -113,7 +113,6 @@ private:
   void reject_row(const std::string& reason);
   void contribute(const detail::stored_row& row);
   void update_index(std::string_view key, std::string_view before, std::string_view after);
-  void sample_key(std::string_view key);
 
   // row_refresh.cpp
   void count_bad_joined_rows();

@@ -1,6 +1,6 @@
 #include "services/streams/core/task_context.hpp"
 
-#include "schema/base/murmur2.hpp"
+#include "client/core/split_keys.hpp"
 #include "schema/base/printable.hpp"
 #include "schema/base/utf8.hpp"
 #include "schema/error_reasons.hpp"
@@ -19,6 +19,13 @@ namespace {
 constexpr size_t reason_bytes_max = 300;
 
 } // namespace
+
+std::vector<std::string> external_inputs(const stage& of) {
+  std::vector<std::string> topics;
+  for (const auto& input : of.inputs)
+    if (!input.written_by) topics.push_back(input.topic);
+  return topics;
+}
 
 std::string shown_reason(std::string_view text) { return abbreviated(printable(text), reason_bytes_max); }
 
@@ -123,22 +130,11 @@ void task_context::write_dead_letter(const provenance& record, const std::string
   out.add({.topic = &options.of->dead_letter_topic, .cause = present}, record.key, record.value, headers);
 }
 
-// Of the partitions that have one key, at most one is the expected one. So this misses no split key, whichever workers have them.
-void task_context::check_key_partition() {
-  const auto partitions = options.task_counts[options.stage];
-  if (partitions == 1 || has_misplaced_key_ || original == nullptr || !original->key
-      || stage().inputs[present.input].written_by)
-    return;
-  const auto expected = partition_of_key(as_bytes(*original->key), partitions).value();
-  if (expected == options.partition) return;
-  has_misplaced_key_ = true;
-  warnings["misplaced key"] =
-      joined("warning: ", describe(present), ": the default partitioner of Pessoa and Java puts the key ",
-             pessoa::quoted(*original->key), " into partition ", expected,
-             ". Unless all producers of the inputs agree on another partitioner, a key can have two results "
-             "or miss its matches; ",
-             options.of->graph.tags.contains(statement_tag) ? "--key key" : "key_by()",
-             " brings its records together");
+void task_context::check_key_partition() const {
+  if (!options.keys || original == nullptr || !original->key) return;
+  if (const auto used = options.keys->use(*original->key, options.partition, original->value.has_value());
+      !used)
+    throw task_failure{used.error()};
 }
 
 bool task_context::admits(const std::optional<std::string_view>& key, const void* value) {

@@ -7,11 +7,13 @@
 #include "services/streams/core/plan.hpp"
 #include "services/streams/core/provenance.hpp"
 
+namespace pessoa::client {
+class split_keys;
+} // namespace pessoa::client
+
 namespace pessoa::streams {
 
 inline constexpr std::chrono::milliseconds default_idle_after = std::chrono::seconds{10};
-
-class key_sample;
 
 struct task_options {
   std::shared_ptr<const plan> of;
@@ -24,9 +26,12 @@ struct task_options {
   // An empty input is waited for unless it was at its end at most this long before the other's record arrived.
   std::chrono::milliseconds end_validity{0};
   std::chrono::milliseconds wait_after_idle{0};
-  std::function<void()> wake = {};       // any thread calls it when joined tables have changed
-  std::shared_ptr<key_sample> keys = {}; // of all tasks of the worker; may be null
+  std::function<void()> wake = {};               // any thread calls it when joined tables have changed
+  std::shared_ptr<client::split_keys> keys = {}; // of the stage; null if it has only repartitions as inputs
 };
+
+// The inputs whose producers have chosen the partitions of their keys.
+std::vector<std::string> external_inputs(const stage& of);
 
 // A short line, for reports and headers. A decoder's message may quote the record.
 std::string shown_reason(std::string_view text);
@@ -70,8 +75,8 @@ public:
   [[nodiscard]] std::optional<provenance> provenance_for_letters() const;
   // Whether an operator with state can take a record with this key and value. Counts or rejects it otherwise.
   bool admits(const std::optional<std::string_view>& key, const void* value);
-  // For an operator that looks up the key of the record in hand. Warns once if that came from an unexpected partition.
-  void check_key_partition();
+  // For an operator that looks up the key of the record in hand. Throws task_failure if that is in two partitions.
+  void check_key_partition() const;
 
   // Records that were written together reach the upstream tasks at different moments. Without this wait, the first task
   // to leave idleness would make the records of the others late.
@@ -96,8 +101,6 @@ private:
     return kind.count > 0 && kind.last.input == present.input && kind.last.offset == present.offset;
   }
   void write_dead_letter(const provenance& record, const std::string& reason);
-
-  bool has_misplaced_key_ = false;
 };
 
 } // namespace pessoa::streams

@@ -41,10 +41,8 @@ routine<client::known_topic> grow_changelog(cluster_access& cluster, const stage
     // Another worker may have been first.
     if (!grown && grown.error().code != ec::invalid_partitions) co_return grown.error();
     if (grown) {
-      options.log(joined("warning: topic ", of.inputs.front().topic, " has gained partitions, so ",
-                         change.name, " now has ", partitions,
-                         " too; a key that has moved to another partition counts as two rows, so write a "
-                         "tombstone to its old partition, and then the row again"));
+      options.log(joined("topic ", of.inputs.front().topic, " has gained partitions, so ", change.name,
+                         " now has ", partitions, " too"));
       continue;
     }
     PESSOA_AWAIT_TRY(auto again, find_topic(cluster, change.name));

@@ -134,11 +134,15 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
   // An answer may have waited at the node for a whole fetch, and so may the next.
   const auto end_validity =
       std::chrono::duration_cast<std::chrono::milliseconds>(3 * worker_.cluster.config().fetch_wait);
-  PESSOA_TRY(at.core, task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
-                                  worker_.options.on_bad_record, worker_.options.close_when_idle,
-                                  worker_.idle_after, end_validity, worker_.options.wait_after_idle,
-                                  worker_.cluster.waker(), worker_.keys},
-                                 state));
+  std::shared_ptr<client::split_keys> keys;
+  if (const auto topics = external_inputs(stage_); !topics.empty())
+    keys = worker_.surveys.try_emplace(stage_index_, topics, worker_.layout.task_counts[stage_index_])
+               .first->second.keys();
+  PESSOA_TRY(at.core,
+             task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
+                         worker_.options.on_bad_record, worker_.options.close_when_idle, worker_.idle_after,
+                         end_validity, worker_.options.wait_after_idle, worker_.cluster.waker(), keys},
+                        state));
   for (const auto& input : stage_.inputs) {
     const client::topic_partition from{input.topic, partition_};
     const auto& topic = worker_.layout.topics.at(input.topic);

@@ -193,6 +193,8 @@ result<void> task_runner::on_read_error(session& at, size_t input, const error& 
 // -- committing ---
 
 routine<void> task_runner::commit(session& at) {
+  if (const auto survey = worker_.surveys.find(stage_index_); survey != worker_.surveys.end())
+    PESSOA_AWAIT_CHECK(survey->second.check(worker_.cluster));
   // The records of a repartition were confirmed before they were written.
   if (worker_.descriptions.has_sources() && !stage_.inputs.front().written_by) {
     PESSOA_AWAIT_TRY(const bool are_unchanged, worker_.descriptions.confirm());

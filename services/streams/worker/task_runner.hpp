@@ -6,7 +6,7 @@
 // other recovery.
 #pragma once
 
-#include "services/streams/core/key_sample.hpp"
+#include "client/worker/key_survey.hpp"
 #include "services/streams/worker/description_watch.hpp"
 #include "services/streams/worker/end_probe.hpp"
 #include "services/streams/worker/local_state.hpp"
@@ -30,8 +30,8 @@ struct worker_context {
   size_t tasks = 0, stores = 0; // that it owns, and that share its memory
   metrics totals = {};
   std::map<std::string, instant> logged_at = {};
-  std::shared_ptr<key_sample> keys = std::make_shared<key_sample>();
-  bool is_reading_output = false; // a task compares its rows with the output topic
+  std::map<size_t, client::key_survey> surveys = {}; // of the stages that have external inputs
+  bool is_reading_output = false;                    // a task compares its rows with the output topic
   description_watch descriptions{cluster, *of};
 
   // At most once a minute for each subject.

@@ -89,7 +89,7 @@ public:
           if (await_schemas(record)) printer_.add_sample(record);
       for (auto& record : *batch) {
         if (o_.latest)
-          latest_.add(record);
+          PESSOA_CHECK(latest_.add(record));
         else if (enough() || !print(record))
           return outcome_;
       }

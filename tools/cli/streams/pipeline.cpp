@@ -88,10 +88,8 @@ bool payload_needs_value(const pipeline_options& options) {
 class evaluator {
 public:
   static client::result<evaluator> make(const pipeline_options& options, const warning_sink& warn,
-                                        std::shared_ptr<key_sample> keys,
                                         std::shared_ptr<expressions::absence_watch> absences) {
     evaluator out{options, warn};
-    out.keys_ = std::move(keys);
     out.absences_ = std::move(absences);
     if (options.time) out.columns_.push_back({"--time", *options.time, expressions::expression_use::scalar});
     if (options.time && options.where) {
@@ -132,7 +130,6 @@ public:
     evaluated out{.time = options_.time ? times_->read(query_->column(next++)) : record.timestamp_ms};
     if (options_.key) out.key = expressions::bytes_of(query_->column(next++), "--key");
     out.payload = payload_of(*query_, record, next);
-    if (keys_) keys_->add(record);
     return out;
   }
 
@@ -215,7 +212,6 @@ private:
   std::vector<expressions::expression> columns_;
   std::vector<std::string> member_prefixes_;
   std::shared_ptr<expressions::record_query> query_, time_alone_, tombstone_query_;
-  std::shared_ptr<key_sample> keys_;
   std::shared_ptr<expressions::absence_watch> absences_;
   std::optional<expressions::unmatched_rows> deletions_;
   expressions::column_uses key_uses_;
@@ -295,7 +291,7 @@ evaluated evaluate_by_schemas(const evaluator& evaluate, const client::received&
 
 client::result<evaluator> make_silent_evaluator(const pipeline_options& options) {
   const warning_sink ignore = [](const std::string&) {};
-  return evaluator::make(options, ignore, nullptr, std::make_shared<expressions::absence_watch>(ignore));
+  return evaluator::make(options, ignore, std::make_shared<expressions::absence_watch>(ignore));
 }
 
 // The record itself, its key, and the operands that are not NULL.
@@ -422,11 +418,10 @@ client::result<void> check_expressions(const pipeline_options& options) {
 
 client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to,
                                                 const warning_sink& warn,
-                                                const std::shared_ptr<key_sample>& keys,
                                                 const std::shared_ptr<expressions::absence_watch>& absences,
                                                 query::stream_schemas& schemas,
                                                 const client::cluster& cluster) {
-  PESSOA_TRY(const auto evaluate, evaluator::make(options, warn, keys, absences));
+  PESSOA_TRY(const auto evaluate, evaluator::make(options, warn, absences));
   PESSOA_TRY(const auto silent, make_silent_evaluator(options));
   const reports::earlier_rows::value_counter count = [silent, &schemas](const client::received& record) {
     return count_aggregated_values(silent, record, schemas);

@@ -8,7 +8,6 @@
 #include "services/query/stream_schemas.hpp"
 #include "services/types/time_text.hpp"
 #include "services/types/time_zone.hpp"
-#include "tools/cli/streams/key_sample.hpp"
 #include "tools/cli/streams/totals.hpp"
 
 namespace pessoa::cli {
@@ -45,12 +44,11 @@ client::result<void> check_expressions(const pipeline_options& options);
 
 using warning_sink = std::function<void(const std::string&)>;
 
-// `warn` is called now, and while the topology runs. `keys`, unless it is null, gets the records that pass --where.
+// `warn` is called now, and while the topology runs.
 // `absences` gets the expressions and the records. `schemas` outlives the topology.
 // Error: invalid_argument, for an expression.
 client::result<streams::topology> make_pipeline(const pipeline_options& options, const std::string& to,
                                                 const warning_sink& warn,
-                                                const std::shared_ptr<key_sample>& keys,
                                                 const std::shared_ptr<expressions::absence_watch>& absences,
                                                 query::stream_schemas& schemas,
                                                 const client::cluster& cluster);

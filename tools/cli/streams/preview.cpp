@@ -3,6 +3,7 @@
 #include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "pessoa/streams/test_driver.hpp"
+#include "pessoa/streams/topology.hpp"
 #include "services/program/values.hpp"
 #include "services/streams/core/plan.hpp"
 #include "tools/cli/records/consume.hpp"

@@ -128,16 +128,11 @@ int run_application(program::console& term, run_options o) {
   if (prepared) prepared = choose_repartition(*cluster, o, term);
   if (prepared) prepared = prepare_filtered_copy(*cluster, o, term);
   if (!prepared) return program::fail_at_runtime(term, reported(prepared.error()));
-  const bool groups_by_partition =
-      !o.pipeline.aggregates.empty() && !o.pipeline.key && !o.pipeline.repartitions;
-  const auto keys = groups_by_partition ? std::make_shared<key_sample>(warn) : nullptr;
   const program::interrupts signals;
   query::stream_schemas schemas{*opened, warn};
   if (!o.to) schemas.preview_signals = &signals;
-  const auto app = make_pipeline(o.pipeline, to, warn, keys, absences, schemas, *cluster);
+  const auto app = make_pipeline(o.pipeline, to, warn, absences, schemas, *cluster);
   if (!app) return program::fail(term, app.error());
-  // The worker reports an input that cannot be read, with its remedy.
-  if (keys && o.to) (void)keys->add_recent(*cluster, o.pipeline.from);
   const bool has_keys = o.pipeline.key || o.pipeline.deletes_unmatched || !o.pipeline.aggregates.empty();
   const auto ended =
       o.to ? run_worker(*app, *cluster, o.worker, term, signals)
@@ -156,8 +151,9 @@ void add_pipeline_flags(program::command app, pipeline_options& o) {
       "--delete-unmatched", o.deletes_unmatched,
       "Write a tombstone for a record that fails --where, so that the copy of a table loses that row");
   app.add_text("--key", o.key, "EXPR for the new key, by which records are grouped (the record's key)");
-  app.add_flag("--no-repartition", o.trusts_partitions,
-               "Aggregate each input partition by itself, which is faster, but wrong if a key is in two");
+  app.add_flag(
+      "--no-repartition", o.trusts_partitions,
+      "Aggregate each input partition by itself, which is faster, but stops at a key that is in two");
   app.add_text(
       "--time", o.time,
       "EXPR for the event time: a date with a time, or a number since 1970 (the record's timestamp)");

@@ -1,0 +1,104 @@
+#include "client/worker/key_survey.hpp"
+
+#include "client/backup/batch_calls.hpp"
+#include "client/core/chunk_reader.hpp"
+#include "client/rpc/place_questions.hpp"
+#include "client/worker/record_writer.hpp"
+#include "client/worker/topic_access.hpp"
+
+#include <algorithm>
+
+namespace pessoa::client {
+
+namespace {
+
+// A few keys of each partition usually settle the partitioner.
+constexpr uint32_t first_round_bytes = 16U << 10U, later_round_bytes = 1U << 20U;
+// A table is surveyed whole. A stream's history has no bound, and may lie in a bucket.
+constexpr int64_t stream_offsets_max = 10'000;
+constexpr size_t decoded_records_max = 500;
+
+} // namespace
+
+routine<void> key_survey::check(cluster_access& cluster) {
+  // Any survey that begins from now on serves this caller too.
+  for (const auto wanted = begun_ + 1; keys_->needs_survey() && completed_ < wanted;) {
+    if (running_.expired())
+      PESSOA_AWAIT_CHECK(survey(cluster));
+    else
+      PESSOA_AWAIT_CHECK(cluster.yield(buffer_pause));
+  }
+  co_return result<void>{};
+}
+
+routine<void> key_survey::survey(cluster_access& cluster) {
+  const auto running = std::make_shared<bool>();
+  running_ = running;
+  const auto number = ++begun_;
+  std::vector<unread_part> parts;
+  for (const auto& topic : keys_->topics())
+    PESSOA_AWAIT_CHECK(find_unread(cluster, topic, parts));
+  for (auto bytes = positions_.empty() ? first_round_bytes : later_round_bytes;
+       !parts.empty() && keys_->needs_survey(); bytes = later_round_bytes) {
+    for (auto& part : parts)
+      PESSOA_AWAIT_CHECK(read_next(cluster, part, bytes));
+    std::erase_if(parts, [](const unread_part& part) { return part.range.start >= part.range.end; });
+    keys_->end_round();
+  }
+  // The next survey is for a stray key, whose other records may be anywhere.
+  if (!keys_->needs_survey()) positions_.clear();
+  completed_ = number;
+  co_return result<void>{};
+}
+
+routine<void> key_survey::find_unread(cluster_access& cluster, std::string topic,
+                                      std::vector<unread_part>& parts) {
+  PESSOA_AWAIT_TRY(const auto found, find_topic(cluster, topic));
+  const auto& info = found.info;
+  keys_->set_partitions(static_cast<int32_t>(info.partitions.size()));
+  std::vector<place_question> questions;
+  for (const auto& each : info.partitions) {
+    questions.push_back({{topic, each.index}, at_start{}, true});
+    questions.push_back({{topic, each.index}, at_end{}, true});
+  }
+  auto asking = cluster.call<std::vector<place_found>>(
+      [questions](engine& core) { return find_places(core, questions); });
+  PESSOA_AWAIT_TRY(const auto places, std::move(asking));
+  for (size_t i = 0; i < questions.size(); i += 2) {
+    const auto& at = questions[i].at;
+    const auto end = places[i + 1].offset.value_or(0);
+    const auto known = positions_.find(at);
+    const auto wanted = known != positions_.end() ? known->second
+                        : is_compacted(info)      ? 0
+                                                  : end - stream_offsets_max;
+    const auto start = std::max(wanted, places[i].offset.value_or(0));
+    if (start < end) parts.push_back({{info.name, info.id, -1, {}, {}}, at.partition, {start, end}});
+  }
+  co_return result<void>{};
+}
+
+routine<void> key_survey::read_next(cluster_access& cluster, unread_part& part, uint32_t bytes_max) {
+  const topic_partition at{part.topic.name, part.partition};
+  const auto from = part.range.start;
+  auto fetching = cluster.call<fetched_batches>([part, bytes_max](engine& core) {
+    return fetch_batches(core, part.topic, part.partition, part.range.start, bytes_max, {});
+  });
+  PESSOA_AWAIT(auto fetched, std::move(fetching));
+  // Retention has passed the survey, and the task's next attempt begins at the new start.
+  if (!fetched && fetched.error().code == ec::offset_out_of_range)
+    co_return error{ec::timed_out, fetched.error().message};
+  if (!fetched) co_return fetched.error();
+  chunk_reader reader{{at, 0, from, from, bytes::take(committed_part(std::move(*fetched), from).data)}};
+  while (!reader.done()) {
+    std::vector<received> records;
+    std::vector<std::shared_ptr<const void>> owners;
+    PESSOA_CO_CHECK(reader.read(decoded_records_max, records, owners));
+    for (const auto& record : records)
+      if (record.key) PESSOA_CO_CHECK(keys_->see(*record.key, at.partition, record.value.has_value()));
+  }
+  PESSOA_ASSERT(reader.position() > from, to_string(at), from);
+  positions_[at] = part.range.start = reader.position();
+  co_return result<void>{};
+}
+
+} // namespace pessoa::client
