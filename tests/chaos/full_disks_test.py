@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import json
+import shlex
 import shutil
+import subprocess
 import sys
 import time
 
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, Producer
 
+from cluster import BINARY, PATIENCE, environment
 from disks import GROUP, PARTITIONS, TOPIC, Run, Scenario, expect, main
 from kafka_clients import settings, transact, transactional_producer
 from small_disks import MIB, RESERVE, fill, make_room
@@ -107,7 +110,64 @@ def evicted(run: Run) -> None:
     expect(run.verify()["ok"], "the replicas differ")
 
 
-SCENARIOS = [*(Scenario(act, own_disks=True) for act in (filled_by_transaction, last_byte, group_reads)),
+def await_warning(run: Run, *words: str) -> str:
+    """The command that `pessoa status` prints for the finding with these words."""
+    commands: list[str] = []
+
+    def look() -> bool:
+        findings = json.loads(run.cluster.ask("status", "--output", "json")[1])["findings"]
+        commands.extend(each["command"] for each in findings if all(word in each["message"] for word in words))
+        return bool(commands)
+
+    run.wait(look, f"status has a finding with {words}")
+    run.say(f"status says {words}, and prints: {commands[0]}")
+    return commands[0]
+
+
+def fill_without_retention(run: Run, remedy: str, *topic_settings: str) -> None:
+    run.create("bulk", 1, len(run.nodes), *topic_settings)
+    for node in run.nodes:
+        fill(node, RESERVE + 24 * MIB)
+    producer = Producer({**settings(run), "message.timeout.ms": 2000})
+    acknowledged: list[int] = []
+    failures: list[object] = []
+    warnings = ""
+    for _ in range(1000):
+        producer.produce("bulk", bytes(200_000),
+                         on_delivery=lambda error, message: failures.append(error) if error else acknowledged.append(message.offset()))
+        producer.flush(PATIENCE)
+        if failures:
+            break
+        if "will be full in" not in warnings:
+            warnings = run.cluster.ask("status", "--output", "json")[1]
+            time.sleep(0.05)  # the growth must last for several upkeeps
+    expect(failures, "the disk does not fill")
+    expect("will be full in" in warnings and "without a retention: bulk" in warnings, f"status has not warned: {warnings}")
+    run.cluster.stop(run.nodes)
+    run.cluster.start(run.nodes)  # they forget the growth
+    for node in run.nodes:
+        fill(node, 0)
+    command = await_warning(run, "has no room", "without a retention: bulk")
+    served = [int(line) for line in run.must("consume", "bulk", "-e", "-f", "%o\\n").split()]
+    expect(len(acknowledged) > 100 and set(acknowledged) <= set(served), f"of {len(acknowledged)} records, {len(served)} are left")
+    expect(command.startswith(f"pessoa topic {remedy} bulk"), f"the remedy is {command}")
+    subprocess.run([BINARY, *shlex.split(command)[1:]], timeout=PATIENCE, check=True, env=environment())
+    run.wait(lambda: all(shutil.disk_usage(node.data).free > RESERVE + 4 * MIB for node in run.nodes), "the remedy frees the disks")
+    run.await_health()
+    run.write(2)
+
+
+def without_retention(run: Run) -> None:
+    """A topic fills the disks. `pessoa status` warns before, nothing is lost, and its remedy makes room at the last byte."""
+    fill_without_retention(run, "alter", "segment.bytes=1MiB")
+
+
+def without_retention_in_one_segment(run: Run) -> None:
+    fill_without_retention(run, "truncate")
+
+
+SCENARIOS = [Scenario(without_retention, own_disks=True), Scenario(without_retention_in_one_segment, nodes=1, own_disks=True),
+             *(Scenario(act, own_disks=True) for act in (filled_by_transaction, last_byte, group_reads)),
              Scenario(evicted, own_disks=True, bucket=True)]
 
 if __name__ == "__main__":

@@ -23,7 +23,7 @@ archived_offset read_up_to(const std::string& group, uint8_t topic, int64_t next
 
 TEST_CASE("archive plan: a topic that uploads nothing is left out, unless the bucket has its records",
           "[cli][restore]") {
-  auto mirror = archived("copy", 6, 10);
+  auto mirror = archived("copy", 6, 10, {{"retention.ms", "1"}});
   mirror.topic.restoring = mirror.topic.mirror = true;
   auto unfinished = archived("half", 7, 10);
   unfinished.topic.restoring = true;
@@ -39,7 +39,7 @@ TEST_CASE("archive plan: a topic that uploads nothing is left out, unless the bu
   CHECK(program::join(names, " ") == "__pessoa_schemas idle former copy half");
   for (const auto* words :
        {"idle has no object", "former has only the records", "copy was a mirror",
-        "half was still being restored", "schemas were registered", "retention goes on in 2 topics"})
+        "half was still being restored", "schemas were registered", "retention goes on in 1 topic"})
     CHECK_THAT(program::join(plan.notes, "\n"), Catch::Contains(words));
   for (const auto* words :
        {"prices is left out: it is compacted", "local is left out: it has remote.storage.enable=false"})

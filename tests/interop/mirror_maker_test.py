@@ -137,7 +137,7 @@ class MirrorMaker(World):
         with self.subTest("a changed setting and a removed one follow"):
             self.alter("orders", "segment.ms", "3600000")
             self.alter("orders", "retention.ms", None)
-            self.until_settings_are("orders", {"segment.ms": "3600000", "retention.ms": "604800000"})
+            self.until_settings_are("orders", {"segment.ms": "3600000", "retention.ms": "-1"})
 
         with self.subTest("a compacted topic with a limit of 100 MiB"):
             self.create("documents")

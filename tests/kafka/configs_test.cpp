@@ -94,7 +94,7 @@ TEST_CASE("kafka: synonyms and documentation are told when they are asked for", 
   CHECK(retention.synonyms[0].value == "60000");
   CHECK(retention.synonyms[0].source == 1);
   CHECK(retention.synonyms[1].name == "log.retention.ms");
-  CHECK(retention.synonyms[1].value == "604800000");
+  CHECK(retention.synonyms[1].value == "-1");
   CHECK(retention.synonyms[1].source == 5);
   CHECK(retention.documentation.value_or("").size() > 10);
   auto& segment = setting(told, "segment.ms");

@@ -268,3 +268,22 @@ TEST_CASE("settings: a rate may end in /s, and a size may not", "[node][settings
   CHECK(loaded->settings.scrub_bytes_per_second == 32'000'000);
   CHECK_THAT(flag_refusal("memory-budget", "512MB/s"), Contains("not a size"));
 }
+
+TEST_CASE("settings: the default retention has Kafka's names too, of which the finest wins",
+          "[node][settings]") {
+  const auto kept_ms = [](settings_sources sources) {
+    sources.flags["data"] = "d";
+    return load_settings(sources).value().settings.default_retention_ms;
+  };
+  CHECK(kept_ms({}) == -1);
+  CHECK(kept_ms({{{"default-retention", "2s"}}, {}, {}}) == 2000);
+  CHECK(kept_ms({{}, {{"PESSOA_LOG_RETENTION_HOURS", "2"}}, {}}) == 7'200'000);
+  const text_file file{"log.retention.hours = 168\nlog.retention.minutes = 2\n"};
+  CHECK(kept_ms({{}, {}, file.path}) == 120'000);
+  CHECK(kept_ms({{{"log.retention.ms", "-1"}}, {}, file.path}) == -1);
+  CHECK_THAT(refusal({{{"data", "d"}, {"default-retention", "1d"}}, {}, file.path}),
+             Contains("give one of them"));
+  CHECK_THAT(flag_refusal("log.retention.hours", "9223372036854775807"), Contains("--log.retention.hours"));
+  const text_file unknown{"log.retention.bytes = 1\n"};
+  CHECK_THAT(refusal({{}, {}, unknown.path}), Contains("unknown setting 'log.retention.bytes'"));
+}

@@ -15,6 +15,7 @@ pessoa_test(protocol
     due_partitions_test.cpp
     epoch_rules_test.cpp
     eviction_rules_test.cpp
+    disk_forecast_test.cpp
     feature_rules_test.cpp
     forming_test.cpp
     queue_delivery_test.cpp

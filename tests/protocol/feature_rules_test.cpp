@@ -1,6 +1,7 @@
 // A cluster whose nodes are upgraded one after the other.
 #include "protocol/metadata/feature_rules.hpp"
 
+#include "schema/default_retention.hpp"
 #include "schema/feature_level.hpp"
 #include "tests/protocol/metadata_fixture.hpp"
 
@@ -134,4 +135,69 @@ TEST_CASE("feature level: of the nodes that speak version 4, only those of relea
              Catch::StartsWith("node 2 runs a release before 0.6") && Catch::Contains("finish the upgrade"));
   CHECK(refuse_older_peer(other, 5, 4, true).code == ec::unsupported_version);
   CHECK(refuse_older_peer(other, std::nullopt, 4, true).code == ec::unsupported_version);
+}
+
+TEST_CASE_METHOD(upgrade_fixture, "feature level: the upgrade writes the week into the topics that had it",
+                 "[metadata]") {
+  using settings = std::map<std::string, std::string>;
+  const settings week{{"retention.ms", "604800000"}}, own{{"retention.ms", "5"}},
+      table{{"cleanup.policy", "compact"}};
+  const auto check_snapshot = [&] {
+    CHECK(metadata_image::restored(image.summary(), image.last()).value() == image);
+  };
+  form(0);
+  for (const int32_t id : {1, 2})
+    start(id, oldest_feature_level);
+  create("plain");
+  must(create_topic({"own", 1, 1, own}, image, random));
+  must(create_topic({"table", 1, 1, table}, image, random));
+  start(1, level_with_safe_defaults);
+  CHECK(image.find("plain")->config.empty()); // as on the older node, whose digest must be the same
+  const auto before = image.find("plain")->settings;
+  CHECK(before.retention_ms == former_retention_ms);
+  check_snapshot();
+
+  const auto last = register_node(at_level(2, level_with_safe_defaults), image);
+  CHECK(describe_written_retentions(last.value(), image)
+        == std::vector<std::string>{
+            "the upgrade writes retention.ms=7d into these topics, which had it by default: plain"});
+  must(last);
+  CHECK(image.find("plain")->settings == before);
+  CHECK(image.find("plain")->config == week);
+  CHECK(image.find("own")->config == own);
+  CHECK(image.find("table")->config == table);
+
+  CHECK(create("later").settings.retention_ms == -1);
+  must(alter_topic({"plain", -1, {{"retention.ms", ""}}}, image));
+  check_snapshot();
+  const feature_level_raised next{level_with_safe_defaults + 1};
+  CHECK(describe_written_retentions({next}, image).empty());
+  must(next);
+  CHECK(image.find("plain")->settings.retention_ms == -1);
+  CHECK(image.find("later")->config.empty());
+}
+
+TEST_CASE("feature level: until the upgrade ends, a newer node's requests imply no week", "[metadata]") {
+  using settings = std::map<std::string, std::string>;
+  const auto level = GENERATE(as<int32_t>{}, oldest_feature_level, level_with_safe_defaults);
+  const auto retention_of = [level](const settings& stored) {
+    return topic_config::from(with_implied_retention("t", stored, level)).value().retention_ms;
+  };
+  const auto after_change = [&](settings stored, const settings& changes, bool replaces) {
+    alter_topic_request request{"t", -1, changes, replaces};
+    prevent_implied_retention(request, with_implied_retention("t", stored, level), level);
+    if (replaces) stored.clear();
+    request.config.merge(stored);
+    std::erase_if(request.config, [](const auto& each) { return each.second.empty(); });
+    return retention_of(request.config);
+  };
+  create_topic_request created{"t", 1, 1, {}};
+  add_default_retention(created, -1, level);
+  CHECK(retention_of(created.config) == -1);
+  CHECK(created.config.empty() == (level == level_with_safe_defaults));
+  CHECK(after_change({{"retention.ms", "5"}}, {{"retention.ms", ""}}, false) == -1);
+  CHECK(after_change({{"retention.ms", "5"}}, {{"segment.ms", "9"}}, true) == -1);
+  CHECK(after_change({{"retention.ms", "5"}}, {{"segment.ms", "9"}}, false) == 5);
+  CHECK(after_change({{"cleanup.policy", "compact"}}, {{"cleanup.policy", "delete"}}, false) == -1);
+  CHECK(after_change({}, {{"segment.ms", "9"}}, false) == retention_of({}));
 }

@@ -183,6 +183,7 @@ TEST_CASE("group: a coordinator that begins between join and assignment goes on 
 TEST_CASE("group: offsets expire only while the group is empty, counted from when it became so",
           "[group]") { // failures G5
   group_world w;
+  w.settings.offsets_retention = 7 * 24h;
   two_members m{w};
   auto clean = [&] { w.clean_up(); };
   w.ask<p::offsets_committed>(commit(m.generation, m.first, 0, 10));

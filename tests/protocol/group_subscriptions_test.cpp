@@ -158,6 +158,7 @@ TEST_CASE("group: members that are no consumers keep all offsets from deletion",
 
 TEST_CASE("group: the offsets of a topic that no member subscribes to expire", "[group]") {
   static_group w;
+  w.settings.offsets_retention = 7 * 24h;
   w.commit_in_both_topics();
   CHECK(w.offsets_after(1h) == 2);
   CHECK(w.offsets_after(6 * 24h) == 2);
@@ -166,8 +167,16 @@ TEST_CASE("group: the offsets of a topic that no member subscribes to expire", "
   CHECK(w.ask<p::offsets_fetched>(fetch(0)).offsets.at(0).next == offset{5});
 }
 
+TEST_CASE("group: by default, the offsets of a topic that no member subscribes to stay", "[group]") {
+  static_group w;
+  w.commit_in_both_topics();
+  CHECK(w.offsets_after(1h) == 2);
+  CHECK(w.offsets_after(30 * 24h) == 2);
+}
+
 TEST_CASE("group: an old offset outlasts a short absence of its topic's subscriber", "[group]") {
   static_group w;
+  w.settings.offsets_retention = 7 * 24h;
   w.commit_in_both_topics();
   for (int round = 0; round < 2; ++round) {
     w.subscribe_first({"t", "u"});

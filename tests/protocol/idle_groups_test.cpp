@@ -101,6 +101,7 @@ TEST_CASE("idle groups: the list has those with and without members, by name", "
 
 TEST_CASE("idle groups: offsets expire in the table, which is searched only when some are due", "[group]") {
   group_world w;
+  w.settings.offsets_retention = 7 * 24h;
   for (int i = 0; i < 600; ++i)
     commit_to(w, "old" + std::to_string(i), i);
   w.wall = w.wall + 5 * day_ms;
@@ -120,6 +121,26 @@ TEST_CASE("idle groups: offsets expire in the table, which is searched only when
   w.wall = w.wall + 5 * day_ms;
   w.clean_up();
   CHECK(names_of_groups(w).empty());
+}
+
+TEST_CASE("idle groups: by default offsets stay, and cost neither memory nor searches", "[group]") {
+  group_world w;
+  commit_to(w, "paused", 7);
+  const two_members m{w};
+  w.ask<p::group_left>(leave(m.first));
+  w.ask<p::group_left>(leave(m.second));
+  if (GENERATE(false, true)) w.fail_over();
+  w.clean_up();
+  CHECK(names_of_groups(w) == std::vector<std::string>{"g", "paused"});
+  w.wall = w.wall + 8 * day_ms;
+  w.clean_up();
+  CHECK(names_of_groups(w) == std::vector<std::string>{"paused"}); // the other had no offset to lose
+  const auto reads = w.reads;
+  w.wall = w.wall + 10'000 * day_ms;
+  w.clean_up();
+  CHECK(w.reads == reads);
+  CHECK(w.groups->groups().empty());
+  CHECK(fetched(w, w.send(p::fetch_offsets{"paused", std::nullopt})) == 7);
 }
 
 TEST_CASE("idle groups: offsets in a deleted topic are removed from the table", "[group]") {

@@ -50,7 +50,7 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
                                               {"preallocate", "false"},
                                               {"remote.storage.enable", "true"},
                                               {"retention.bytes", "-1"},
-                                              {"retention.ms", "604800000"},
+                                              {"retention.ms", "-1"},
                                               {"segment.bytes", "1073741824"},
                                               {"segment.jitter.ms", "0"},
                                               {"segment.ms", "604800000"},

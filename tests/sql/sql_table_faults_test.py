@@ -198,7 +198,7 @@ class Faults(TableWorld):
         self.table("orders", [(str(i), {"customer": i}) for i in range(3)])
         self.ok("topic", "create", "customers", *COMPACTED_SOON)
         self.put("customers", [(str(i), {"id": i}) for i in range(3)])
-        self.stream("lands")
+        self.ok("topic", "create", "lands", "-c", "retention.ms=7d")
         worker = self.insert(f"INSERT INTO out SELECT count(*) {SOURCE} LEFT JOIN latest(lands) l ON l.id = c.land")
         self.await_output("out", {"{}": {"count": 3}})
         self.await_log(worker, "retention can delete rows of the joined table lands")

@@ -39,12 +39,13 @@ add_test(NAME system.nearby COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_D
 add_test(NAME system.evicted COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/evicted_test.py)
 add_test(NAME system.local_start COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/local_start_test.py)
 add_test(NAME system.load COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/load_test.py)
-set_tests_properties(system.nearby system.evicted system.load system.local_start PROPERTIES TIMEOUT ${end_to_end_timeout}
+add_test(NAME system.retention COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/retention_test.py)
+set_tests_properties(system.retention system.nearby system.evicted system.load system.local_start PROPERTIES TIMEOUT ${end_to_end_timeout}
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 
 set(every_command system.hints system.manual) # they walk through the help
 pessoa_starts(pessoa-streams ${every_command} system.evicted system.expressions system.index system.load system.mirror_promotion system.names system.nearby system.offsets
-  system.mirror_clients system.records system.streams system.tables system.tutorial)
+  system.mirror_clients system.records system.retention system.streams system.tables system.tutorial)
 pessoa_starts(pessoa-connect ${every_command} system.settings_files system.evicted system.expressions system.mirror_clients system.mirror_promotion)
 pessoa_starts(pessoa-console ${every_command})
 pessoa_starts(pessoa-sim ${every_command} system.settings_files)

@@ -94,7 +94,7 @@ class OpenCluster(ApplyWorld):
             return f"[topics.t]\npartitions = {partitions}\n[topics.t.config]\n" + "\n".join(settings) + "\n"
         month, compact = "retention.ms = '30d'", "cleanup.policy = 'compact'"
         self.apply(topic(month))
-        for text in (topic("retention.ms = '29d'"), topic(), topic(month, "retention.bytes = '1TB'"), topic(month, partitions=2),
+        for text in (topic("retention.ms = '29d'"), topic(month, "retention.bytes = '1TB'"), topic(month, partitions=2),
                      topic(month, "cleanup.policy = ['compact', 'delete']")):
             ended = self.refused(1, "--allow-destructive", text + "[topics.harmless]")
             self.assertRegex(ended.out.decode(), r"alter topic t: .*\(destructive: ")
@@ -105,8 +105,8 @@ class OpenCluster(ApplyWorld):
         self.assertEqual(self.apply(topic("retention.ms = -1", "compression.type = 'lz4'")), [])
         self.apply(topic(compact, partitions=2), "--allow-destructive")
         described = self.shown("topic", "describe", "t")
-        self.assertEqual((len(described["partitions"]), described["config"]["retention.ms"]), (2, "604800000"))
-        self.refused(1, "older records are deleted", topic(partitions=2))
+        self.assertEqual((len(described["partitions"]), described["config"]["retention.ms"]), (2, "-1"))
+        self.refused(1, "older records are deleted", topic(month, partitions=2))
         self.refused(1, "sooner", topic(compact, "delete.retention.ms = '1m'", partitions=2), "--dry-run")
         self.refused(1, "no longer wait for groups", topic(compact, "delete.retention.ms = '2d'", partitions=2), "--dry-run")
 

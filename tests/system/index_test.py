@@ -12,7 +12,7 @@ from queue_command_test import CommandWorld
 from record_history import Transaction, write_transaction
 from world import BINARY, PATIENCE
 
-KEYED = ("-c", "index.keys=true", "-c", "retention.ms=-1")
+KEYED = ("-c", "index.keys=true")
 TIMED = ("-c", "index.due=true")
 NOTE_TIME = 'echo "$(cat) $(date +%s%3N)" >> done'
 
@@ -68,7 +68,6 @@ class Keys(CommandWorld):
         self.fails(2, "topic alter plain -c index.keys=true", "get", "plain", "ana")
         self.fails(2, "topic alter plain -c index.keys=true", "produce", "plain", "-k", "ana", "--if-absent", stdin=b"x\n")
         self.fails(2, "topic alter plain -c index.due=true", "produce", "plain", "--delay", "1s", stdin=b"x\n")
-        self.fails(2, "retention.ms=-1", "topic", "alter", "plain", "-c", "index.keys=true")
         self.assertEqual(self.ok("consume", "plain", "-e").out, b"")
         self.fails(4, "--create", "produce", "missing", "--delay", "1s", stdin=b"x\n")
         self.ok("topic", "create", "accounts", "-p", "2", *KEYED)
@@ -79,9 +78,10 @@ class Keys(CommandWorld):
         self.assertIn(b"partitioner=murmur2_random", outcomes[0].err + outcomes[1].err)
 
     def test_a_dry_run_finds_what_the_cluster_would_refuse(self):
-        self.fails(2, "retention.ms=-1", "topic", "create", "both", "-c", "index.keys=true", "-c", "cleanup.policy=compact,delete")
+        self.fails(2, "waiting jobs", "topic", "create", "both", "-c", "index.due=true", "-c", "cleanup.policy=compact,delete")
         self.ok("topic", "create", "jobs", *TIMED)
-        for text, reason in ('[topics.a.config]\n"index.keys" = true\n', "retention.ms=-1"), ("[topics.jobs]\n", "cannot be turned off"):
+        for text, reason in (('[topics.a.config]\n"index.keys" = true\n"local.retention.ms" = 1\n', "all records on the disks"),
+                             ("[topics.jobs]\n", "cannot be turned off")):
             pathlib.Path("wanted.toml").write_text('name = "test"\n' + text)
             self.fails(2, reason, "apply", "wanted.toml", "--dry-run")
 

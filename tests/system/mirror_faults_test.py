@@ -52,7 +52,7 @@ class MirrorFaults(MirrorWorld):
         for topic in topics:
             self.until_state(topic, "stopped", since=began)
         self.assertEqual([self.records(self.node, topic) for topic in topics], copied)
-        self.assertEqual((self.committed("billing"), self.described("recreated")["config"]["retention.ms"]), ({}, "604800000"))
+        self.assertEqual((self.committed("billing"), self.described("recreated")["config"]["retention.ms"]), ({}, "-1"))
         self.assertRegex(self.fails(3, "", "mirror", "status").out.decode(), r"rewritten\[0\] is stopped: the source went back")
 
         self.ok("topic", "delete", "rewritten", "--yes")

@@ -12,7 +12,7 @@ HEADER = "| Setting | Values | Default | Meaning |\n|---|---|---|---|\n"
 def table(help_text):
     """One row for each flag whose help has the form `MEANING. (VALUES; default X)`."""
     rows = []
-    for name, text in re.findall(r"^  --([\w-]+)(?: \.\.\.)?\s+(.*)$", help_text, re.M):
+    for name, text in re.findall(r"^  --([\w.-]+)(?: \.\.\.)?\s+(.*)$", help_text, re.M):
         if name in ("config", "print-config"):
             continue
         if name == "new":  # a plain flag on the command line, a switch elsewhere

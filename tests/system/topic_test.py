@@ -27,18 +27,19 @@ class Topic(World):
             self.assertEqual((partition["leader"], partition["replicas"], partition["isr"]), (1, [1], [1]))
             self.assertEqual((partition["logStart"], partition["highWatermark"], partition["logEnd"]), (0, 0, 0))
         self.assertRegex(self.ok("topic", "describe", "orders").out.decode(), "min.insync.replicas +0 +0: a majority")
-        self.ok("topic", "alter", "orders", "--partitions", "4", "-c", "retention.ms=-1")
+        self.ok("topic", "alter", "orders", "--partitions", "4", "-c", "retention.ms=5000")
         found = self.ok("topic", "describe", "orders", "--output", "json").json()
-        self.assertEqual((len(found["partitions"]), found["config"]["retention.ms"]), (4, "-1"))
+        self.assertEqual((len(found["partitions"]), found["config"]["retention.ms"]), (4, "5000"))
         self.ok("topic", "alter", "orders", "-c", "retention.ms=")
-        self.assertEqual(self.ok("topic", "describe", "orders", "--output", "json").json()["config"]["retention.ms"], "604800000")
+        self.assertEqual(self.ok("topic", "describe", "orders", "--output", "json").json()["config"]["retention.ms"], "-1")
         self.ok("topic", "delete", "orders", "--yes")
         self.assertEqual(self.ok("topic", "list", "--output", "json").json(), [])
 
     def test_creation_says_what_people_should_know(self):
         err = self.ok("topic", "create", "one").err.decode()
         self.assertIn("one consumer", err)
-        self.assertIn("retention.ms=-1", err)
+        self.assertNotIn("retention.ms", err)
+        self.assertIn(b"retention.ms=-1", self.ok("topic", "create", "two", "-c", "retention.ms=7d").err)
 
     def test_settings_take_units_and_the_table_shows_them(self):
         self.ok("topic", "create", "t", "-c", "retention.ms=3d", "-c", "retention.bytes=1GB")
@@ -48,7 +49,7 @@ class Topic(World):
                          ["259200000", "1000000000", "268435456"])
         rows = [" ".join(line.split()) for line in self.ok("topic", "describe", "t").out.decode().splitlines()]
         self.assertEqual([row for row in rows if "*" in row],
-                         ["retention.bytes 1GB * changed from unlimited", "retention.ms 3d * changed from 7d",
+                         ["retention.bytes 1GB * changed from unlimited", "retention.ms 3d * changed from unlimited",
                           "segment.bytes 256MiB * changed from 1GiB"])
         self.assertIn("max.compaction.lag.ms unlimited", rows)
         self.fails(2, "retention.ms='1GiB' is not .* such as .*7d", "topic", "alter", "t", "-c", "retention.ms=1GiB")
@@ -93,7 +94,7 @@ class Topic(World):
         self.ok("produce", "new", stdin=b"x\n")
         self.assertEqual(self.ok("consume", "new", "-e").out, b"x\n")
         found = self.ok("topic", "describe", "new", "--output", "json").json()
-        self.assertEqual((len(found["partitions"]), found["config"]["retention.ms"]), (1, "604800000"))
+        self.assertEqual((len(found["partitions"]), found["config"]["retention.ms"]), (1, "-1"))
 
     def test_many_writers_at_once_make_one_topic(self):
         self.node.end()

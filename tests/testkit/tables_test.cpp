@@ -293,7 +293,7 @@ TEST_CASE("tables on nodes: the changelog of the rows gains partitions with the 
   CHECK_THAT(shop.log, Contains("topic orders has gained partitions") && !Contains("retention deletes"));
   shop.stop(worker);
 
-  admin.alter_topic({"orders", 3, {{"cleanup.policy", "compact,delete"}}}).value();
+  admin.alter_topic({"orders", 3, {{"cleanup.policy", "compact,delete"}, {"retention.ms", "7d"}}}).value();
   shop.write({{.key = "3", .value = "ana:7", .partition = 2}});
   shop.run_to_end(shop.query(true));
   CHECK(shop.output() == latest_values{{"PT", "18/5"}});
