@@ -3,6 +3,7 @@
 #include "actors/archive/node_bucket.hpp"
 #include "actors/transaction/delivery.hpp"
 #include "actors/type_ids.hpp"
+#include "schema/base/joined.hpp"
 
 #include <caf/send.hpp>
 
@@ -194,6 +195,13 @@ void group_coordinator_state::upkeep() {
   topics_.look(*env_->routes);
   groups_->clean_up(is_deleted, env_->time->now(), env_->time->wall());
   missing_ = std::move(missing);
+  // Kafka's clients would show only GROUP_MAX_SIZE_REACHED.
+  if (groups_->is_nearly_full())
+    env_->notices.note({"many-groups",
+                        joined("a group coordinator on node ", env_->self, " is at or near its limit of ",
+                               env_->groups.groups_max, " groups, at which it refuses new ones"),
+                        "delete unused groups, or start the nodes with --offsets-retention 30d"},
+                       env_->time->now(), 3 * env_->upkeep_interval);
   log_->upkeep();
   carry_out();
 }

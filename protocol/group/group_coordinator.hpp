@@ -49,6 +49,10 @@ public:
   [[nodiscard]] std::optional<instant> next_deadline() const;
   // Forgets groups that have been empty for long, and offsets in topics for which `is_deleted` says so.
   void clean_up(const std::function<bool(const topic_id&)>& is_deleted, instant now, timestamp wall);
+  // Whether it has nine tenths of groups_max, from which on it refuses new groups.
+  [[nodiscard]] bool is_nearly_full() const {
+    return 10 * (groups_.size() + idle_.count()) >= 9 * settings_.groups_max;
+  }
 
   // -- transactions (group_coordinator_transactions.cpp) ---
   // Returns true if it has aborted a transaction that the coordinator has lost.

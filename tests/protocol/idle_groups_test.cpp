@@ -160,9 +160,11 @@ TEST_CASE("idle groups: those in the table count towards the limit", "[group]") 
   group_world w;
   w.settings.groups_max = 2;
   commit_to(w, "a", 1);
+  CHECK_FALSE(w.groups->is_nearly_full());
   commit_to(w, "b", 1);
   if (GENERATE(false, true)) w.fail_over();
   w.clean_up();
+  CHECK(w.groups->is_nearly_full());
   CHECK(commit_to(w, "c", 1) == group_error::group_max_size_reached);
   CHECK(commit_to(w, "b", 2) == group_error::none);
   w.ask<p::group_acknowledged>(p::delete_group{"a"});
