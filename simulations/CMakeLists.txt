@@ -139,6 +139,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/stream_model.cpp
     workload/surviving_reader.cpp
     workload/time_searcher.cpp
+    workload/topic_rivals.cpp
     workload/transaction_clients.cpp
     workload/transaction_history.cpp
     workload/transaction_writer.cpp

@@ -40,6 +40,7 @@
 #include "simulations/workload/time_searcher.hpp"
 #include "simulations/workload/timed_jobs.hpp"
 #include "simulations/workload/transaction_history.hpp"
+#include "simulations/workload/topic_rivals.hpp"
 
 namespace pessoa::sim {
 
@@ -148,6 +149,7 @@ const named_list& checkers() {
         {"nothing_invented", "every record that is read was sent, to that topic and partition"},
         {administrator::check, administrator::about},
         {column_publishers::check, column_publishers::about},
+        {topic_rivals::check, topic_rivals::about},
         {key_operations::linearizable, key_operations::about_linearizable},
         {key_operations::one_winner, key_operations::about_one_winner},
         {lease_operations::linearizable, lease_operations::about_linearizable},

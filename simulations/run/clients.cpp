@@ -78,7 +78,7 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
   };
   transactions_.emplace(world_, history_,
                         transaction_clients_options{what_.transactors, what_.kafka_old_transactors,
-                                                    what_.kafka_transactors, what_.partitions, add_process});
+                                                    what_.kafka_transactors, what_.partitions, add_process, what_.uncommitted_readers > 0});
 }
 
 // Every node, and not always the same one first.
@@ -118,6 +118,7 @@ void clients::create_topic(size_t index) {
   if (index == to_create_.size()) return static_cast<void>(created_ = true);
   client::new_topic topic;
   topic.name = to_create_[index];
+  topic.committed_only = what_.uncommitted_readers > 0;
   const bool compacts = topic.name.starts_with('k') || topic.name == compacted_transactions_topic;
   topic.partitions = topic.name == letter_topic ? 1 : what_.partitions;
   topic.config = knobs_.of_topic(topic.name, false);
@@ -290,6 +291,8 @@ void clients::work() {
     publishers_ = std::make_unique<column_publishers>(in, topics_.front());
     in.connect([this] { publishers_->start(); });
   }
+  if (what_.claimants > 0)
+    rivals_.emplace(world_, [this](const std::string& name) { return settings_of(name); }, what_.partitions);
   foreign_ = std::make_unique<foreign_clients>(world_, history_, topics_, "10.0.2.");
   foreign_->add_writers(what_.kafka_writers);
   foreign_->add_short_writers(what_.kafka_short_writers);
@@ -382,6 +385,8 @@ std::set<std::string> clients::features() const {
 }
 
 void clients::stop() {
+  if (rivals_) own_records_ += rivals_->acknowledged();
+  rivals_.reset();
   for (auto& writer : writers_)
     writer->stop();
   if (administrator_) administrator_->stop();
@@ -426,6 +431,7 @@ std::optional<std::string> clients::open() const {
 }
 
 void clients::end() {
+  rivals_.reset();
   if (group_) group_->end();
   if (streams_) streams_->end();
   if (tables_) tables_->end();

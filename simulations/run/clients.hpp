@@ -22,6 +22,7 @@
 #include "simulations/workload/timed_jobs.hpp"
 #include "simulations/workload/transaction_clients.hpp"
 #include "simulations/workload/writer.hpp"
+#include "simulations/workload/topic_rivals.hpp"
 
 #include <functional>
 #include <map>
@@ -102,6 +103,7 @@ private:
   std::vector<std::unique_ptr<time_searcher>> searchers_;
   std::unique_ptr<administrator> administrator_;
   std::unique_ptr<column_publishers> publishers_;
+  std::optional<topic_rivals> rivals_;
   std::unique_ptr<foreign_clients> foreign_;
   std::unique_ptr<group_churn> group_;
   std::vector<std::unique_ptr<compacted_topic>> compacted_;

@@ -303,6 +303,8 @@ const std::vector<client_count>& client_counts() {
       {"resizers", &scenario::resizers, 1},
       {"removers", &scenario::removers, 1},
       {"column_publishers", &scenario::column_publishers, 1},
+      {"claimants", &scenario::claimants, 1},
+      {"uncommitted_readers", &scenario::uncommitted_readers, 1},
       {"hot_topics", &scenario::hot_topics, 100},
       {"swinging_topics", &scenario::swinging_topics, 100},
       {"administrators", &scenario::administrators, 1},

@@ -260,8 +260,8 @@ void kafka_transactions::finish(planned_transaction& plan, const next_step& next
 
 kafka_committed_reader::kafka_committed_reader(program& in, const history& past,
                                                transaction_history& transactions,
-                                               kafka_session_options session, int32_t partitions)
-    : program_(in), past_(past), history_(transactions), cluster_(in, past, std::move(session)) {
+                                               kafka_session_options session, int32_t partitions, bool asks_uncommitted)
+    : program_(in), past_(past), history_(transactions), cluster_(in, past, std::move(session)), asks_uncommitted_(asks_uncommitted) {
   cluster_.begin();
   for (int32_t i = 0; i < partitions; ++i) {
     fetch({kept_topic, i}, 0);
@@ -281,7 +281,7 @@ void kafka_committed_reader::fetch(const place& at, int64_t from) {
   kafka::fetch_request request;
   request.max_wait_ms = 100;
   request.min_bytes = 1;
-  request.isolation_level = 1;
+  request.isolation_level = asks_uncommitted_ ? 0 : 1;
   auto& topic = request.topics.emplace_back();
   topic.topic = at.topic;
   auto& partition = topic.partitions.emplace_back();

@@ -63,7 +63,7 @@ class kafka_committed_reader {
 public:
   // Inside the loop.
   kafka_committed_reader(program& in, const history& past, transaction_history& transactions,
-                         kafka_session_options session, int32_t partitions);
+                         kafka_session_options session, int32_t partitions, bool asks_uncommitted);
 
 private:
   void fetch(const place& at, int64_t from);
@@ -73,6 +73,7 @@ private:
   const history& past_;
   transaction_history& history_;
   kafka_cluster cluster_;
+  bool asks_uncommitted_;
 };
 
 } // namespace pessoa::sim

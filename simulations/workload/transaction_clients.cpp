@@ -62,7 +62,7 @@ void transaction_clients::start() {
   auto& in = add_program("kafka committed reader");
   in.loop().enter([&] {
     kafka_reader_ =
-        std::make_unique<kafka_committed_reader>(in, past_, history_, draw_session(), options_.partitions);
+        std::make_unique<kafka_committed_reader>(in, past_, history_, draw_session(), options_.partitions, options_.reads_uncommitted);
   });
 }
 

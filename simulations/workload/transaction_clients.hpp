@@ -12,6 +12,7 @@ struct transaction_clients_options {
   // Makes a process of the C++ client with these settings. The caller owns it, and ends it before end().
   std::function<client_process&(const std::string& name, std::map<std::string, std::string> settings)>
       add_process;
+  bool reads_uncommitted = false; // Kafka's reader asks for that, and must get committed records all the same
 };
 
 class transaction_clients {

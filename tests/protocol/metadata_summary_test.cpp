@@ -93,7 +93,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(31)) {
+    switch (draw(32)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
@@ -159,6 +159,9 @@ struct any_records : metadata_fixture {
       return partitions_changed{{{{known_topic(), partition_id{small(2)}}, {-1, true, draw(4), draw(2)}}}};
     case 29:
       return moved_for_load{{known_topic(), partition_id{0}}, node, any_node()};
+    case 30:
+      return draw(2) == 0 ? ownership_changed{known_topic(), {"source shop", draw(2) == 0, true}}
+                          : ownership_changed{known_topic(), {"", false, draw(2) == 0}};
     default:
       return any_change();
     }

@@ -288,3 +288,25 @@ TEST_CASE_METHOD(transaction_pair,
   REQUIRE(write(forged) == ec::none);
   CHECK(write(adding(0, owner)) == ec::invalid_transaction_state);
 }
+
+TEST_CASE_METHOD(transaction_pair, "owners: a claim ends a stranger's open transaction, and not the owner's",
+                 "[protocol][transactions]") {
+  self = ask(init_transactions{"connect.shop.0", 60'000}).producer;
+  REQUIRE(write(adding(0)) == ec::none);
+  const auto give_to = [this](const std::string& name) {
+    leader_settings settings;
+    settings.config.note_ownership("orders", {name, false, true});
+    leader->apply(settings);
+  };
+  give_to("source other");
+  CHECK(write(adding(1)) == ec::topic_owned);
+  CHECK_THAT(answers.at(last_request).error().message,
+             Catch::Contains("source other") && Catch::Contains("pessoa topic owner orders --clear"));
+  CHECK(write(adding(0)) == ec::none); // a repetition
+  give_to("source shop");
+  CHECK(write(adding(1)) == ec::none);
+  produce_input plain{++last_request, plain_batch(1), acks::all, at.now + 30s};
+  plain.dead_letters = GENERATE(false, true);
+  CHECK(write(plain) == ec::topic_owned);
+  CHECK(leader->log_end() == offset{2});
+}

@@ -80,12 +80,12 @@ std::vector<metadata_record> one_of_each() {
       origins_changed{topic, {{topic_id{id()}, cut_id{id()}, {offset{9}}, {offset{7}}}}},
       partition_resumed{{topic, partition_id{2}},
                         {5, offset{1}, offset{9}, leader_epoch{2}, leader_epoch{3}, timestamp{77}}},
-      ownership_changed{topic, {"source shop", true, true}},
       columns_published{topic, {"query totals", "User:app", R"({"columns":[]})"}},
       partitions_changed{{{{topic, partition_id{0}}, {1, true, 1, 2, 4, 8}},
                           {{topic, partition_id{9'999}}, {}},
                           {{topic_id{id()}, partition_id{3}}, {63, false, uint64_t{1} << 63U}}}},
       moved_for_load{{topic, partition_id{3}}, node_id{1}, node_id{2}, true, timestamp{77}, "node 1 is busy"},
+      ownership_changed{topic, {"source shop", true, true}},
   };
 }
 

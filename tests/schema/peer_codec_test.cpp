@@ -74,10 +74,10 @@ std::vector<controller_request> one_of_each_request() {
       change_hold_request{change_hold_request::action::renew, metadata_index{12}, {key.topic}},
       choose_bucket_request{archive_id{{1}}, "s3://events/prod", archive_id{{2}}, true, true},
       adopt_archive_request{archive_id{{1}}, 3, true},
-      change_ownership_request{key.topic, ownership_action::confirm, "source shop"},
       publish_columns_request{key.topic, {"query totals", "User:app", "{}"}, true},
       report_load_request{some_load(key)},
       describe_load_request{},
+      change_ownership_request{key.topic, ownership_action::confirm, "source shop"},
   };
 }
 
@@ -104,7 +104,8 @@ std::vector<peer::message> one_of_each_message() {
       peer::take_over{leader_epoch{6}},
       peer::transaction_message{
           key, producer_id{11},
-          peer::grant_request{producer_epoch{2}, true, 5, metadata_index{9}, 6, {"User:app", "10.0.0.1"}},
+          peer::grant_request{
+              producer_epoch{2}, true, 5, metadata_index{9}, 6, {"User:app", "10.0.0.1"}, "source shop"},
           leader_epoch{4}},
       peer::transaction_message{key, producer_id{11}, peer::markers_committed{7}},
       peer::transaction_message{key, producer_id{11}, peer::open_inquiry{producer_epoch{2}, offset{30}, 6}},
