@@ -39,8 +39,8 @@
 #include "simulations/workload/table_application.hpp"
 #include "simulations/workload/time_searcher.hpp"
 #include "simulations/workload/timed_jobs.hpp"
-#include "simulations/workload/transaction_history.hpp"
 #include "simulations/workload/topic_rivals.hpp"
+#include "simulations/workload/transaction_history.hpp"
 
 namespace pessoa::sim {
 

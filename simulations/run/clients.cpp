@@ -78,7 +78,8 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
   };
   transactions_.emplace(world_, history_,
                         transaction_clients_options{what_.transactors, what_.kafka_old_transactors,
-                                                    what_.kafka_transactors, what_.partitions, add_process, what_.uncommitted_readers > 0});
+                                                    what_.kafka_transactors, what_.partitions, add_process,
+                                                    what_.uncommitted_readers > 0});
 }
 
 // Every node, and not always the same one first.
@@ -292,7 +293,8 @@ void clients::work() {
     in.connect([this] { publishers_->start(); });
   }
   if (what_.claimants > 0)
-    rivals_.emplace(world_, [this](const std::string& name) { return settings_of(name); }, what_.partitions);
+    rivals_.emplace(
+        world_, [this](const std::string& name) { return settings_of(name); }, what_.partitions);
   foreign_ = std::make_unique<foreign_clients>(world_, history_, topics_, "10.0.2.");
   foreign_->add_writers(what_.kafka_writers);
   foreign_->add_short_writers(what_.kafka_short_writers);

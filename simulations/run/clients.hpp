@@ -20,9 +20,9 @@
 #include "simulations/workload/table_application.hpp"
 #include "simulations/workload/time_searcher.hpp"
 #include "simulations/workload/timed_jobs.hpp"
+#include "simulations/workload/topic_rivals.hpp"
 #include "simulations/workload/transaction_clients.hpp"
 #include "simulations/workload/writer.hpp"
-#include "simulations/workload/topic_rivals.hpp"
 
 #include <functional>
 #include <map>

@@ -59,7 +59,7 @@ struct scenario {
   // Of the administrators: change what a batch may weigh, and remove records, again and again.
   int32_t resizers = 0, removers = 0;
   int32_t column_publishers = 0; // rival publishers of the first topic's description
-  int32_t claimants = 0; // a source that claims new topics, and a stranger that writes to them
+  int32_t claimants = 0;         // a source that claims new topics, and a stranger that writes to them
   // The topics of transactions serve only committed records, and their Kafka reader asks for read_uncommitted.
   int32_t uncommitted_readers = 0;
   // Topics of one leader that get a busy writer each. Swinging, as many of another leader take turns with them.

@@ -260,8 +260,10 @@ void kafka_transactions::finish(planned_transaction& plan, const next_step& next
 
 kafka_committed_reader::kafka_committed_reader(program& in, const history& past,
                                                transaction_history& transactions,
-                                               kafka_session_options session, int32_t partitions, bool asks_uncommitted)
-    : program_(in), past_(past), history_(transactions), cluster_(in, past, std::move(session)), asks_uncommitted_(asks_uncommitted) {
+                                               kafka_session_options session, int32_t partitions,
+                                               bool asks_uncommitted)
+    : program_(in), past_(past), history_(transactions), cluster_(in, past, std::move(session)),
+      asks_uncommitted_(asks_uncommitted) {
   cluster_.begin();
   for (int32_t i = 0; i < partitions; ++i) {
     fetch({kept_topic, i}, 0);

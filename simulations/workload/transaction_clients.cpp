@@ -61,8 +61,8 @@ void transaction_clients::start() {
   native.connect([this] { reader_->follow(); });
   auto& in = add_program("kafka committed reader");
   in.loop().enter([&] {
-    kafka_reader_ =
-        std::make_unique<kafka_committed_reader>(in, past_, history_, draw_session(), options_.partitions, options_.reads_uncommitted);
+    kafka_reader_ = std::make_unique<kafka_committed_reader>(in, past_, history_, draw_session(),
+                                                             options_.partitions, options_.reads_uncommitted);
   });
 }
 
