@@ -60,7 +60,7 @@ result<persistence::read_batches> read_of_one_age(const persistence::partition_l
   PESSOA_TRY(auto data, log.read(read.fetch.from, read.limit, read.bytes_max));
   const auto time_limit = retention.answer_limit(data.first_append_time, wall);
   if (data.append_time < time_limit) return data;
-  PESSOA_TRY(const auto end, log.first_appended_since(time_limit, read.fetch.from, data.next));
+  PESSOA_TRY(const auto end, log.first_appended_within({time_limit}, read.fetch.from, data.next));
   // Compaction may have joined the first batch with a later one since.
   return end > read.fetch.from ? log.read(read.fetch.from, end, read.bytes_max) : std::move(data);
 }

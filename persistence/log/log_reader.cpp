@@ -310,24 +310,24 @@ result<std::optional<partition_log::time_position>> log_reader::offset_for_time(
   return std::optional<partition_log::time_position>{};
 }
 
-result<offset> log_reader::first_appended_since(timestamp time, offset from, offset limit) {
+result<offset> log_reader::first_appended_within(append_times times, offset from, offset limit) {
   const shared_lock files{log_.files_mutex};
   const auto segments = log_.current_segments();
   const auto& key = log_.directory.key();
   for (const auto& entry : segments) {
-    if (entry.facts.last_append < time || entry.facts.end <= from) continue;
+    if (entry.facts.last_append < times.earliest || entry.facts.end <= from) continue;
     if (entry.base() >= limit) break;
     PESSOA_TRY(const auto file, entry.file->file());
     auto& index = entry.file->index();
     walk_start begin{0, entry.base(), std::nullopt};
-    for (const auto& indexed : {index.find(from), index.find_append_time(time)}) {
+    for (const auto& indexed : {index.find(from), index.find_append_time(times.earliest)}) {
       if (!indexed || indexed->position <= begin.position || indexed->position >= entry.facts.size) continue;
       PESSOA_TRY(const auto head, read_frame_head(*file, key, indexed->position, indexed->at));
       if (head.view) begin = {indexed->position, indexed->at, std::nullopt};
     }
     std::optional<offset> found;
     const auto pass = [&](const frame_view& view, uint64_t /*position*/, byte_view /*frame*/) {
-      if (view.header.base >= limit || (view.next_offset() > from && view.header.append_time >= time))
+      if (view.header.base >= limit || (view.next_offset() > from && times.contain(view.header.append_time)))
         found = std::min(std::max(view.header.base, from), limit);
       return !found;
     };

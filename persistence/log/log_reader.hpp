@@ -18,7 +18,7 @@ public:
   result<stored_extent> measure(offset from, offset limit);
   result<uint64_t> bytes_from(offset from);
   result<std::optional<partition_log::time_position>> offset_for_time(timestamp at, offset limit);
-  result<offset> first_appended_since(timestamp time, offset from, offset limit);
+  result<offset> first_appended_within(append_times times, offset from, offset limit);
 
   // After frames were removed or moved within a segment, while the files are still locked exclusively.
   void forget_positions();

@@ -159,6 +159,11 @@ struct read_batches {
   timestamp first_append_time = no_timestamp;
 };
 
+struct append_times {
+  timestamp earliest, latest{INT64_MAX};
+  [[nodiscard]] bool contain(timestamp time) const { return earliest <= time && time <= latest; }
+};
+
 // How far partition_log::verify() has come.
 struct verify_cursor {
   offset next{0};
@@ -317,9 +322,9 @@ public:
     leader_epoch epoch;
   };
   virtual result<std::optional<time_position>> offset_for_time(timestamp at, offset limit) const = 0;
-  // The first offset in [from, limit) whose batch was appended at `time` or later; `limit` if there is none. Reads heads of
-  // frames only. Errors: corrupt_data, storage_failed.
-  virtual result<offset> first_appended_since(timestamp /*time*/, offset from, offset /*limit*/) const {
+  // The first offset in [from, limit) whose batch was appended within `times`; `limit` if there is none. Reads heads of frames
+  // only, and none before the first batch of `times.earliest` or later. Errors: corrupt_data, storage_failed.
+  virtual result<offset> first_appended_within(append_times /*times*/, offset from, offset /*limit*/) const {
     return from;
   }
   // Verifies every byte of the next frames, about `bytes_max` of them, and leaves no file open. The log may change between

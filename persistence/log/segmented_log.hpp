@@ -103,8 +103,8 @@ public:
   result<stored_extent> measure(offset from, offset limit) const override;
   result<uint64_t> bytes_from(offset from) const override { return reader_.bytes_from(from); }
   result<std::optional<time_position>> offset_for_time(timestamp at, offset limit) const override;
-  result<offset> first_appended_since(timestamp time, offset from, offset limit) const override {
-    return reader_.first_appended_since(time, from, limit);
+  result<offset> first_appended_within(append_times times, offset from, offset limit) const override {
+    return reader_.first_appended_within(times, from, limit);
   }
   result<void> verify(verify_cursor& cursor, uint64_t bytes_max, const batch_visitor& visit) const override;
 
