@@ -218,6 +218,13 @@ class SafeRestore(RestoreWorld):
         folder.with_suffix(".receipt").unlink()
         self.assertIn(b"offsets 0 to 2 cannot be read", self.fails(3, "--before 3", "cluster", "verify", "--bucket").out)
 
+    def test_the_status_names_an_index_whose_records_are_only_in_the_bucket(self):
+        self.small_archive("orders", *FOR_EVER, "-c", "index.keys=true")
+        self.new_cluster()
+        self.restore("--rehearse")
+        finding = b"the index of orders[0] cannot be used: its records below offset 3 are only in the bucket"
+        self.until(lambda: finding in b" ".join(self.run_command("status").out.split()), "the status names the index")
+
     def test_a_running_cluster_is_not_taken_over_and_a_rehearsal_leaves_it_alone(self):
         archive = self.small_archive("orders", *FOR_EVER)
         original = self.node

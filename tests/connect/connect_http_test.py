@@ -78,6 +78,13 @@ class Http(ConnectWorld):
         self.assertIn("2 records written", self.catch_up(self.sink(on_bad_record="dead-letter")))
         self.assertEqual(self.values("connect.hook.dead"), ["b"])
 
+    def test_a_dead_letter_keeps_a_due_time_under_another_name(self):
+        self.serve(lambda _: (400, "bad"))
+        self.ok("topic", "create", "events", "-c", "index.due=true")
+        self.produce("events", ["a"], "--at", "1700000000000")
+        self.catch_up(self.sink(on_bad_record="dead-letter"))
+        self.assertEqual(self.records("connect.hook.dead")[0]["headers"]["pessoa.due"], "1700000000000")
+
     @long_test
     def test_conflict_after_a_gateway_timeout_waits_for_the_first_request(self):
         script = [(504, ""), *[(409, "in progress")] * 4, (200, "")]

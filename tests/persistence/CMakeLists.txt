@@ -6,6 +6,7 @@ pessoa_test(persistence
     direct_appender_test.cpp
     folded_table_test.cpp
     journal_recovery_test.cpp
+    key_index_test.cpp
     log_cut_test.cpp
     log_disk_test.cpp
     log_eviction_test.cpp

@@ -62,6 +62,7 @@ pessoa_test(protocol
     replication_model_test.cpp
     follower_reads_test.cpp
     follower_rules_test.cpp
+    key_expiry_test.cpp
     pipelining_test.cpp
     replication_rules_test.cpp
     stale_replicas_test.cpp

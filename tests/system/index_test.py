@@ -1,6 +1,7 @@
 """Lookups, conditional appends, due times and discarded jobs, through the command."""
 import json
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -93,11 +94,48 @@ class Keys(CommandWorld):
             self.ok("produce", "mixed", "-k", "ana", "-p", str(index), stdin=b"x\n")
         for topic in "accounts", "mixed":
             self.ok("topic", "alter", topic, *KEYED)
+        self.until(lambda: re.search(rb"index of mixed\[.\] cannot be used.*key of another partition", self.run_command("status").out))
         self.assertEqual(self.ok("get", "accounts", "ana").out, b"old\n")
         self.assertNotIn("index.keys.unchecked", self.ok("topic", "describe", "accounts", "--output", "json").json()["config"])
         unchecked = self.ok("topic", "describe", "mixed", "--output", "json").json()["config"]["index.keys.unchecked"]
         self.ok("topic", "alter", "mixed", "-c", "index.keys.unchecked=" + unchecked)
         self.fails(2, r"offset 0 of mixed\[.\] has a key of another partition", "get", "mixed", "ana")
+        self.ok("topic", "alter", "mixed", "-c", "index.keys=false")
+        self.until(lambda: b"cannot be used" not in self.run_command("status").out)
+
+    def test_a_record_that_no_lookup_returns_does_not_lock_its_key(self):
+        self.ok("topic", "create", "accounts", "-p", "1", *KEYED, "-c", "max.message.bytes=16777216")
+        value = b"x" * (8 << 20) + b"\n"
+        self.put("ana", value, "--if-absent")
+        refusal = self.fails(1, "read it with", "get", "accounts", "ana").err.decode()
+        self.assertNotIn("max.message.bytes", refusal)
+        self.assertEqual(self.ok(*re.search("'pessoa (consume .*)'", refusal)[1].split()).out, value)
+        self.fails(6, "at offset 0", "produce", "accounts", "-k", "ana", "--if-absent", stdin=b"1\n")
+        self.put("ana", b"small\n", "--if-offset", "0")
+        self.assertEqual(self.ok("get", "accounts", "ana").out, b"small\n")
+
+    def test_a_history_says_what_a_loss_took_and_so_does_its_backup(self):
+        for topic in "accounts", "whole":
+            self.ok("topic", "create", topic, "-p", "1", *KEYED)
+        for value in b"first", b"second", b"third":
+            self.put("k", value + b"\n")
+        for commits in True, False, True:
+            write_transaction(self, "whole", ["x"], commits)
+        self.ok("get", "accounts", "k", "--all")
+        self.node.end()
+        for segment in pathlib.Path(self.path("data")).glob("topics/*/*.log"):
+            segment.write_bytes(segment.read_bytes().replace(b"second", b"damage"))
+        self.start(new=False)
+        self.run_command("consume", "accounts", "-e")
+        self.until(lambda: self.run_command("topic", "accept-loss", "accounts", "-p", "0").status == 0)
+        self.ok("backup", self.path("backup"))
+        for is_restored in False, True:
+            if is_restored:
+                self.start(self.path("restored"))
+                self.ok("restore", self.path("backup"))
+            history = self.ok("get", "accounts", "k", "--all")
+            self.assertEqual((history.out, b"may have removed" in history.err), (b"0\tfirst\n2\tthird\n", True))
+            self.assertEqual(self.ok("get", "whole", "k", "--all").err, b"")
 
     def test_the_manuals_copy_keeps_the_newest_record_of_each_key(self):
         keys = [f"k{number}" for number in range(20)]
@@ -134,7 +172,7 @@ class Keys(CommandWorld):
         self.fails(4, "'ana'", "get", "accounts", "ana")
         history = self.ok("get", "accounts", "bo", "--all")
         self.assertEqual(history.out, b"2\t3\n")
-        self.assertIn(b"may have removed older records", history.err)
+        self.assertIn(b"may have removed records", history.err)
 
     def test_a_lost_or_damaged_index_is_built_again(self):
         self.ok("topic", "create", "accounts", "-p", "2", *KEYED)
@@ -276,10 +314,34 @@ class DueTimes(CommandWorld):
         self.until(lambda: "committed" in self.done())
         self.assertEqual(set(self.done()), {"plain", "committed"})
 
-    def test_the_status_names_a_topic_that_ignores_due_times(self):
-        self.prepare({"value": "x", "headers": [{"key": "pessoa-due", "value": str(now_ms() + 60_000)}]})
-        self.work(NOTE_TIME)
-        self.until(lambda: b"topic alter jobs -c index.due=true" in self.run_command("status").out)
+    def test_a_topic_without_the_index_refuses_the_header(self):
+        self.prepare()
+        send = "produce", "jobs", "-H", f"pessoa-due={now_ms() + 60_000}"
+        self.fails(1, "header pessoa-due.*topic alter jobs -c index.due=true", *send, stdin=b"x\n")
+        self.assertEqual(self.ok("consume", "jobs", "-e").out, b"")
+        self.ok("topic", "alter", "jobs", *TIMED)
+        self.ok(*send, stdin=b"x\n")
+
+    def test_a_due_job_can_die_and_be_retried(self):
+        self.prepare(topic_flags=TIMED, share_delivery_count_limit=2)
+        self.ok("produce", "jobs", "--at", str(now_ms() - 1000), stdin=b"x\n")
+        self.drain("exit 65")
+        self.ok("queue", "retry", "mail")
+        self.drain("cat >> ran")
+        self.assertEqual(self.lines("ran"), ["x"])
+
+    def test_a_stream_keeps_the_due_time_and_it_counts_in_topics_with_the_index(self):
+        self.prepare(topic_flags=TIMED)
+        due = now_ms() + 600_000
+        self.ok("produce", "jobs", "--at", str(due), stdin=b'{"n":1}\n{\n')
+        self.ok("topic", "create", "plain")
+        self.ok("topic", "create", "timed", *TIMED)
+        self.background("streams", "run", "first", "--from", "jobs", "--to", "plain", "--where", "value->>'n' = 1",
+                        "--on-bad-record", "dead-letter")
+        self.background("streams", "run", "second", "--from", "plain", "--to", "timed")
+        self.ok("consume", "timed", "-o", "start", "-n", "1")
+        for topic, header in ("plain", "pessoa.due"), ("first.dead", "pessoa.due"), ("timed", "pessoa-due"):
+            self.assertIn(f"{header}={due}", self.ok("consume", topic, "-o", "start", "-n", "1", "-f", "%h").out.decode())
 
     def test_a_backup_carries_the_settings_and_the_waiting_jobs(self):
         self.prepare("now", topic_flags=TIMED)

@@ -26,6 +26,23 @@ class Mirror(MirrorWorld):
         self.assert_equal_records("t")
         self.assertNotIn(b"correct the setting", self.fails(2, "has a key of another partition", "get", "t", "k1").err)
 
+    def test_a_copys_history_may_lack_what_was_trimmed_but_not_for_transactions(self):
+        for topic in "trimmed", "money":
+            self.at_source("topic", "create", topic, "-p", "1", "-c", "retention.ms=-1", "-c", "index.keys=true")
+        self.at_source("produce", "trimmed", "-k", "k", stdin=b"1\n2\n3\n")
+        self.trim("trimmed", 1)
+        producer = self.transactional("t")
+        for commits in True, False, True:
+            producer.begin_transaction()
+            producer.produce("money", b"x", b"k")
+            producer.flush()
+            producer.commit_transaction() if commits else producer.abort_transaction()
+        self.mirror()
+        self.until_copied("trimmed", "money")
+        self.assertIn(b"may have removed", self.ok("get", "trimmed", "k", "--all").err)
+        history = self.ok("get", "money", "k", "--all")
+        self.assertEqual((len(history.out.splitlines()), history.err), (2, b""))
+
     def test_records_settings_groups_and_schemas_arrive_and_are_promoted(self):
         self.at_source("topic", "create", "plain", "-p", "2", "-c", "retention.ms=-1", "-c", "max.message.bytes=20000000",
                        "-c", "leader.rack=east", "-c", "flush.messages=100")
