@@ -39,7 +39,7 @@ export function keysTab(page, topic) {
       update(found,
         card('Newest record', !page.session.readOnly && button('Append if unchanged', () => appendToKey(topic, name, newest, () => show(name))),
           h('p.placeholder', newest ? [`Offset ${newest.offset}: `, inline(newest.value)] : 'The key has no record, or is deleted.')),
-        mayLackRecords && notice('warn', 'The history may be incomplete', 'Retention, a deletion or compaction may have removed older records.'),
+        mayLackRecords && notice('warn', 'The history may be incomplete', 'Retention, a deletion, compaction or a loss may have removed records.'),
         records.length > 0 && card('History', more && button('Newer', () => show(name, next), 'small'), table({
           '>Offset': [each => link(path`topics/${topic}?partition=${each.partition}&offset=${each.offset}`, each.offset), each => each.offset],
           'Time': each => dateTime(each.timestamp),
