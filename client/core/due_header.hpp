@@ -22,13 +22,6 @@ namespace pessoa::client {
   return config.index_due_max_ms;
 }
 
-// For a record that is passed on from another topic: its due time holds in each topic with index.due, and is kept in the others.
-inline void adapt_due_headers(std::span<pessoa::header_view> headers, bool has_index) {
-  for (auto& header : headers)
-    if (header.key == (has_index ? inactive_due_header : due_header))
-      header.key = has_index ? due_header : inactive_due_header;
-}
-
 // The header's value. It is checked here, because a node would refuse the whole batch. Requires: the record has a delay or a due time.
 template <class Record>
 result<std::string> due_header_of(const Record& record, std::string_view topic, int64_t horizon_ms,

@@ -322,10 +322,12 @@ class DueTimes(CommandWorld):
         self.ok("topic", "alter", "jobs", *TIMED)
         self.ok(*send, stdin=b"x\n")
 
-    def test_a_due_job_can_die_and_be_retried(self):
+    def test_a_due_job_can_die_and_be_copied_and_retried(self):
         self.prepare(topic_flags=TIMED, share_delivery_count_limit=2)
         self.ok("produce", "jobs", "--at", str(now_ms() - 1000), stdin=b"x\n")
         self.drain("exit 65")
+        self.ok("topic", "copy", "mail.dead", "letters")
+        self.assertIn(b"pessoa.due=", self.ok("consume", "letters", "-e", "-f", "%h").out)
         self.ok("queue", "retry", "mail")
         self.drain("cat >> ran")
         self.assertEqual(self.lines("ran"), ["x"])

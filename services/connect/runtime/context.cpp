@@ -34,8 +34,7 @@ client::record context::dead_letter(client::record bad, const std::string& origi
     bad.headers.push_back({"pessoa.cut.from.bytes", std::to_string(bad.value->size())});
     bad.value->resize(value_bytes_max);
   }
-  for (auto& header : bad.headers)
-    if (header.key == due_header) header.key = inactive_due_header;
+  adapt_due_headers(bad.headers, false);
   bad.headers.push_back({"pessoa.origin", origin});
   bad.headers.push_back({"pessoa.reason", reason});
   bad.partition = 0;

@@ -1,4 +1,5 @@
 // pessoa topic copy FROM TO. docs/internals/protocols/key-placement.md
+#include "client/core/due_header.hpp"
 #include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/shell_word.hpp"
@@ -224,6 +225,7 @@ private:
 
   client::result<void> write_merged(partition_merge& merge) {
     const auto count = static_cast<int32_t>(target_.partitions.size());
+    const bool has_due_times = client::has_setting(target_.topic, index_due_setting);
     for (;;) {
       if (writer_.is_commit_due()) PESSOA_CHECK(writer_.commit(merge.positions()));
       auto taken = merge.take();
@@ -235,6 +237,7 @@ private:
       auto& record = taken->record;
       record.partition = record.key ? partition_of_key(partitioner_, as_bytes(*record.key), count).value()
                                     : taken->partition % count;
+      adapt_due_headers(record.headers, has_due_times);
       if (const auto sent = writer_.write(record); !sent) {
         auto why = sent.error();
         why.message = joined("at offset ", taken->offset, " of ", request_.from, '-', taken->partition, ": ",
