@@ -75,11 +75,11 @@ std::vector<std::pair<std::string, int32_t>> unassigned_partitions(const protoco
   std::set<std::string> subscribed;
   std::set<std::pair<std::string, int32_t>> assigned;
   for (const auto& member : group.members) {
-    const auto subscription = read_consumer_subscription(member.metadata);
+    const auto subscription = read_consumer_subscription(member.metadata).value_or(consumer_subscription{});
     const auto assignment =
         member.assignment.empty() ? partitions_by_topic{} : read_consumer_assignment(member.assignment);
-    if (!subscription || !assignment) return {};
-    subscribed.insert(subscription->topics.begin(), subscription->topics.end());
+    if (!assignment) return {};
+    subscribed.insert(subscription.topics.begin(), subscription.topics.end());
     for (const auto& [topic, partitions] : *assignment)
       for (const auto index : partitions)
         assigned.emplace(topic, index);

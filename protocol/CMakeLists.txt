@@ -33,6 +33,7 @@ pessoa_library(pessoa_protocol PLANTED
     group/group_coordinator_transactions.cpp
     group/pending_offsets.cpp
     group/group_member.cpp
+    group/growth_watch.cpp
     group/idle_groups.cpp
     group/moved_offsets.cpp
     group/partition_shares.cpp

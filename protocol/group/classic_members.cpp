@@ -416,6 +416,7 @@ group_synced classic_members::synced(const member& who) const {
 
 // Reads the owners of partitions from the assignments. Groups that are no consumers may have assignments in another format.
 void classic_members::learn_owners() {
+  growth_.on_assignment(assignment_reach());
   std::map<std::pair<std::string, int32_t>, owner> next;
   for (auto& [name, who] : members_) {
     if (header_.protocol_type != "consumer" || who.known.assignment.empty()) continue;
@@ -440,6 +441,7 @@ void classic_members::heartbeat(request_id id, const group_heartbeat& asked, con
   if (!is_current(who, asked.generation))
     return at.out.answer(id, group_acknowledged{group_error::illegal_generation});
   renew(who, at.now);
+  if (phase_ == phase::stable && growth_.wants_round(at.topics, at.now)) begin_joining(at);
   auto told = phase_ == phase::joining ? group_error::rebalance_in_progress : group_error::none;
   at.out.answer(id, group_acknowledged{told});
 }
@@ -500,6 +502,7 @@ void classic_members::become_empty(farewell gone, const context& at) {
   header_.protocol.clear();
   header_.leader.clear();
   owners_.clear();
+  growth_ = {};
   header_.emptied = at.wall;
   header_.logged = true;
   gone.records.push_back(header_.record());

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "protocol/group/group_context.hpp"
+#include "protocol/group/growth_watch.hpp"
 #include "protocol/group/reconciled_members.hpp"
 
 #include <deque>
@@ -159,6 +160,8 @@ private:
   [[nodiscard]] bool was_revoking(const member& former) const;
   // Whether a rebalance now would choose the same protocol.
   [[nodiscard]] bool keeps_protocol() const;
+  // For growth_watch::on_assignment(). Empty: the members share something else than the partitions of their topics.
+  [[nodiscard]] std::map<std::string, int64_t> assignment_reach() const;
 
   group_header& header_;
   phase phase_ = phase::empty;
@@ -168,6 +171,7 @@ private:
   instant settles_{}, join_until_{}, sync_until_{}; // joining: not before, not after; assigning: not after
   instant considered_{};                            // whether all have joined
   std::map<std::pair<std::string, int32_t>, owner> owners_;
+  growth_watch growth_;
 };
 
 } // namespace pessoa::protocol

@@ -75,6 +75,27 @@ bool classic_members::keeps_protocol() const {
          || choose_protocol() == header_.protocol;
 }
 
+std::map<std::string, int64_t> classic_members::assignment_reach() const {
+  // In a bundle, only the first topic decides which partitions are assigned.
+  if (header_.protocol_type != "consumer" || header_.protocol.starts_with(bundle_strategy_prefix)) return {};
+  std::map<std::string, int64_t> out;
+  partitions_by_topic held;
+  for (const auto& [name, who] : members_) {
+    const auto subscription = read_consumer_subscription(metadata_of(who)).value_or(consumer_subscription{});
+    const auto assignment =
+        who.known.assignment.empty() ? partitions_by_topic{} : read_consumer_assignment(who.known.assignment);
+    if (!assignment) return {};
+    for (const auto& topic : subscription.topics)
+      out.try_emplace(topic, 0);
+    held.insert(held.end(), assignment->begin(), assignment->end());
+    held.insert(held.end(), subscription.owned.begin(), subscription.owned.end());
+  }
+  for (const auto& [topic, indexes] : held)
+    if (const auto found = out.find(topic); found != out.end() && !indexes.empty())
+      found->second = std::max(found->second, int64_t{std::ranges::max(indexes)} + 1);
+  return out;
+}
+
 std::optional<std::set<std::string>> classic_members::subscribed_topics() const {
   std::set<std::string> out;
   for (const auto& [name, who] : members_) {

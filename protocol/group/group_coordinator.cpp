@@ -275,9 +275,10 @@ void group_coordinator::dispatch(request_id id, const group_request& asked, uint
   if (group == nullptr) return;
   auto changed = groups_.find(*group);
   if (changed == groups_.end()) return;
-  // A heartbeat only moves deadlines away, as does the commit of a member: the tick finds out.
+  // A heartbeat that begins no round only moves deadlines away, as does the commit of a member: the tick finds out.
   auto* commit = std::get_if<commit_offsets>(&asked);
-  const bool keeps_deadline = std::holds_alternative<group_heartbeat>(asked)
+  const bool keeps_deadline = (std::holds_alternative<group_heartbeat>(asked)
+                               && changed->second.now_in() != consumer_group::phase::joining)
                               || std::holds_alternative<fetch_offsets>(asked)
                               || (commit != nullptr && commit->generation >= 0);
   keeps_deadline ? schedule_eviction(changed) : look_again(changed, now);

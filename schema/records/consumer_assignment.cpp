@@ -115,7 +115,8 @@ std::optional<consumer_subscription> read_consumer_subscription(std::string_view
     auto last = user_data->substr(user_data->size() - sizeof(int32_t));
     out.generation = *take<int32_t>(last);
   }
-  if (*version < first_with_owned) return out;
+  // kafka-go names version 1, and writes the fields of version 0.
+  if (*version < first_with_owned || (*version == first_with_owned && rest.empty())) return out;
   auto owned = take_partitions(rest);
   if (!owned) return std::nullopt;
   out.owned = std::move(*owned);
