@@ -148,7 +148,18 @@ record_selection queue_partition::select(selection_request asked) {
   // The next request acknowledges these records. If it finds more, one store does for both.
   if (!out->offsets.empty() && cache_.find(records_->end()) == nullptr) read(records_->end());
   if (out->lacks_memory) read_retry_at_ = context_.now + memory_retry_pause;
+  note_room_trouble(out->lacks_memory && out->offsets.empty());
   return std::move(*out);
+}
+
+void queue_partition::note_room_trouble(bool waits_for_memory) {
+  if (!waits_for_memory || room_for_records(*records_, context_.config, context_.memory) > 0)
+    return room_trouble_.clear();
+  if (!room_trouble_.empty()) return;
+  room_trouble_ = joined(context_.cluster.name_of(key_.topic), "[", key_.index,
+                         "] starts no more jobs, because unfinished ones fill the node's memory for them: "
+                         "mend what makes jobs fail, "
+                         "or lower share.delivery.count.limit");
 }
 
 std::vector<acquired_range> queue_partition::hold(std::span<const offset> offsets, int64_t holder) {

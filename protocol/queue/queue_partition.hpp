@@ -52,7 +52,9 @@ public:
   }
   // For operators: why it cannot go on. Empty: it can.
   [[nodiscard]] const std::string& trouble() const {
-    return !read_trouble_.empty() ? read_trouble_ : !letter_trouble_.empty() ? letter_trouble_ : due_trouble_;
+    for (const auto* each : {&read_trouble_, &letter_trouble_, &due_trouble_})
+      if (!each->empty()) return *each;
+    return room_trouble_;
   }
 
 private:
@@ -74,6 +76,7 @@ private:
   void read(offset from);
   void finish_read(const running_read& done, const task_outcome& outcome);
   void fail_read(const error& why);
+  void note_room_trouble(bool waits_for_memory);
   void trim_cache();
   [[nodiscard]] instant cache_expiry() const;
 
@@ -117,7 +120,7 @@ private:
   batch_cache cache_;
   running_read tail_read_, back_read_; // at the end; of open records
   instant read_retry_at_ = instant::min(), cache_filled_at_ = {}, cache_used_at_ = {};
-  std::string read_trouble_;
+  std::string read_trouble_, room_trouble_;
 
   std::optional<dead_letters> letters_;
   retry_state retries_;

@@ -11,6 +11,7 @@ pessoa_library(pessoa_reports PRECOMPILED pessoa_cli_headers
     open_transactions.cpp
     partition_choice.cpp
     place_offsets.cpp
+    queue_limit.cpp
     queue_report.cpp
     record_counts.cpp
     seek_plan.cpp

@@ -78,6 +78,7 @@ public:
       row.members = static_cast<int64_t>(each.members);
       row.offsets = each.offsets;
       row.unassigned = each.unassigned;
+      if (each.queue) row.limit = find_reached_limit(*each.queue);
       row.lag = 0;
       row.is_lag_exact = true;
       if (each.queue)

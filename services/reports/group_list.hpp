@@ -4,6 +4,7 @@
 #include "pessoa/admin.hpp"
 #include "pessoa/queue_admin.hpp"
 #include "services/program/json.hpp"
+#include "services/reports/queue_limit.hpp"
 
 #include <chrono>
 #include <functional>
@@ -29,6 +30,7 @@ struct group_row {
   std::vector<client::group_offset> offsets = {};
   std::vector<client::topic_partition> unassigned = {};
   std::vector<client::topic_partition> missed_deletions = {}; // gather_groups() does not find them
+  std::optional<reached_limit> limit = {};                    // of a queue
 };
 
 struct group_list {

@@ -67,6 +67,11 @@ void judge_queue(const examination& exam, const reports::group_row& row, part_fi
                                          "has lost up to " + counted_things(expired, "unfinished job")
                                              + " to retention, compaction or deletion",
                                          expired));
+  if (row.limit) {
+    into.findings.push_back(
+        exam.finding(status_severity::warning, queue, row.limit->problem, row.limit->waiting));
+    into.findings.back().remedy = row.limit->remedy;
+  }
   if (row.members == 0)
     into.findings.push_back(
         exam.finding(status_severity::warning, queue,

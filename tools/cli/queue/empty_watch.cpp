@@ -3,6 +3,7 @@
 #include "client/scan.hpp"
 #include "services/program/values.hpp"
 #include "services/reports/open_transactions.hpp"
+#include "services/reports/queue_limit.hpp"
 #include "tools/cli/queue/lost_jobs.hpp"
 #include "tools/cli/queue/queue.hpp"
 
@@ -33,6 +34,8 @@ std::string empty_watch::explain(const client::queue_description& queue) const {
   if (obstacle_ == obstacle::dying)
     return number_of(counts.dying, "dead letter")
            + " that cannot be written: 'pessoa cluster health' says why";
+  if (const auto limit = reports::find_reached_limit(queue))
+    return "room: the queue " + limit->problem + "; " + limit->remedy;
   if (obstacle_ == obstacle::held) return number_of(counts.held, "job") + " that other workers hold";
   return "the next delivery of " + number_of(counts.delayed, "job");
 }
@@ -68,11 +71,12 @@ client::result<std::string> empty_watch::explain_unread(const client::queue_desc
 
 void empty_watch::note_obstacle(const client::queue_description& queue) {
   const auto counts = queue.counts();
-  const auto found = !queue.lag()         ? obstacle::no_leader
-                     : counts.held > 0    ? obstacle::held
-                     : counts.delayed > 0 ? obstacle::delayed
-                     : counts.dying > 0   ? obstacle::dying
-                                          : obstacle::unread;
+  const auto found = !queue.lag()                         ? obstacle::no_leader
+                     : reports::find_reached_limit(queue) ? obstacle::limit
+                     : counts.held > 0                    ? obstacle::held
+                     : counts.delayed > 0                 ? obstacle::delayed
+                     : counts.dying > 0                   ? obstacle::dying
+                                                          : obstacle::unread;
   auto progress = counts.dead;
   for (const auto& each : queue.partitions)
     progress += each.start + each.end;
@@ -132,7 +136,7 @@ void empty_watch::tell_of_unread_records() {
     return;
   }
   note_obstacle(*queue);
-  if (obstacle_ != obstacle::unread) return;
+  if (obstacle_ != obstacle::unread && obstacle_ != obstacle::limit) return;
   if (const auto told = tell(*queue); !told && told.error().code == ec::corrupt_data) {
     term_.warn("waiting: " + told.error().message);
     told_ = obstacle_;

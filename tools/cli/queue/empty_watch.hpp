@@ -22,7 +22,7 @@ public:
   [[nodiscard]] client::result<client::queue_description> describe_own_topics() const;
 
 private:
-  enum class obstacle : uint8_t { none, no_leader, dying, held, delayed, unread };
+  enum class obstacle : uint8_t { none, no_leader, dying, held, delayed, unread, limit };
   using clock = std::chrono::steady_clock;
 
   [[nodiscard]] bool has_only_gaps_left() const;

@@ -2,6 +2,7 @@
 #include "schema/base/printable.hpp"
 #include "services/program/table.hpp"
 #include "services/program/values.hpp"
+#include "services/reports/queue_limit.hpp"
 #include "services/reports/queue_report.hpp"
 #include "services/reports/record_counts.hpp"
 #include "tools/cli/group/group.hpp"
@@ -67,6 +68,8 @@ int describe_queue(program::console& term, const queue_describe_options& o) {
         if (report.queue.hidden_topics > 0)
           warn("the numbers leave out " + number_of(report.queue.hidden_topics, "topic")
                + " that you may not describe");
+        if (const auto limit = reports::find_reached_limit(report.queue))
+          warn("the queue " + limit->problem + "; " + limit->remedy);
         for (const auto& partition : report.queue.partitions)
           if (!partition.lag())
             warn(client::to_string(partition.at)
