@@ -125,6 +125,8 @@ struct epoch_query {
   leader_epoch epoch = no_epoch;
   std::optional<leader_epoch> known_epoch;
   responder_ptr<protocol::epoch_end> reply;
+  offset of_record =
+      no_offset; // in place of `epoch`: the one that has written this record, if the log has it
 };
 
 struct partition_status {

@@ -259,6 +259,8 @@ using group_coordinator_actor = caf::typed_actor<
   caf::reacts_to<ptr<group_command>>,
   // As for the leader.
   caf::reacts_to<ptr<transaction_message>>,
+  // INTERNAL: a leader has told the epoch of a committed offset.
+  caf::reacts_to<ptr<found_epoch>>,
   caf::reacts_to<routes_atom>,
   // The epoch is over: waiting requests are answered, and it ends.
   caf::reacts_to<retire_atom>,

@@ -240,6 +240,8 @@ struct transaction_command {
 };
 // From a transaction coordinator to a participant, or back.
 using transaction_message = peer::transaction_message;
+// INTERNAL: to a group coordinator.
+using found_epoch = protocol::found_epoch;
 
 // INTERNAL: an answer to the coordinator's log, and the attempt that has asked for it.
 struct coordinator_log_event {

@@ -13,6 +13,7 @@ pessoa_library(pessoa_api
     front_bucket.cpp
     front_growth.cpp
     front_index.cpp
+    front_queue_seek.cpp
     front_queues.cpp
     front_quota.cpp
     front_columns.cpp
@@ -27,6 +28,7 @@ pessoa_library(pessoa_api
     site_notes.cpp
     operator_requests.cpp
     produce_request.cpp
+    letter_defaults.cpp
     queues.cpp
     quota_meter.cpp
     replica_statuses.cpp

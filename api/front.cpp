@@ -1,6 +1,7 @@
 #include "api/front.hpp"
 
 #include "api/bridge.hpp"
+#include "api/letter_defaults.hpp"
 #include "api/rights.hpp"
 #include "api/user_listing.hpp"
 #include "schema/access/match_checks.hpp"
@@ -244,10 +245,11 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
                   send_to_group(group, std::move(request)));
   auto* share = std::get_if<protocol::share_request>(&request);
   if (share != nullptr) {
+    share->first_settings = first_queue_settings(*this, *share);
     if (const auto* seek = std::get_if<protocol::seek_queue>(&share->what);
         seek != nullptr && !(seek->positions.empty() && seek->restored_topics.empty()))
       return logged("reset the offsets of queue " + pessoa::quoted(group),
-                    send_to_group(group, std::move(request)));
+                    seek->positions.empty() ? send_to_group(group, std::move(request)) : send_seek(*share));
     if (const auto* open = std::get_if<protocol::open_queue>(&share->what);
         open != nullptr && open->create_with && !open->validate_only)
       return logged("created queue " + pessoa::quoted(group), send_to_group(group, std::move(request)));

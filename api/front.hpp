@@ -348,6 +348,9 @@ private:
   // Records the denial, and returns it unless the cluster is permissive.
   result<void> deny(access_guard::verdict& verdict, access_operation operation, resource_kind kind,
                     const std::string& what) const;
+  // Adds the letters that the seek needs. While some are being written, it waits for a few attempts.
+  kj::Promise<result<protocol::group_answer>> send_seek(const protocol::share_request& request,
+                                                        int attempts = 10);
   // Repeats the call while the coordinator moves.
   kj::Promise<result<peer::queue_configured>> call_queue_coordinator(const peer::queue_call& call,
                                                                      instant deadline);

@@ -1,4 +1,5 @@
 // The front's rules for queues.
+#include "api/letter_defaults.hpp"
 #include "api/rights.hpp"
 #include "protocol/queue/queue_config.hpp"
 #include "schema/internal_topics.hpp"
@@ -51,6 +52,17 @@ result<void> permit_dead_letters(const front& node, const peer::configure_queue&
   for (const auto& topic : before.topics)
     PESSOA_CHECK(permit(node, rights::dead_letter_source, resource_kind::topic, topic));
   return {};
+}
+
+// For a change that gives the queue all defaults, because it replaces the settings or creates the queue.
+peer::configure_queue with_letter_defaults(const front& node, const std::string& queue,
+                                           peer::configure_queue change,
+                                           const peer::queue_configured& before) {
+  const bool is_new = before.settings.empty();
+  if (is_new ? change.changes.empty() : !change.replace) return change;
+  for (const auto& [name, value] : letter_defaults(node, queue, change.changes, before.topics))
+    if (auto& given = change.changes[name]; given.empty()) given = value;
+  return change;
 }
 
 } // namespace
@@ -113,7 +125,7 @@ kj::Promise<result<void>> front::configure_queue(const std::string& queue, peer:
           error{ec::invalid_config,
                 pessoa::quoted(queue) + " is a consumer group, and only share groups have settings"}};
     if (auto permitted = permit_dead_letters(*this, change, *before); !permitted) return permitted;
-    return call_queue_coordinator({queue, change}, deadline)
+    return call_queue_coordinator({queue, with_letter_defaults(*this, queue, change, *before)}, deadline)
         .then([log_change = change_logger("changed the settings of queue " + pessoa::quoted(queue)),
                is_change = !change.validate_only](
                   const result<peer::queue_configured>& done) -> kj::Promise<outcome> {

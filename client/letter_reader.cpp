@@ -37,12 +37,19 @@ result<letter_reader> letter_reader::open(const cluster& on, const std::string& 
         joined("set ", dead_letter_topic_setting, " for later deaths; a seek delivers earlier records again");
     return why;
   }
-  PESSOA_TRY(const auto known, on.internals()->wait<known_topic>(
-                                   [name = target->second](engine& core) { return core.topic(name); }));
+  const auto known =
+      on.internals()->wait<known_topic>([name = target->second](engine& core) { return core.topic(name); });
   PESSOA_TRY(auto source, open_uncommitted_scan(on));
   letter_reader out{on, std::move(source)};
   out.topic_ = target->second;
-  out.id_ = known.id;
+  // The topic may be created only with the first letter.
+  if (!known && known.error().code == ec::unknown_topic && before.described.counts().dead == 0) {
+    out.range_ = {0, 0};
+    out.stored_ = before;
+    return out;
+  }
+  PESSOA_CHECK(known);
+  out.id_ = known->id;
   PESSOA_TRY(out.range_, out.source_.source().offsets({out.topic_, 0}));
   // The progress is read after the end of the letters, so it has the series of each of them.
   PESSOA_TRY(out.stored_, read_stored_queue(on, queue));

@@ -4,6 +4,7 @@
 #include "client/queue_setup.hpp"
 #include "client/rpc/queue_calls.hpp"
 #include "pessoa/admin.hpp"
+#include "schema/records/queue_defaults.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa::client {
@@ -16,12 +17,7 @@ result<void> ensure_letter_topic(const cluster& on, const share_settings& config
   const auto known = on.topic(name->second);
   if (known) return {};
   if (known.error().code != ec::unknown_topic) return known.error();
-  const auto created = admin{on}.create_topic(
-      {name->second,
-       1,
-       std::nullopt,
-       {{"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}},
-       true});
+  const auto created = admin{on}.create_topic({name->second, 1, std::nullopt, letter_topic_config(), true});
   if (created || created.error().code == ec::topic_exists) return {};
   auto why = created.error();
   why.message =
@@ -44,6 +40,27 @@ result<bool> create_missing(const cluster& on, const new_queue& queue) {
   if (!found || found->described.chosen_config != wanted) return false;
   return std::ranges::all_of(queue.topics,
                              [&](const std::string& topic) { return found->topics.contains(topic); });
+}
+
+result<void> check_letters_are_revived(const cluster& on, const std::string& name,
+                                       const std::map<topic_partition, int64_t>& offsets) {
+  PESSOA_TRY(const auto queue, read_stored_queue(on, name));
+  if (queue.seek_revives_letters) return {};
+  for (const auto& [topic, stored] : queue.topics)
+    for (const auto& [index, progress] : stored.progress)
+      if (const auto sought = offsets.find({topic, index});
+          sought != offsets.end() && progress.may_revive_letters(offset{sought->second}))
+        return seek_needs_upgrade();
+  return {};
+}
+
+result<void> call_seek(const cluster& on, const std::string& name,
+                       const std::map<topic_partition, int64_t>& offsets, int64_t keeps_due_after_ms) {
+  PESSOA_CHECK(check_letters_are_revived(on, name, offsets));
+  PESSOA_CHECK(on.internals()->wait<bool>([name, offsets, keeps_due_after_ms](engine& core) {
+    return seek_queue(core, name, offsets, keeps_due_after_ms);
+  }));
+  return {};
 }
 
 } // namespace
@@ -88,15 +105,7 @@ std::optional<int64_t> queue_description::next_due_ms() const {
 
 result<bool> queue_admin::create(const new_queue& queue) const {
   auto whole = queue;
-  whole.config.merge(native_queue_defaults(queue.name));
-  if (!queue.name.empty() && !queue.config.contains(dead_letter_topic_setting)
-      && !check_topic_name(whole.config[dead_letter_topic_setting])) {
-    error why{ec::invalid_config,
-              pessoa::quoted(queue.name + ".dead") + " cannot be the name of its dead-letter topic"};
-    why.hint = std::string{"name the queue like a topic, or create it with the setting "}
-               + dead_letter_topic_setting;
-    return why;
-  }
+  whole.config = with_queue_defaults(queue.name, queue.config);
   PESSOA_TRY(const auto is_missing, call_create(cluster_, whole, true));
   if (!is_missing) return false;
   PESSOA_CHECK(ensure_letter_topic(cluster_, whole.config));
@@ -132,19 +141,15 @@ result<void> queue_admin::alter(std::string_view name, const share_settings& con
   return {};
 }
 
-result<void> queue_admin::seek(std::string_view name,
-                               const std::map<topic_partition, int64_t>& offsets) const {
-  return seek_keeping_jobs(name, offsets, -1);
+result<void> queue_admin::seek(std::string_view name, const std::map<topic_partition, int64_t>& offsets,
+                               scheduled_jobs passed) const {
+  return call_seek(cluster_, std::string{name}, offsets, passed == scheduled_jobs::keep ? INT64_MAX : -1);
 }
 
 result<void> queue_admin::seek_keeping_jobs(std::string_view name,
                                             const std::map<topic_partition, int64_t>& offsets,
                                             int64_t due_after_ms) const {
-  PESSOA_CHECK(
-      cluster_.internals()->wait<bool>([id = std::string{name}, offsets, due_after_ms](engine& core) {
-        return seek_queue(core, id, offsets, due_after_ms);
-      }));
-  return {};
+  return call_seek(cluster_, std::string{name}, offsets, std::max<int64_t>(due_after_ms, 0));
 }
 
 result<void> queue_admin::remove(std::string_view name, const std::vector<std::string>& topics) const {
@@ -154,16 +159,6 @@ result<void> queue_admin::remove(std::string_view name, const std::vector<std::s
 }
 
 // -- for tools ---
-
-share_settings native_queue_defaults(const std::string& queue) {
-  return {{"share.auto.offset.reset", "earliest"},
-          {"share.isolation.level", "read_committed"},
-          {"share.delivery.count.limit", "10"},
-          {"share.partition.max.record.locks", std::to_string(open_records_max)},
-          {"share.retry.backoff.ms", "1000"},
-          {dead_letter_topic_setting, queue + ".dead"},
-          {dead_letter_copy_setting, "true"}};
-}
 
 result<void> add_topics_to_queue(const cluster& on, const std::string& queue,
                                  const std::vector<std::string>& topics) {
@@ -180,14 +175,14 @@ result<stored_queue> read_stored_queue(const cluster& on, const std::string& nam
 }
 
 result<void> check_queue_creation(const cluster& on, const std::string& name, const share_settings& config) {
-  PESSOA_CHECK(call_create(on, {name, {}, config}, true));
+  PESSOA_CHECK(call_create(on, {name, {}, settings_to_restore(config, name)}, true));
   return {};
 }
 
 result<bool> restore_queue(const cluster& on, const std::string& name, const share_settings& config,
                            const std::map<std::string, stored_queue_topic>& topics) {
   constexpr size_t call_partitions_max = 1'000, call_bytes = 512U << 10U;
-  const new_queue queue{name, {}, config};
+  const new_queue queue{name, {}, settings_to_restore(config, name)};
   PESSOA_TRY(auto created, call_create(on, queue, true));
   if (created) {
     PESSOA_TRY(created, create_missing(on, queue));

@@ -5,9 +5,6 @@
 
 namespace pessoa::client {
 
-// The settings that queue_admin::create() gives a queue, where they differ from Kafka's.
-std::map<std::string, std::string> native_queue_defaults(const std::string& queue);
-
 // Adds topics to a queue, as a worker does. Errors: those of queue_admin::describe(), and unknown_topic.
 result<void> add_topics_to_queue(const cluster& on, const std::string& queue,
                                  const std::vector<std::string>& topics);

@@ -16,6 +16,7 @@ struct stored_queue {
   queue_description described;
   std::map<std::string, stored_queue_topic> topics = {}; // by name
   int64_t created = 0; // tells it from earlier queues of its name; 0: from before feature level 6
+  bool seek_revives_letters = false; // false: its coordinator runs release 0.6
 };
 
 // Errors: those of queue_admin::describe(). `described` has no log bounds.

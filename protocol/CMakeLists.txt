@@ -27,7 +27,9 @@ pessoa_library(pessoa_protocol PLANTED
     group/committed_offsets.cpp
     group/consumer_group.cpp
     group/decision_queue.cpp
+    group/epoch_doubts.cpp
     group/group_coordinator.cpp
+    group/group_coordinator_epochs.cpp
     group/group_coordinator_floors.cpp
     group/group_coordinator_queues.cpp
     group/group_coordinator_transactions.cpp
@@ -127,6 +129,7 @@ pessoa_library(pessoa_protocol PLANTED
     queue/queue_partition_due.cpp
     queue/queue_partition_letters.cpp
     queue/record_selection.cpp
+    queue/revived_letters.cpp
     raft/raft.cpp
     raft/raft_election.cpp
     raft/raft_follower.cpp
@@ -145,3 +148,5 @@ pessoa_library(pessoa_protocol PLANTED
     archive/scrub_schedule.cpp
   LINK pessoa_schema
   PRIVATE_LINK pessoa_re2 pessoa_json)
+# tests/protocol links copies of these with planted bugs, and the linker takes whole objects.
+set_source_files_properties(group/epoch_doubts.cpp group/growth_watch.cpp queue/revived_letters.cpp PROPERTIES UNITY_GROUP planted)

@@ -36,6 +36,7 @@ pessoa_library(pessoa_schema
     mirror_report.cpp
     base/murmur2.cpp
     records/producer_table.cpp
+    records/queue_defaults.cpp
     records/queue_progress.cpp
     records/stored_columns.cpp
     records/transaction_records.cpp

@@ -14,6 +14,7 @@ group_coordinator(group_coordinator_actor::stateful_pointer<group_coordinator_st
   return {
       [self](const ptr<group_command>& m) { self->state.handle(m); },
       [self](const ptr<transaction_message>& m) { self->state.receive(*m); },
+      [self](const ptr<found_epoch>& m) { self->state.on_epoch_found(*m); },
       [self](routes_atom) { self->state.on_routes(); },
       [self](retire_atom) { self->state.retire(); },
       [self](upkeep_atom) { self->state.upkeep(); },

@@ -1,6 +1,7 @@
 #include "actors/group/group_coordinator_state.hpp"
 
 #include "actors/archive/node_bucket.hpp"
+#include "actors/queue/queue_calls.hpp"
 #include "actors/transaction/delivery.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/base/joined.hpp"
@@ -47,6 +48,17 @@ leader_epoch routed_topics::epoch_of(const partition_key& partition) const {
 bool routed_topics::is_compacted(const std::string& name) const {
   const auto* topic = routes_->find(name);
   return topic != nullptr && topic->config.compacts();
+}
+bool routed_topics::has_due_times(const topic_id& id) const {
+  const auto* topic = routes_->find(id);
+  return topic != nullptr && topic->config.index_due;
+}
+bool routed_topics::may_have_lost_records(const partition_key& partition, offset end) const {
+  const auto* topic = routes_->find(partition.topic);
+  return topic == nullptr || topic->config.syncs_later() || !routes_->recovery.acknowledged
+         || std::ranges::any_of(routes_->losses, [&](const records_lost& loss) {
+              return loss.key == partition && loss.from < end;
+            });
 }
 
 void group_coordinator_state::start(group_coordinator_options options) {
@@ -141,6 +153,31 @@ void group_coordinator_state::receive(const transaction_message& message) {
   carry_out();
 }
 
+// A question that fails gets no answer, and the rules repeat it.
+void group_coordinator_state::ask_leaders() {
+  const auto now = env_->time->now();
+  while (!leader_calls_.empty() && leader_calls_.front().first <= now)
+    leader_calls_.pop_front();
+  for (const auto& question : groups_->take_epoch_questions(now)) {
+    auto reply = make_responder<peer::queue_answer>(
+        [me = group_coordinator_actor{self}, question](const result<peer::queue_answer>& answer) {
+          if (const auto* found = answer ? std::get_if<peer::record_epoch>(&*answer) : nullptr)
+            caf::anon_send(
+                me, std::make_shared<protocol::found_epoch>(protocol::found_epoch{question, found->epoch}));
+        });
+    send_queue_call(
+        *env_, {{}, peer::find_record_epoch{question.partition, question.next - 1, question.present}}, reply);
+    leader_calls_.emplace_back(now + protocol::epoch_doubts::answer_wait, std::move(reply));
+  }
+}
+
+void group_coordinator_state::on_epoch_found(const protocol::found_epoch& found) {
+  if (!serves()) return;
+  topics_.look(*env_->routes);
+  groups_->on_epoch_found(found);
+  carry_out();
+}
+
 void group_coordinator_state::on_routes() {
   if (!serves()) return;
   groups_->coordinators_changed(env_->time->now());
@@ -212,6 +249,7 @@ void group_coordinator_state::tick() {
   if (serves()) {
     topics_.look(*env_->routes);
     groups_->tick(env_->time->now(), env_->time->wall());
+    ask_leaders();
   }
   carry_out();
 }
@@ -224,6 +262,7 @@ void group_coordinator_state::schedule_tick() {
 }
 
 void group_coordinator_state::retire() {
+  leader_calls_.clear();
   open_.clear(); // each hears that this is not its coordinator
   self->quit();
 }

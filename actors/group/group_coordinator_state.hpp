@@ -12,6 +12,7 @@
 #include "actors/routing.hpp"
 #include "protocol/group/group_coordinator.hpp"
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -33,6 +34,8 @@ public:
   [[nodiscard]] leader_epoch epoch_of(const partition_key& partition) const override;
   [[nodiscard]] bool is_compacted(const std::string& name) const override;
   [[nodiscard]] int32_t feature_level() const override { return routes_->feature_level; }
+  [[nodiscard]] bool has_due_times(const topic_id& id) const override;
+  [[nodiscard]] bool may_have_lost_records(const partition_key& partition, offset end) const override;
 
 private:
   std::shared_ptr<const routing_snapshot> routes_ = std::make_shared<const routing_snapshot>();
@@ -48,6 +51,7 @@ struct group_coordinator_state : private coordinator_log::owner {
   void handle(const ptr<group_command>& command);
   void on_member_down(const caf::down_msg& down);
   void receive(const transaction_message& message);
+  void on_epoch_found(const protocol::found_epoch& found);
   void on_routes();
   void retire();
   void upkeep();
@@ -65,6 +69,7 @@ private:
   void on_batch_committed() override;
 
   void read_groups(protocol::groups_query query);
+  void ask_leaders();
   void carry_out();
   void schedule_tick();
 
@@ -82,6 +87,8 @@ private:
 
   protocol::request_id next_id_ = 1;
   std::map<protocol::request_id, ptr<group_command>> open_;
+  std::deque<std::pair<instant, responder_ptr<peer::queue_answer>>>
+      leader_calls_; // each is awaited until then
   member_monitor members_;
   deadline_timer timer_;
 };

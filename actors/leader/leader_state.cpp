@@ -217,7 +217,11 @@ void leader_state::answer(const ptr<offset_query>& query, const result<void>& co
 void leader_state::query(const ptr<epoch_query>& query) {
   if (auto checked = leader_->check_epoch(query->known_epoch); !checked)
     return query->reply->answer(checked.error());
-  query->reply->answer(protocol::end_of_epoch(lineage(), leader_->log_end(), query->epoch));
+  const auto epochs = lineage();
+  const auto epoch = query->of_record == no_offset           ? query->epoch
+                     : query->of_record < leader_->log_end() ? protocol::epoch_at(epochs, query->of_record)
+                                                             : no_epoch;
+  query->reply->answer(protocol::end_of_epoch(epochs, leader_->log_end(), epoch));
 }
 
 // Includes this epoch, which may not have written anything yet.

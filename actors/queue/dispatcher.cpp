@@ -7,6 +7,7 @@
 #include "actors/supervision.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/batch/marker.hpp"
+#include "schema/records/queue_defaults.hpp"
 
 #include <caf/send.hpp>
 
@@ -234,6 +235,16 @@ void dispatcher_state::run(const protocol::queue_task& task, const protocol::all
   if (env_->ask_controller)
     env_->ask_controller(std::make_shared<controller_command>(
         controller_command{allocate_producer_ids_request{env_->self}, std::move(reply)}));
+}
+
+void dispatcher_state::run(const protocol::queue_task& task, const protocol::create_letter_topic& wanted) {
+  auto reply =
+      reply_to<controller_outcome>(task, [](const controller_outcome& /*made*/) { return std::monostate{}; });
+  create_topic_request request{
+      .name = wanted.name, .partitions = 1, .config = letter_topic_config(), .committed_only = true};
+  if (env_->ask_controller)
+    env_->ask_controller(
+        std::make_shared<controller_command>(controller_command{std::move(request), std::move(reply)}));
 }
 
 } // namespace pessoa::actors

@@ -47,6 +47,7 @@ private:
   void run(const protocol::queue_task& task, const protocol::find_position& wanted);
   void run(const protocol::queue_task& task, const protocol::read_from_log& read);
   void run(const protocol::queue_task& task, const protocol::allocate_producer& wanted);
+  void run(const protocol::queue_task& task, const protocol::create_letter_topic& wanted);
   void run(const protocol::queue_task& task, const list_due_jobs& wanted);
   void run(const protocol::queue_task& task, const count_jobs& wanted);
   template <class Answer>

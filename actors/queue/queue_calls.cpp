@@ -3,6 +3,7 @@
 #include "actors/queue/node_queues.hpp"
 #include "actors/route_handles.hpp"
 #include "actors/type_ids.hpp"
+#include "protocol/queue/revived_letters.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/limits.hpp"
 
@@ -69,6 +70,30 @@ void find_bounds(const leader_actor& leader, const call_reply& reply) {
                              status_query{reply_through<partition_status>(reply, to_bounds)}));
 }
 
+void list_letters(const environment& env, const leader_actor& leader, const std::string& queue, offset from,
+                  const call_reply& reply) {
+  constexpr duration patience = std::chrono::seconds{2}; // for the bucket; less than the caller's
+  auto command = std::make_shared<fetch_command>();
+  command->from = from;
+  command->deadline = env.time->now() + patience;
+  command->reply = make_responder<fetched>([reply, queue, from](const result<fetched>& read) {
+    auto listed = read ? protocol::list_letters_in(read->batches, {from, read->next}, queue) : read.error();
+    reply->answer(listed ? result<peer::queue_answer>{peer::queue_answer{std::move(*listed)}}
+                         : listed.error());
+  });
+  caf::anon_send(leader, std::move(command));
+}
+
+void find_record_epoch(const leader_actor& leader, const peer::find_record_epoch& asked,
+                       const call_reply& reply) {
+  auto convert = [](const protocol::epoch_end& found) {
+    return peer::queue_answer{peer::record_epoch{found.epoch}};
+  };
+  caf::anon_send(leader, std::make_shared<epoch_query>(
+                             epoch_query{no_epoch, asked.known_epoch,
+                                         reply_through<protocol::epoch_end>(reply, convert), asked.record}));
+}
+
 template <class Answer>
 void ask_index(const environment& env, const leader_actor& leader, index_request what,
                const call_reply& reply) {
@@ -88,6 +113,10 @@ void serve_call(const environment& env, peer::queue_call call, const call_reply&
     return ask_index<job_counts_by_time>(env, route->local->actor, count->what, reply);
   if (std::holds_alternative<peer::check_partition_keys>(call.what))
     return ask_index<misplaced_record>(env, route->local->actor, find_misplaced{}, reply);
+  if (const auto* list = std::get_if<peer::list_letters>(&call.what))
+    return list_letters(env, route->local->actor, call.group, list->from, reply);
+  if (const auto* find = std::get_if<peer::find_record_epoch>(&call.what))
+    return find_record_epoch(route->local->actor, *find, reply);
   const auto* letters = std::get_if<peer::append_letters>(&call.what);
   if (letters == nullptr) return ask_coordinator(*route, std::move(call), reply);
   if (routes->find(letters->partition.topic)->restore.running)
@@ -113,6 +142,10 @@ const partition_route* route_of_call(const routing_snapshot& routes, const peer:
     return routes.find_partition(count->partition);
   if (const auto* check = std::get_if<peer::check_partition_keys>(&call.what))
     return routes.find_partition(check->partition);
+  if (const auto* list = std::get_if<peer::list_letters>(&call.what))
+    return routes.find_partition(list->partition);
+  if (const auto* find = std::get_if<peer::find_record_epoch>(&call.what))
+    return routes.find_partition(find->partition);
   const auto* topic = routes.find(offsets_topic);
   if (topic == nullptr) return nullptr;
   if (const auto* floors = std::get_if<peer::find_floors>(&call.what))

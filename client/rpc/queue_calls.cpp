@@ -96,6 +96,7 @@ kj::Promise<result<stored_queue>> describe_from(engine& core, const std::shared_
     out.chosen_config = read_queue_config(in.getChosen());
     out.workers = in.getWorkers();
     so_far->created = in.getCreated();
+    so_far->seek_revives_letters = in.getSeekRevivesLetters();
     out.hidden_topics = in.getHiddenTopics();
     for (const auto partition : in.getPartitions())
       PESSOA_CHECK(add_queue_partition(partition, *so_far));
@@ -189,6 +190,7 @@ kj::Promise<result<bool>> seek_queue(engine& core, const std::string& queue,
   const auto build = [offsets, keeps_due_after_ms](wire::Admin::Client& admin) {
     auto call = admin.seekQueueRequest();
     call.setKeepsDueAfter(keeps_due_after_ms);
+    call.setDropsScheduled(keeps_due_after_ms < 0);
     auto list = call.initOffsets(static_cast<unsigned>(offsets.size()));
     unsigned index = 0;
     for (const auto& [at, next] : offsets) {

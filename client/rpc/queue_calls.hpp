@@ -13,6 +13,7 @@ kj::Promise<result<std::vector<std::string>>> open_queue(engine& core, const std
 kj::Promise<result<stored_queue>> describe_queue(engine& core, const std::string& queue, bool with_bounds);
 kj::Promise<result<bool>> alter_queue(engine& core, const std::string& queue, const share_settings& changes,
                                       bool validate_only);
+// A negative time drops the scheduled jobs that the seek passes.
 kj::Promise<result<bool>> seek_queue(engine& core, const std::string& queue,
                                      const std::map<topic_partition, int64_t>& offsets,
                                      int64_t keeps_due_after_ms);

@@ -3,6 +3,7 @@
 #include "api/queue_settings.hpp"
 #include "kafka/handlers/topic_settings.hpp"
 #include "schema/kafka_topic_config.hpp"
+#include "schema/records/queue_defaults.hpp"
 
 #include <set>
 
@@ -114,7 +115,10 @@ result<peer::configure_queue> read_queue_change(const open_changes& r, const res
                    pessoa::quoted(change.name) + " is not a list: it can only be set or deleted"};
     if (sets && !change.value)
       return error{ec::invalid_argument, pessoa::quoted(change.name) + " has no value"};
-    out.changes[change.name] = sets ? *change.value : "";
+    // An empty value restores every other default, but turns dead letters off.
+    out.changes[change.name] = sets                                       ? *change.value
+                               : change.name == dead_letter_topic_setting ? default_letter_topic(in.name)
+                                                                          : "";
   }
   return out;
 }

@@ -5,6 +5,7 @@
 #include "kafka/handlers/handlers.hpp"
 #include "kafka/handlers/sliced_reply.hpp"
 #include "kafka/handlers/topic_settings.hpp"
+#include "schema/records/queue_defaults.hpp"
 
 #include <charconv>
 
@@ -92,16 +93,19 @@ result<void> describe_columns(const exchange& x, const describe_configs_request&
 void describe(const describe_configs_request& asked, const resource_question& in, share_settings chosen,
               resource_entry& out) {
   using type = api::queue_setting::type;
+  // A queue that exists has stored its defaults.
+  auto defaults = chosen.empty() ? with_queue_defaults(in.resource_name) : share_settings{};
   for (const auto& setting : api::queue_setting_table()) {
     const auto given = chosen.extract(std::string{setting.name});
     if (!wants(in, setting.name)) continue;
     const auto source = given ? config_source::group : config_source::default_value;
-    auto entry =
-        entry_of(asked, setting.name, given ? given.mapped() : std::string{setting.default_value}, source,
-                 setting.is == type::number ? config_type::int32
-                 : setting.is == type::flag ? config_type::boolean
-                                            : config_type::string,
-                 setting.about);
+    const auto& otherwise =
+        defaults.try_emplace(std::string{setting.name}, setting.default_value).first->second;
+    auto entry = entry_of(asked, setting.name, given ? given.mapped() : otherwise, source,
+                          setting.is == type::number ? config_type::int32
+                          : setting.is == type::flag ? config_type::boolean
+                                                     : config_type::string,
+                          setting.about);
     if (asked.include_synonyms && given) add_synonym(entry, setting.name, given.mapped(), source);
     out.configs.push_back(std::move(entry));
   }

@@ -75,6 +75,7 @@ void write_queue_header(const api::queue_report& report, wire::QueueDescription:
   write_settings(report.settings, out.initChosen(static_cast<unsigned>(report.settings.size())));
   out.setWorkers(report.workers);
   out.setCreated(report.created);
+  out.setSeekRevivesLetters(true);
   out.setHiddenTopics(report.hidden_topics);
 }
 
@@ -147,16 +148,13 @@ result<protocol::seek_queue> read_seek(wire::Admin::SeekQueueParams::Reader in, 
   PESSOA_TRY(auto offsets, read_group_positions(in.getOffsets()));
   const auto routes = node.routes();
   PESSOA_CHECK(api::resolve_offsets(offsets, *routes));
-  const timestamp kept{in.getKeepsDueAfter()};
-
   protocol::seek_queue out;
-  for (const auto& each : offsets) {
+  for (const auto& each : offsets)
     out.positions[each.partition] = each.next;
-    // A cursor that is ahead of the clock would open later jobs before their time.
-    if (const auto* topic = routes->find(each.partition.topic);
-        kept > no_timestamp && topic != nullptr && topic->config.index_due)
-      out.keeps_due_after[each.partition.topic] = std::min(kept, node.time().wall());
-  }
+  if (in.getDropsScheduled())
+    out.keeps_due_after = no_timestamp;
+  else if (in.getKeepsDueAfter() >= 0)
+    out.keeps_due_after = timestamp{in.getKeepsDueAfter()};
   return out;
 }
 

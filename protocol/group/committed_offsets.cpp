@@ -13,6 +13,12 @@ void committed_offsets::commit(const offset_committed& record, decision_queue& d
   store(record);
 }
 
+offset_committed committed_offsets::correct_epoch(const partition_key& partition, leader_epoch epoch) {
+  auto& stored = offsets_.at(partition);
+  stored.epoch = epoch;
+  return {group_, partition, stored.next, epoch, stored.metadata, stored.committed};
+}
+
 std::vector<group_record> committed_offsets::remove_if(const predicate& matches) {
   std::vector<group_record> out;
   std::erase_if(offsets_, [&](auto& each) {

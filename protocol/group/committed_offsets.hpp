@@ -21,6 +21,8 @@ public:
   void store(const offset_committed& record);
   // For a new record, which the caller must decide next.
   void commit(const offset_committed& record, decision_queue& decisions);
+  // Returns the record of the change. Requires: the partition has an offset.
+  offset_committed correct_epoch(const partition_key& partition, leader_epoch epoch);
   // Returns the records of the removal.
   using predicate = std::function<bool(const partition_key& partition, timestamp committed)>;
   std::vector<group_record> remove_if(const predicate& matches);

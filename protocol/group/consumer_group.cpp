@@ -1,5 +1,6 @@
 #include "protocol/group/consumer_group.hpp"
 
+#include "protocol/group/epoch_doubts.hpp"
 #include "protocol/group/moved_offsets.hpp"
 #include "schema/base/assert.hpp"
 
@@ -186,6 +187,7 @@ void consumer_group::commit(request_id id, const commit_offsets& asked, const co
                             offset.epoch,  offset.metadata,  at.wall};
     if (asked.generation < 0)
       record.metadata = metadata_after_move(offsets_.find(std::vector{offset.partition}).front(), offset);
+    at.doubts.complete(record, asked.generation < 0, at.topics, at.now);
     offsets_.commit(record, at.out);
     pending_.supersede(offset.partition, records);
     records.emplace_back(std::move(record));

@@ -66,6 +66,9 @@ public:
                        std::vector<group_record>& out) {
     pending_.end(marker.producer, marker.commit, offsets_, decisions, out);
   }
+  offset_committed correct_epoch(const partition_key& partition, leader_epoch epoch) {
+    return offsets_.correct_epoch(partition, epoch);
+  }
   // Whether a stable fetch has to wait.
   [[nodiscard]] bool is_unstable(const fetch_offsets& asked) const;
   void fetch(request_id id, const fetch_offsets& asked, const context& at) const;

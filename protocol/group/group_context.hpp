@@ -44,17 +44,23 @@ public:
   epoch_of(const partition_key& partition) const = 0; // no_epoch: there is none
   // Whether the topic exists, and compaction removes its records.
   [[nodiscard]] virtual bool is_compacted(const std::string& name) const = 0;
-  [[nodiscard]] virtual int32_t feature_level() const = 0; // of the cluster
+  [[nodiscard]] virtual int32_t feature_level() const = 0;                // of the cluster
+  [[nodiscard]] virtual bool has_due_times(const topic_id& id) const = 0; // index.due
+  // Whether records below this offset may have been lost after consumers had read them.
+  [[nodiscard]] virtual bool may_have_lost_records(const partition_key& partition, offset end) const = 0;
 };
 
 // As members of the classic protocol are told. Topics that are gone are left out.
 std::string assignment_of(const std::set<partition_key>& partitions, const group_topics& topics);
+
+class epoch_doubts;
 
 struct group_context {
   decision_queue& out;
   const group_settings& settings;
   member_ids& ids;
   const group_topics& topics;
+  epoch_doubts& doubts;
   instant now;
   timestamp wall;
   uint64_t connection = 0; // that the request came on; later ones have higher numbers

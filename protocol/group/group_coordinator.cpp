@@ -64,7 +64,7 @@ void group_coordinator::evict() {
     if (newest == evictable_after_.end() || newest->second > committed) continue;
     evictable_after_.erase(newest);
     auto which = groups_.find(name);
-    if (!which->second.is_idle()) continue;
+    if (!which->second.is_idle() || doubts_.has_any_of(name)) continue;
     if (!which->second.is_blank()) idle_.add(which->second, settings_);
     forget_due(name);
     groups_.erase(which);
@@ -146,7 +146,7 @@ void group_coordinator::answer_lists(const std::map<std::string, group_summary>&
 // -- time ---
 
 consumer_group::context group_coordinator::context(instant now, timestamp wall, uint64_t connection) {
-  return {decisions_, settings_, ids_, topics_, now, wall, connection};
+  return {decisions_, settings_, ids_, topics_, doubts_, now, wall, connection};
 }
 
 void group_coordinator::look_again(entry which, instant earliest) {
@@ -172,6 +172,7 @@ void group_coordinator::forget_due(const std::string& group) {
 std::optional<instant> group_coordinator::next_deadline() const {
   auto first = participant_.next_deadline();
   if (!due_.empty()) first = std::min(first.value_or(instant::max()), due_.begin()->first);
+  if (doubts_.next_deadline() < first.value_or(instant::max())) first = doubts_.next_deadline();
   if (!stable_fetches_.empty())
     first = std::min(first.value_or(instant::max()), stable_fetches_.front().deadline);
   return first;

@@ -12,6 +12,7 @@
 #pragma once
 
 #include "protocol/group/consumer_group.hpp"
+#include "protocol/group/epoch_doubts.hpp"
 #include "protocol/group/idle_groups.hpp"
 #include "protocol/group/share_group.hpp"
 #include "protocol/group/stored_groups.hpp"
@@ -63,6 +64,11 @@ public:
   // Its offsets count decisions.
   [[nodiscard]] const transaction_table& transactions() const { return transactions_; }
 
+  // -- the epochs of offsets (group_coordinator_epochs.cpp) ---
+  // For the leaders of their partitions. Call it after tick().
+  std::vector<epoch_question> take_epoch_questions(instant now);
+  void on_epoch_found(const found_epoch& found);
+
   // -- the table ---
   // The next query, for a table that has all committed decisions. Call it after every other call.
   std::optional<groups_query> next_query();
@@ -107,6 +113,9 @@ private:
   void expire_markers(timestamp wall);
   // Where the last decision stands in `transactions_`. Loaded markers stand at 0, and loaded offsets at 1.
   [[nodiscard]] offset position() const { return offset{static_cast<int64_t>(decisions_.decided()) + 1}; }
+
+  fetched_offset stored_offset(const epoch_doubts::key& which);
+  void end_doubt(const epoch_doubts::key& which);
 
   // -- queues (group_coordinator_queues.cpp) ---
   void load_queues(const std::vector<group_record>& records, instant now);
@@ -156,6 +165,7 @@ private:
   const group_settings& settings_;
   const group_topics& topics_;
   decision_queue decisions_;
+  epoch_doubts doubts_;
   std::map<std::string, consumer_group> groups_;
   std::map<std::string, share_group> queues_;
   int32_t generations_passed_ = 0; // of groups that are forgotten

@@ -71,6 +71,9 @@ void group_coordinator::write_marker(const transaction_marker& marker, instant n
         found->second.end_transaction(marker, decisions_, records);
         changed.push_back(found);
       }
+  for (const auto& record : records)
+    if (const auto* committed = std::get_if<offset_committed>(&record))
+      doubts_.note(*committed, topics_, now);
   transactions_.add_marker(marker, position() + 1, wall);
   transactions_.forget_aborted_below(position() + 2);
   const auto& last = *transactions_.find(marker.producer);

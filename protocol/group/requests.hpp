@@ -3,6 +3,7 @@
 #pragma once
 
 #include "protocol/partition/requests.hpp"
+#include "protocol/queue/revived_letters.hpp"
 #include "protocol/transaction/participant.hpp"
 #include "schema/ids.hpp"
 #include "schema/records/queue_messages.hpp"
@@ -188,6 +189,18 @@ struct offsets_fetched {
   group_error error = group_error::none;
 };
 
+// The coordinator's question to a partition's leader, about the record before a committed offset.
+struct epoch_question {
+  std::string group;
+  partition_key partition;
+  offset next{0};
+  leader_epoch stored = no_epoch, present = no_epoch; // with the offset; of the partition
+};
+struct found_epoch {
+  epoch_question question;
+  leader_epoch epoch = no_epoch; // no_epoch: the log has no such record
+};
+
 struct delete_offsets {
   std::string group;
   std::vector<std::pair<std::string, partition_key>> partitions; // with the topic's name
@@ -247,7 +260,9 @@ struct seek_queue {
   // From a backup: whole progress in place of positions, and the topics as in queue_changed.
   std::map<partition_key, queue_progress> restored = {};
   std::map<topic_id, int32_t> restored_topics = {};
-  std::map<topic_id, timestamp> keeps_due_after = {}; // only topics with index.due
+  // Jobs below the positions still run if they are due after this time, or after now if that is earlier. no_timestamp: none does.
+  timestamp keeps_due_after{INT64_MAX};
+  std::map<partition_key, unretried_letters> letters = {}; // the front reads them, where may_revive_letters()
 };
 struct forget_queue_topics {
   std::set<topic_id> topics;
@@ -259,6 +274,7 @@ struct share_request {
   std::variant<share_heartbeat, describe_queue, seek_queue, forget_queue_topics, peer::queue_request,
                open_queue>
       what;
+  share_settings first_settings = {}; // if it creates the queue, they take the place of defaults
 };
 struct group_refused {
   error why;

@@ -4,6 +4,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
+#include "schema/records/queue_defaults.hpp"
 #include "schema/topic_config.hpp"
 
 #include <algorithm>
@@ -36,7 +37,7 @@ void share_group::apply(const group_record& record) {
     progress_[progress->partition] = *progress;
   } else {
     header_ = std::get<queue_changed>(record);
-    is_logged_ = true;
+    is_logged_ = may_lack_settings_ = true;
   }
 }
 
@@ -51,6 +52,10 @@ void share_group::log_header(const group_context& at) {
 // -- members ---
 
 void share_group::handle(request_id id, const share_request& asked, const group_context& at) {
+  if (is_blank()) header_.settings = with_queue_defaults(header_.group, asked.first_settings);
+  // A dispatcher of release 0.6 would not create the dead-letter topic.
+  if (may_lack_settings_ && at.topics.feature_level() >= level_with_safe_defaults)
+    complete_stored_settings(at);
   std::visit([&](const auto& request) { perform(id, request, at); }, asked.what);
 }
 
@@ -159,11 +164,27 @@ void share_group::report(request_id id, const peer::report_workers& asked, const
 
 // -- settings ---
 
+// Nobody's rights can be checked here, so its letters have no copies, and go to no topic that exists.
+void share_group::complete_stored_settings(const group_context& at) {
+  may_lack_settings_ = false;
+  const auto usual = default_letter_topic(header_.group);
+  auto settings = with_safe_queue_settings(header_.settings,
+                                           at.topics.find(usual) ? spare_letter_topic(header_.group) : usual);
+  if (settings == header_.settings) return;
+  header_.settings = std::move(settings);
+  log_header(at);
+}
+
 void share_group::configure(request_id id, const peer::configure_queue& asked, const group_context& at) {
   members_.expire(at.now);
+  const auto sets = [](const auto& change) {
+    return !change.second.empty() || change.first == dead_letter_topic_setting;
+  };
+  if (is_blank() && std::ranges::none_of(asked.changes, sets))
+    return at.out.answer_proven(id, peer::queue_answer{peer::queue_configured{}});
   auto settings = changed_settings(asked, at.topics);
   if (!settings) return at.out.answer(id, group_refused{settings.error()});
-  if (!asked.validate_only && *settings != header_.settings) {
+  if (!asked.validate_only && (is_blank() || *settings != header_.settings)) {
     header_.settings = *settings;
     log_header(at);
   }
@@ -174,15 +195,14 @@ void share_group::configure(request_id id, const peer::configure_queue& asked, c
 
 result<share_settings> share_group::changed_settings(const peer::configure_queue& asked,
                                                      const group_topics& topics) const {
-  auto out = asked.replace ? share_settings{} : header_.settings;
+  const auto filled = with_queue_defaults(header_.group, asked.changes);
+  auto out = asked.replace ? filled : header_.settings;
   for (const auto& [name, value] : asked.changes)
-    if (value.empty())
-      out.erase(name);
-    else
-      out[name] = value;
+    out[name] = filled.contains(name) ? filled.at(name) : value;
+  std::erase_if(out, [](const auto& setting) { return setting.second.empty(); });
   PESSOA_TRY(const auto config, queue_config::parse(out));
   const auto& target = config.dead_letter_topic;
-  if (target.empty() || is_dead_letter_topic(target)) return out;
+  if (target.empty() || (!is_blank() && is_dead_letter_topic(target))) return out;
   const auto refusal = [&](const char* why) {
     return error{ec::invalid_config,
                  joined(dead_letter_topic_setting, " names topic ", pessoa::quoted(target), why)};
@@ -273,11 +293,34 @@ group_error share_group::check_unused(instant now) {
   return now < workers_known_at_ ? group_error::coordinator_load_in_progress : group_error::none;
 }
 
+result<queue_progress> share_group::progress_after_seek(const partition_key& key, const seek_queue& asked,
+                                                        const group_context& at) const {
+  const auto position = asked.positions.at(key);
+  queue_progress before;
+  if (const auto stored = progress_.find(key); stored != progress_.end())
+    if (auto decoded = decode_queue_progress(stored->second.progress)) before = std::move(*decoded);
+  if (before.may_revive_letters(position)) {
+    const auto letters = asked.letters.find(key);
+    if (letters == asked.letters.end() || letters->second.read_after != before.letters)
+      return error{ec::overloaded, "the queue has written dead letters meanwhile"};
+    PESSOA_CHECK(revive_letters(before, position, letters->second));
+  }
+  // A cursor that is ahead of the clock would open later jobs before their time.
+  return before.moved_to(
+      position, at.topics.has_due_times(key.topic) ? std::min(asked.keeps_due_after, at.wall) : no_timestamp);
+}
+
 void share_group::perform(request_id id, const seek_queue& asked, const group_context& at) {
   if (asked.must_exist && is_blank())
     return at.out.answer_proven(id, group_acknowledged{group_error::group_id_not_found});
   if (const auto why = check_unused(at.now); why != group_error::none)
     return at.out.answer(id, group_acknowledged{why});
+  std::map<partition_key, queue_progress> moved;
+  for (const auto& [key, position] : asked.positions) {
+    auto next = progress_after_seek(key, asked, at);
+    if (!next) return at.out.answer(id, group_refused{next.error()});
+    moved[key] = std::move(*next);
+  }
   const auto topics_before = header_.topics;
   for (const auto& [key, position] : asked.positions)
     if (const auto topic = at.topics.find(at.topics.name_of(key.topic)))
@@ -294,13 +337,8 @@ void share_group::perform(request_id id, const seek_queue& asked, const group_co
     record.progress = encode(next);
     records.emplace_back(record);
   };
-  for (const auto& [key, position] : asked.positions) {
-    const auto before = decode_queue_progress(record_of(key).progress);
-    const auto kept = asked.keeps_due_after.find(key.topic);
-    replace(record_of(key),
-            (before ? *before : queue_progress{})
-                .moved_to(position, kept != asked.keeps_due_after.end() ? kept->second : no_timestamp));
-  }
+  for (const auto& [key, next] : moved)
+    replace(record_of(key), next);
   for (const auto& [key, saved] : asked.restored)
     replace(record_of(key), saved.for_restore());
   decide_in_parts(std::move(records), at.out);

@@ -53,6 +53,10 @@ private:
 
   [[nodiscard]] result<share_settings> changed_settings(const peer::configure_queue& asked,
                                                         const group_topics& topics) const;
+  // Errors: overloaded (`asked` lacks letters), and those of revive_letters().
+  [[nodiscard]] result<queue_progress> progress_after_seek(const partition_key& key, const seek_queue& asked,
+                                                           const group_context& at) const;
+  void complete_stored_settings(const group_context& at);
   [[nodiscard]] std::set<std::string> topic_names(const group_topics& topics) const;
   [[nodiscard]] bool is_dead_letter_topic(const std::string& name) const;
   // Null: that claim has ended.
@@ -64,7 +68,7 @@ private:
   void forget(const std::set<topic_id>& topics, const group_context& at);
 
   queue_changed header_;
-  bool is_logged_ = false;
+  bool is_logged_ = false, may_lack_settings_ = false;
   std::map<partition_key, progress_changed> progress_;
   std::set<partition_key> ahead_; // at the last clean-up, their claims had a later epoch than the metadata
   share_members members_;

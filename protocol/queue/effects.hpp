@@ -51,6 +51,10 @@ struct read_from_log {
 };
 // Outcome: a producer_id.
 struct allocate_producer {};
+// Outcome: std::monostate.
+struct create_letter_topic {
+  std::string name;
+};
 
 // The index answers list_due_jobs with due_jobs, and count_jobs with job_counts_by_time.
 
@@ -62,10 +66,12 @@ struct batches_read {
 struct queue_task {
   uint64_t id = 0;
   std::optional<partition_key> partition; // for which it runs; nullopt: a store or a report
-  std::variant<call_node, find_position, read_from_log, allocate_producer, list_due_jobs, count_jobs> what;
+  std::variant<call_node, find_position, read_from_log, allocate_producer, list_due_jobs, count_jobs,
+               create_letter_topic>
+      what;
 };
-using task_value =
-    std::variant<peer::queue_answer, offset, batches_read, producer_id, due_jobs, job_counts_by_time>;
+using task_value = std::variant<peer::queue_answer, offset, batches_read, producer_id, due_jobs,
+                                job_counts_by_time, std::monostate>;
 using task_outcome = result<task_value>;
 
 struct queue_effects {

@@ -9,6 +9,7 @@
 
 namespace pessoa::protocol {
 
+// The initial values hold where stored settings lack one. A new queue stores its defaults (schema/records/queue_defaults.hpp).
 struct queue_config {
   bool from_earliest = false;
   std::optional<duration>
@@ -30,7 +31,7 @@ struct queue_config {
 
 struct queue_setting {
   enum class type : uint8_t { text, number, flag };
-  std::string_view name, default_value;
+  std::string_view name, default_value; // as in queue_config
   type is = type::text;
   std::string_view about;
 };

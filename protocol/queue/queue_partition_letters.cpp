@@ -2,6 +2,7 @@
 #include "protocol/queue/queue_partition.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/probes.hpp"
+#include "schema/records/queue_defaults.hpp"
 
 #include <algorithm>
 
@@ -61,9 +62,15 @@ bool queue_partition::choose_target() {
     return false;
   }
   unlettered_.clear();
-  const auto target = cluster.dead_letter_target(context_.config.dead_letter_topic);
+  const auto& name = context_.config.dead_letter_topic;
+  const auto target = cluster.dead_letter_target(name);
   if (!target) {
-    fail_letters(target.error());
+    // Only the queue's own, because naming another topic needs no right to create it.
+    if (target.error().code == ec::unknown_topic
+        && (name == default_letter_topic(context_.group) || name == spare_letter_topic(context_.group)))
+      letter_task_ = context_.start_task(key_, create_letter_topic{name});
+    else
+      fail_letters(target.error());
     return false;
   }
   if (*target != chosen.target) letters_->set_target(*target, cluster.index(), *records_);
@@ -83,6 +90,10 @@ void queue_partition::bury_without_letters() {
 }
 
 void queue_partition::finish_letter_task(const task_outcome& outcome) {
+  if (outcome ? std::holds_alternative<std::monostate>(*outcome) : outcome.error().code == ec::topic_exists) {
+    letter_retry_at_ = context_.now + letter_retry_pause; // until this node has heard of the topic
+    return;
+  }
   if (outcome) {
     letter_trouble_.clear();
     letter_pause_ = duration{0};

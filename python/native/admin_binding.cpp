@@ -97,11 +97,17 @@ void bind_queues(nb::class_<connection>& type) {
            [](const connection& c, std::string name, setting_map config) {
              return call_queue_admin(c, &queue_admin::alter, name, config);
            })
-      .def("seek_queue",
-           [](const connection& c, std::string name, const offset_map& offsets, int64_t due_after_ms) {
-             return call_queue_admin(c, &queue_admin::seek_keeping_jobs, name, to_offsets(offsets),
-                                     due_after_ms);
-           })
+      .def(
+          "seek_queue",
+          [](const connection& c, std::string name, const offset_map& offsets,
+             std::optional<int64_t> due_after_ms) {
+            if (!due_after_ms)
+              return call_queue_admin(c, &queue_admin::seek, name, to_offsets(offsets),
+                                      client::scheduled_jobs::drop);
+            return call_queue_admin(c, &queue_admin::seek_keeping_jobs, name, to_offsets(offsets),
+                                    *due_after_ms);
+          },
+          nb::arg(), nb::arg(), nb::arg().none())
       .def("delete_queue",
            [](const connection& c, std::string name, names topics) {
              return call_queue_admin(c, &queue_admin::remove, name, topics);

@@ -96,17 +96,21 @@ class Admin:
         return await self._result(self._native.describe_queue(name))
 
     async def alter_queue(self, name: str, *, config: t.Settings) -> None:
-        """An empty value restores Kafka's default. A dead-letter topic that is missing is created."""
+        """An empty value restores the default, but an empty dead-letter topic means none. One that is missing is created."""
         await self._result(self._native.alter_queue(name, as_text(config)))
 
     async def seek_queue(self, name: str, offsets: Mapping[tuple[str, int], int] | Mapping[t.TopicPartition, int], *,
-                         keep_due_after_ms: int | None = None) -> None:
+                         keep_due_after_ms: int | None = None, drop_scheduled: bool = False) -> None:
         """Sets where a queue without workers goes on. It forgets the unfinished records of those partitions.
 
-        A seek forward drops the scheduled jobs that it passes, except those that are due after `keep_due_after_ms`.
+        Dead jobs from the offsets on run again, and no longer count as dead. Jobs that a seek forward passes still run if they are
+        due after now, or after `keep_due_after_ms`, unless `drop_scheduled` is true.
         """
+        if drop_scheduled and keep_due_after_ms is not None:
+            raise ValueError("keep_due_after_ms contradicts drop_scheduled: leave out one of them")
+        kept = 2**63 - 1 if keep_due_after_ms is None else keep_due_after_ms
         await self._await_abandoned()
-        await self._result(self._native.seek_queue(name, dict(offsets.items()), -1 if keep_due_after_ms is None else keep_due_after_ms))
+        await self._result(self._native.seek_queue(name, dict(offsets.items()), None if drop_scheduled else kept))
 
     async def delete_queue(self, name: str) -> None:
         """Deletes a queue without workers. Its dead-letter topic stays."""

@@ -96,6 +96,40 @@ struct partition_bounds {
   friend bool operator==(const partition_bounds&, const partition_bounds&) = default;
 };
 
+// At level_with_safe_defaults. Reads some of the calling queue's letters from a dead-letter topic.
+struct list_letters {
+  partition_key partition;
+  offset from{0};
+  friend bool operator==(const list_letters&, const list_letters&) = default;
+};
+struct letters_listed {
+  static constexpr size_t letters_max = 2'000;
+
+  struct letter {
+    offset at{0};
+    std::string topic; // this and the rest are from its headers
+    partition_id partition{0};
+    offset record{0};
+    int64_t series = 0;
+    friend bool operator==(const letter&, const letter&) = default;
+  };
+  std::vector<letter> letters;
+  offset next{0};
+  friend bool operator==(const letters_listed&, const letters_listed&) = default;
+};
+
+// At level_with_safe_defaults. A group's coordinator asks which epoch has written a record.
+struct find_record_epoch {
+  partition_key partition;
+  offset record{0};
+  leader_epoch known_epoch = no_epoch; // a leader of another one refuses
+  friend bool operator==(const find_record_epoch&, const find_record_epoch&) = default;
+};
+struct record_epoch {
+  leader_epoch epoch = no_epoch; // no_epoch: the log has no such record
+  friend bool operator==(const record_epoch&, const record_epoch&) = default;
+};
+
 // These two ask its index. The second is no queue's.
 struct count_partition_jobs {
   partition_key partition;
@@ -107,11 +141,12 @@ struct check_partition_keys {
   friend bool operator==(const check_partition_keys&, const check_partition_keys&) = default;
 };
 
-using queue_request =
-    std::variant<claim_partition, store_progress, report_workers, configure_queue, append_letters,
-                 find_bounds, count_partition_jobs, check_partition_keys, find_floors>;
-using queue_answer = std::variant<partition_claimed, claims_checked, queue_configured, partition_bounds,
-                                  job_counts_by_time, misplaced_record, floors_found>;
+using queue_request = std::variant<claim_partition, store_progress, report_workers, configure_queue,
+                                   append_letters, find_bounds, count_partition_jobs, check_partition_keys,
+                                   find_floors, list_letters, find_record_epoch>;
+using queue_answer =
+    std::variant<partition_claimed, claims_checked, queue_configured, partition_bounds, job_counts_by_time,
+                 misplaced_record, floors_found, letters_listed, record_epoch>;
 
 struct queue_call {
   std::string group;

@@ -182,6 +182,16 @@ offset queue_progress::start() const {
   return timing && timing->waiting != 0 ? std::min(first, timing->floor) : first;
 }
 
+bool queue_progress::may_revive_letters(offset position) const {
+  return retries.series != 0 && position < end && (dead > 0 || !letters.intent.empty());
+}
+
+error seek_needs_upgrade() {
+  return {ec::invalid_argument,
+          "the queue was not moved, because its dead jobs would still count as dead while the cluster has "
+          "nodes of release 0.6: first retry or discard them, or finish the upgrade"};
+}
+
 queue_progress queue_progress::moved_to(offset position, timestamp keeps_due_after) const {
   queue_progress out{.end = position, .dead = dead, .expired = expired, .retries = retries};
   const bool keeps = keeps_due_after != no_timestamp;

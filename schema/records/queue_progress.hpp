@@ -121,10 +121,15 @@ struct queue_progress {
   [[nodiscard]] open_counts count_by_state() const;
   // For another cluster: held records are ready, and nothing refers to a leader epoch or a producer.
   [[nodiscard]] queue_progress for_restore() const;
+  // Whether a seek to this position may deliver records again that have dead letters.
+  [[nodiscard]] bool may_revive_letters(offset position) const;
   // After a seek. Waiting jobs below the position stay if it lies back, or if they are due after the given time.
   [[nodiscard]] queue_progress moved_to(offset position, timestamp keeps_due_after = no_timestamp) const;
   friend bool operator==(const queue_progress&, const queue_progress&) = default;
 };
+
+// Refuses a seek back over dead jobs below level_with_safe_defaults.
+[[nodiscard]] error seek_needs_upgrade();
 
 std::string encode(const queue_progress& progress);
 // Errors: corrupt_data, unsupported_version.

@@ -351,10 +351,18 @@ struct QueueMessage {
     checkKeys @15 :PartitionKey;
     jobCounts @16 :JobCounts;
     misplaced @17 :Int64;          # the offset of a record whose key belongs into another partition; -1: none
-    findFloors @18 :FindFloors;    # these two at feature level 6
+    findFloors @18 :FindFloors;    # these six at feature level 6
     floors @19 :List(ReaderFloor);
+    listLetters @20 :ListLetters;
+    findRecordEpoch @21 :FindRecordEpoch;
+    letters @22 :LettersListed;
+    recordEpoch @23 :Int32;        # -1: the log has no such record
   }
 }
+struct ListLetters { partition @0 :PartitionKey; from @1 :Int64; }
+struct ListedLetter { at @0 :Int64; topic @1 :Text; partition @2 :Int32; record @3 :Int64; series @4 :Int64; }
+struct LettersListed { letters @0 :List(ListedLetter); next @1 :Int64; }
+struct FindRecordEpoch { partition @0 :PartitionKey; record @1 :Int64; knownEpoch @2 :Int32; }
 struct ClaimPartition { partition @0 :PartitionKey; epoch @1 :Int32; topicPartitions @2 :Int32; }
 struct ClaimedProgress {
   partition @0 :PartitionKey;

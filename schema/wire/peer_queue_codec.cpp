@@ -171,6 +171,32 @@ struct queue_writer {
       floors[i].setIsQueue(is_queue);
     }
   }
+  void operator()(const peer::list_letters& message) {
+    auto list = out.initListLetters();
+    write_peer_key(message.partition, list.initPartition());
+    list.setFrom(message.from.value());
+  }
+  void operator()(const peer::letters_listed& message) {
+    auto listed = out.initLetters();
+    listed.setNext(message.next.value());
+    auto list = listed.initLetters(list_size(message.letters));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      const auto& [at, topic, partition, record, series] = message.letters[i];
+      list[i].setAt(at.value());
+      list[i].setTopic(to_wire(topic));
+      list[i].setPartition(partition.value());
+      list[i].setRecord(record.value());
+      list[i].setSeries(series);
+    }
+  }
+  void operator()(const peer::find_record_epoch& message) {
+    const auto& [partition, record, known_epoch] = message;
+    auto find = out.initFindRecordEpoch();
+    write_peer_key(partition, find.initPartition());
+    find.setRecord(record.value());
+    find.setKnownEpoch(known_epoch.value());
+  }
+  void operator()(const peer::record_epoch& message) { out.setRecordEpoch(message.epoch.value()); }
   void operator()(const misplaced_record& message) { out.setMisplaced(message.at.value()); }
   void operator()(const job_counts_by_time& message) {
     const auto& [overdue, scheduled, unread, next_due, first_overdue, first_pending] = message;
@@ -229,6 +255,14 @@ result<peer::queue_request> read_queue_request(QueueMessage::Reader in, bytes ba
       out.partitions.push_back(read_peer_key(key));
     return request{std::move(out)};
   }
+  case QueueMessage::LIST_LETTERS:
+    return request{peer::list_letters{read_peer_key(in.getListLetters().getPartition()),
+                                      offset{in.getListLetters().getFrom()}}};
+  case QueueMessage::FIND_RECORD_EPOCH: {
+    const auto find = in.getFindRecordEpoch();
+    return request{peer::find_record_epoch{read_peer_key(find.getPartition()), offset{find.getRecord()},
+                                           leader_epoch{find.getKnownEpoch()}}};
+  }
   case QueueMessage::CHECK_KEYS:
     return request{peer::check_partition_keys{read_peer_key(in.getCheckKeys())}};
   default:
@@ -286,6 +320,19 @@ result<peer::queue_answer> read_queue_answer(QueueMessage::Reader in) {
           {offset{floor.getAt()}, from_wire(floor.getReader()), floor.getIsQueue()});
     return answer{std::move(out)};
   }
+  case QueueMessage::LETTERS: {
+    const auto listed = in.getLetters();
+    if (listed.getLetters().size() > peer::letters_listed::letters_max)
+      return out_of_range("the letters of a queue");
+    peer::letters_listed out{{}, offset{listed.getNext()}};
+    for (const auto letter : listed.getLetters())
+      out.letters.push_back({offset{letter.getAt()}, from_wire(letter.getTopic()),
+                             partition_id{letter.getPartition()}, offset{letter.getRecord()},
+                             letter.getSeries()});
+    return answer{std::move(out)};
+  }
+  case QueueMessage::RECORD_EPOCH:
+    return answer{peer::record_epoch{leader_epoch{in.getRecordEpoch()}}};
   case QueueMessage::MISPLACED:
     return answer{misplaced_record{offset{in.getMisplaced()}}};
   default:
@@ -312,7 +359,7 @@ result<peer::queue_message> read_queue_message(QueueMessage::Reader in, bytes ba
     out.what = read_error(in.getRefused());
     if (std::get<error>(out.what).code == ec::none) return out_of_range("the error of a queue's call");
   } else if (in.which() <= QueueMessage::FIND_BOUNDS || in.isCountJobs() || in.isCheckKeys()
-             || in.isFindFloors()) {
+             || in.isFindFloors() || in.isListLetters() || in.isFindRecordEpoch()) {
     PESSOA_TRY(auto request, read_queue_request(in, std::move(batch)));
     out.what = peer::queue_call{from_wire(in.getGroup()), std::move(request)};
   } else {

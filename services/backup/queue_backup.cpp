@@ -80,7 +80,7 @@ void queue_backup::add_settings(manifest& backup, const std::set<std::string>& s
     // An earlier run may have seen it read this topic, and a cluster would refuse that now.
     if (const auto letters = backup.topics.find(letter_topic); letters != backup.topics.end())
       letters->second.queues.erase(name);
-    note_missing_topics(name, queue, backup, saved);
+    note_missing_topics(name, queue, backup, saved, of_all_topics);
     report_.finished_queue();
   }
   if (left_out > 0)
@@ -90,7 +90,8 @@ void queue_backup::add_settings(manifest& backup, const std::set<std::string>& s
 }
 
 void queue_backup::note_missing_topics(const std::string& name, const client::stored_queue& queue,
-                                       const manifest& backup, const std::set<std::string>& saved) const {
+                                       const manifest& backup, const std::set<std::string>& saved,
+                                       bool of_all_topics) const {
   const auto subject = "queue " + pessoa::quoted(name);
   bool has_new_progress = false;
   for (const auto& [topic, stored] : queue.topics) {
@@ -105,7 +106,9 @@ void queue_backup::note_missing_topics(const std::string& name, const client::st
     report_.note(joined(subject, " reads ", counted(static_cast<uint64_t>(hidden), "topic"),
                         " that your user may not describe: its progress there is left out"));
   const auto letter_topic = dead_letter_topic_in(queue.described.chosen_config);
-  if (has_new_progress && !letter_topic.empty() && !saved.contains(letter_topic))
+  // The topic may be created only with the first letter.
+  const bool may_have_letters = !of_all_topics || queue.described.counts().dead > 0;
+  if (has_new_progress && may_have_letters && !letter_topic.empty() && !saved.contains(letter_topic))
     report_.note(joined(subject, " has the dead-letter topic ", letter_topic,
                         ", which this run has not saved: after a restore, dead records can lack the letters "
                         "that a retry needs"));

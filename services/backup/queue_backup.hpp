@@ -19,7 +19,7 @@ public:
 
 private:
   void note_missing_topics(const std::string& name, const client::stored_queue& queue, const manifest& backup,
-                           const std::set<std::string>& saved) const;
+                           const std::set<std::string>& saved, bool of_all_topics) const;
   void drop_deleted(manifest& backup) const;
   void settle_shared_names(manifest& backup, const std::set<std::string>& saved) const;
 

@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
+#include "schema/records/queue_defaults.hpp"
 #include "schema/topic_config.hpp"
 #include "services/backup/backup_directory.hpp"
 
@@ -148,7 +149,10 @@ client::result<void> queue_restore::check_existing(const planned_queue& queue) c
     changes |= move_marks(topic, moves);
   if (changes && now->described.workers > 0)
     return queue_refused(queue.name, with_hint({ec::topic_exists, "it has workers"}, stop_workers_hint));
-  if (!queue.is_needed || now->described.chosen_config == queue.settings) return {};
+  if (!queue.is_needed
+      || settings_to_restore(now->described.chosen_config, queue.name)
+             == settings_to_restore(queue.settings, queue.name))
+    return {};
   std::string saved;
   for (const auto& [key, value] : queue.settings)
     saved += " " + pessoa::quoted(joined(key, "=", value), 400);

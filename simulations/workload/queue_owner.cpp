@@ -21,8 +21,8 @@ std::map<std::string, std::string> queue_settings(const queue_plan& plan) {
       {"share.partition.max.record.locks", joined(plan.locks_max)},
       {"share.retry.backoff.ms", joined(plan.backoff / millisecond)},
       {"share.order", plan.by_key ? "key" : "none"}};
-  if (plan.has_letters) out["errors.deadletterqueue.topic.name"] = letter_topic;
-  if (plan.copies) out["errors.deadletterqueue.copy.record.enable"] = "true";
+  out["errors.deadletterqueue.topic.name"] = plan.has_letters ? letter_topic : "";
+  out["errors.deadletterqueue.copy.record.enable"] = plan.copies ? "true" : "false";
   return out;
 }
 

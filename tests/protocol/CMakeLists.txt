@@ -76,3 +76,11 @@ pessoa_test(protocol
   LINK pessoa_protocol)
 pessoa_compile_alone(compaction_test.cpp partition_fetch_test.cpp partition_refusal_test.cpp stale_replicas_test.cpp)
 target_compile_definitions(test_protocol PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+
+# Seeded histories of a coordinator, with copies of its rules that have the bugs of plants/.
+pessoa_read_plants(${CMAKE_CURRENT_SOURCE_DIR}/plants)
+pessoa_plant_copy(../../protocol/group/epoch_doubts.cpp planted_doubts)
+pessoa_plant_copy(../../protocol/group/growth_watch.cpp planted_growth)
+pessoa_plant_copy(../../protocol/queue/revived_letters.cpp planted_letters)
+pessoa_test(coordinator_rules SOURCES growth_rounds_test.cpp offset_epochs_test.cpp queue_seek_test.cpp LINK pessoa_protocol)
+target_sources(test_coordinator_rules PRIVATE ${planted_doubts} ${planted_growth} ${planted_letters})

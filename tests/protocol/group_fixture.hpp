@@ -31,10 +31,16 @@ public:
   leader_epoch epoch{0}; // of every partition
   std::set<std::string> compacted;
   int32_t level = 0;
+  bool has_due = false, has_loss = false;
 
   [[nodiscard]] int32_t feature_level() const override { return level; }
   [[nodiscard]] leader_epoch epoch_of(const partition_key& /*partition*/) const override { return epoch; }
   [[nodiscard]] bool is_compacted(const std::string& name) const override { return compacted.contains(name); }
+  [[nodiscard]] bool has_due_times(const topic_id& /*id*/) const override { return has_due; }
+  [[nodiscard]] bool may_have_lost_records(const partition_key& /*partition*/,
+                                           offset /*end*/) const override {
+    return has_loss;
+  }
   void set(const std::string& name, int32_t partitions) {
     topics_.try_emplace(name, topic{topic_id{{static_cast<uint8_t>(topics_.size() + 1)}}, 0})
         .first->second.partitions = partitions;
@@ -84,6 +90,7 @@ public:
   bool hold_reads = false;               // their answers wait for finish_reads()
   bool hold = false;                     // batches wait for commit()
   std::map<p::request_id, p::group_answer> answers;
+  std::vector<p::epoch_question> questions; // for leaders
   std::optional<p::group_coordinator> groups;
 
   p::request_id send(p::group_request asked, uint64_t connection = 1) {
@@ -114,6 +121,7 @@ public:
       wall += (until - now) / 1ms;
       now = until;
       groups->tick(now, wall);
+      std::ranges::move(groups->take_epoch_questions(now), std::back_inserter(questions));
       run();
       if (now >= end) return;
     }
@@ -128,6 +136,10 @@ public:
   void append(const std::vector<encoded_group_record>& records) {
     log.insert(log.end(), records.begin(), records.end());
     table.apply(records);
+  }
+  void answer(const p::epoch_question& question, leader_epoch found) {
+    groups->on_epoch_found({question, found});
+    run();
   }
   void finish_reads() {
     hold_reads = false;

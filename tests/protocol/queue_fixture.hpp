@@ -23,6 +23,7 @@ public:
   std::map<int32_t, offset> epoch_ends;
   std::vector<decoded_record> letters;
   bool has_dead_topic = true;
+  std::vector<std::string> created_topics;
   p::queue_memory memory; // of the node
   // Tasks for which it says so wait for release_tasks().
   std::function<bool(const p::queue_task&)> holds = [](const p::queue_task& /*task*/) { return false; };
@@ -30,7 +31,11 @@ public:
 
   explicit queue_world(share_settings settings = {}) {
     coordinator.topics.set("t", 1);
-    settings.try_emplace("share.auto.offset.reset", "earliest");
+    // Failing records come back at once, and die soon and without letters.
+    settings.insert({{"share.delivery.count.limit", "5"},
+                     {"share.retry.backoff.ms", "0"},
+                     {dead_letter_topic_setting, ""},
+                     {dead_letter_copy_setting, "false"}});
     configure(std::move(settings));
     restart();
   }
@@ -214,6 +219,11 @@ private:
   }
   static p::task_outcome outcome_of(const std::variant<list_due_jobs, count_jobs>& /*wanted*/) {
     return error{ec::internal, "this topic has no index"};
+  }
+  p::task_outcome outcome_of(const p::create_letter_topic& wanted) {
+    created_topics.push_back(wanted.name);
+    has_dead_topic = true;
+    return task_value{std::monostate{}};
   }
   p::task_outcome outcome_of(const p::allocate_producer& /*wanted*/) {
     return task_value{producer_id{++last_producer_}};

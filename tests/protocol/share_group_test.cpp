@@ -1,4 +1,7 @@
 // A queue at its coordinator.
+#include "schema/feature_level.hpp"
+#include "schema/records/queue_defaults.hpp"
+#include "schema/topic_config.hpp"
 #include "tests/protocol/group_fixture.hpp"
 
 using namespace pessoa;
@@ -170,6 +173,55 @@ TEST_CASE_METHOD(share_world,
   CHECK(open(share_settings{}).value());
   fail_over();
   const auto described = ask<p::queue_described>(p::share_request{"new", p::describe_queue{}});
-  CHECK(described.settings == ordered);
+  CHECK(described.settings == with_queue_defaults("new", ordered));
   CHECK(described.topics == std::map<topic_id, int32_t>{{topic_t, 2}});
+}
+
+TEST_CASE_METHOD(share_world,
+                 "share group: a member's queue has the defaults, and an empty value restores them",
+                 "[queue]") {
+  const auto change = [this](share_settings changes, bool replace = false) {
+    return call<peer::queue_configured>(peer::configure_queue{std::move(changes), replace}).value().settings;
+  };
+  auto defaults = with_queue_defaults("q");
+  CHECK(claim(0).value().settings == defaults);
+  change({{"share.isolation.level", "read_uncommitted"}, {"share.order", "key"}});
+  CHECK(change({{"share.isolation.level", ""}, {"share.order", ""}}) == defaults);
+  CHECK_FALSE(change({{dead_letter_topic_setting, ""}}).contains(dead_letter_topic_setting));
+  fail_over();
+  CHECK_FALSE(change({}).contains(dead_letter_topic_setting));
+  CHECK(change({}, true) == defaults);
+}
+
+TEST_CASE_METHOD(
+    share_world,
+    "share group: a queue of release 0.6 keeps its position and its pace, and gets safe settings",
+    "[queue]") {
+  const bool is_name_taken = GENERATE(false, true);
+  if (is_name_taken) topics.set("q.dead", 1);
+  append({encode(group_record{queue_changed{"q", {}, {{topic_t, 2}}}}),
+          encode(group_record{
+              progress_changed{"q", at(0), 0, no_epoch, 0, encode(queue_progress{offset{7}})}})});
+  fail_over();
+  topics.level = oldest_feature_level;
+  CHECK(claim(0).value().settings.empty());
+  topics.level = level_with_safe_defaults;
+  const share_settings safe{{"share.auto.offset.reset", "earliest"},
+                            {"share.isolation.level", "read_committed"},
+                            {dead_letter_topic_setting, is_name_taken ? spare_letter_topic("q") : "q.dead"},
+                            {dead_letter_copy_setting, "false"}};
+  CHECK(claim(0).value().settings == safe);
+  topics.set("q.dead", 1);
+  fail_over();
+  CHECK(claim(0).value().settings == safe);
+  CHECK(progress().at(at(0)).end == offset{7});
+}
+
+TEST_CASE("share group: every name has a dead-letter topic of its own", "[queue]") {
+  std::set<std::string> topics;
+  for (const auto& name : std::vector<std::string>{"mail", "a b", "a/b", "a_b", "é", std::string(300, 'x'),
+                                                   std::string(301, 'x')}) {
+    CHECK(check_topic_name(default_letter_topic(name)).ok());
+    CHECK(topics.insert(default_letter_topic(name)).second);
+  }
 }

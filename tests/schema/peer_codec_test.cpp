@@ -143,6 +143,13 @@ std::vector<peer::message> one_of_each_message() {
       peer::queue_message{1, 3, peer::queue_answer{peer::claims_checked{{7, 8}, {{"a", "1"}}}}},
       peer::queue_message{1, 5, peer::queue_answer{peer::queue_configured{{{"a", "1"}}, {"jobs"}, true}}},
       peer::queue_message{1, 7, peer::queue_answer{peer::partition_bounds{offset{3}, offset{9}}}},
+      peer::queue_message{1, 11, peer::queue_call{"mail", peer::list_letters{key, offset{4}}}},
+      peer::queue_message{1, 11,
+                          peer::queue_answer{peer::letters_listed{
+                              {{offset{4}, "jobs", partition_id{2}, offset{7}, 9}}, offset{5}}}},
+      peer::queue_message{1, 12,
+                          peer::queue_call{"", peer::find_record_epoch{key, offset{4}, leader_epoch{3}}}},
+      peer::queue_message{1, 12, peer::queue_answer{peer::record_epoch{leader_epoch{2}}}},
       peer::queue_message{1, 8, error{ec::not_leader, "elsewhere"}},
       peer::ask_uploads{77, 3},
       peer::uploads_told{{77, 3}, {{key, peer::upload_progress{offset{9}, offset{4}}}}},

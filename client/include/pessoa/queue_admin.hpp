@@ -20,7 +20,7 @@ namespace pessoa::client {
 struct new_queue {
   std::string name;
   std::vector<std::string> topics = {};           // workers may add more
-  std::map<std::string, std::string> config = {}; // an empty value takes Kafka's default in place of ours
+  std::map<std::string, std::string> config = {}; // as for queue_admin::alter()
 };
 
 // Numbers of records in one partition, or in all.
@@ -95,6 +95,9 @@ struct retry_options {
   std::function<bool(const retry_report&)> on_progress = {};
 };
 
+// What becomes of the jobs that a seek forward passes before they are due.
+enum class scheduled_jobs : uint8_t { keep, drop };
+
 class queue_admin {
 public:
   explicit queue_admin(cluster on) : cluster_(std::move(on)) {}
@@ -105,14 +108,16 @@ public:
   // The names, in order.
   result<std::vector<std::string>> list() const;
   result<queue_description> describe(std::string_view name) const;
-  // An empty value takes Kafka's default. A dead-letter topic that is missing is created. Error: invalid_config.
+  // An empty value takes the default, but an empty dead-letter topic means none. One that is missing is created.
+  // Error: invalid_config.
   result<void> alter(std::string_view name, const std::map<std::string, std::string>& config) const;
 
   // These need a queue without workers. Error: invalid_argument, if it has some.
-  // The unfinished records of those partitions are forgotten. Error also: unknown_partition.
-  result<void> seek(std::string_view name, const std::map<topic_partition, int64_t>& offsets) const;
-  // A seek forward drops the scheduled jobs that it passes. This one keeps those that are due after that time, or after now if
-  // that is earlier.
+  // The unfinished records of those partitions are forgotten. Dead jobs from the offsets on run again, and no longer count as dead.
+  // Error also: unknown_partition.
+  result<void> seek(std::string_view name, const std::map<topic_partition, int64_t>& offsets,
+                    scheduled_jobs passed = scheduled_jobs::keep) const;
+  // Of the jobs that a seek forward passes, this one keeps those that are due after that time, or after now if that is earlier.
   [[nodiscard]] result<void> seek_keeping_jobs(std::string_view name,
                                                const std::map<topic_partition, int64_t>& offsets,
                                                int64_t due_after_ms) const;

@@ -1,8 +1,7 @@
 // Plans queues, and checks that all queues still have usable topics after the plan.
-#include "client/queue_setup.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
-#include "schema/records/queue_progress.hpp"
+#include "schema/records/queue_defaults.hpp"
 #include "services/program/values.hpp"
 #include "tools/cli/apply/planner.hpp"
 
@@ -38,7 +37,7 @@ void plan_new_queue(planner& p, const std::string& name, const wanted_queue& que
   check_queue_topics(p, name, queue, {});
   change next{verb::create, {kinds::queue, name}, client::new_queue{name, queue.topics, queue.config}};
   if (!queue.topics.empty()) next.details.push_back("reads " + program::join(queue.topics, " and "));
-  const auto defaults = client::native_queue_defaults(name);
+  const auto defaults = with_queue_defaults(name);
   for (const auto& [key, value] : queue.config)
     if (value != value_in(defaults, key)) next.details.push_back(joined(key, '=', value));
   p.out.changes.push_back(std::move(next));
@@ -65,8 +64,10 @@ void plan_present_queue(planner& p, const client::queue_description& present, co
     const auto before = value_in(present.chosen_config, key), after = value_in(queue.config, key);
     if (before == after) continue;
     update.config[key] = after;
-    details.push_back(
-        joined(key, before.empty() ? "" : " from " + before, " to ", after.empty() ? "the default" : after));
+    details.push_back(joined(key, before.empty() ? "" : " from " + before, " to ",
+                             !after.empty()                     ? after
+                             : key == dead_letter_topic_setting ? "none"
+                                                                : "the default"));
   }
   if (const auto letters = value_in(present.config, dead_letter_topic_setting);
       update.config.contains(dead_letter_topic_setting) && !letters.empty() && present.counts().dead > 0)

@@ -1,6 +1,5 @@
 #include "tools/cli/apply/wanted_file.hpp"
 
-#include "client/queue_setup.hpp"
 #include "node/entry_checks.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
@@ -9,6 +8,7 @@
 #include "schema/internal_topics.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/limits.hpp"
+#include "schema/records/queue_defaults.hpp"
 #include "schema/setting_units.hpp"
 #include "services/program/values.hpp"
 #include "services/registry/store/rules.hpp"
@@ -81,9 +81,8 @@ wanted_queue read_queue(const std::string& name, table_reader& in) {
     if (const auto value = queue_setting_without_unit(key, given);
         in.accept(key, value) && in.accept(key, node::check_queue_changes({{key, *value}})))
       out.config[key] = *value;
-  if (name.empty() || (!out.config.contains(dead_letter_topic_setting) && !check_topic_name(name + ".dead")))
-    in.refuse("", joined("name the queue like a topic, or give it the setting ", dead_letter_topic_setting));
-  out.config.merge(client::native_queue_defaults(name));
+  if (name.empty()) in.refuse("", "give the queue a name");
+  out.config = with_queue_defaults(name, std::move(out.config));
   out.lines = in.lines();
   return out;
 }

@@ -38,7 +38,7 @@ struct wanted_topic {
 struct wanted_queue {
   table_lines lines;
   std::vector<std::string> topics = {};
-  setting_map config = {}; // with the defaults of a new queue; an empty value is Kafka's default
+  setting_map config = {}; // with the defaults of a new queue; an empty dead-letter topic is none
 };
 
 struct wanted_user {

@@ -51,7 +51,8 @@ void add_queue_config(program::command app, std::map<std::string, std::string>& 
         PESSOA_TRY(target[key], queue_setting_without_unit(key, value));
         return {};
       },
-      "KEY=VALUE of the queue's settings; may be repeated; an empty value takes Kafka's default");
+      "KEY=VALUE of the queue's settings; may be repeated; an empty value takes the default, or turns dead "
+      "letters off");
 }
 
 int create_queue(program::console& term, const queue_options& o) {

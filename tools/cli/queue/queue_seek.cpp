@@ -1,14 +1,9 @@
 // pessoa queue seek NAME --to PLACE: lets a queue without workers go on somewhere else.
-#include "pessoa/dead_jobs.hpp"
 #include "tools/cli/group/group.hpp"
 #include "tools/cli/queue/queue.hpp"
-#include "tools/cli/queue/queue_topics.hpp"
 #include "tools/cli/records/consume.hpp"
 
-#include <algorithm>
 #include <map>
-#include <optional>
-#include <vector>
 
 namespace pessoa::cli {
 
@@ -34,44 +29,11 @@ client::result<reports::seek_plan> plan_queue_seek(program::console& term, const
   return plan;
 }
 
-// The seek delivers these records again, so their letters count as retried. Otherwise the jobs would still be listed as dead,
-// and a later retry would run them once more. Returns their number.
-client::result<int64_t> retry_covered_letters(const client::cluster& cluster, const std::string& queue,
-                                              const std::map<client::topic_partition, int64_t>& offsets) {
-  constexpr size_t page_jobs = 100'000;
-  int64_t retried = 0;
-  for (std::optional<int64_t> first = 0; first;) {
-    PESSOA_TRY(const auto page, client::list_dead_jobs(cluster, queue, *first, page_jobs));
-    std::vector<int64_t> letters;
-    for (const auto& job : page.jobs)
-      if (const auto sought = offsets.find(job.at); sought != offsets.end() && job.offset >= sought->second)
-        letters.push_back(job.letter);
-    PESSOA_TRY(const auto report, client::retry_dead_jobs(cluster, queue, letters));
-    if (report.left > 0)
-      return {ec::timed_out, "the queue has not taken " + number_of(report.left, "letter")};
-    retried += report.retried;
-    first = page.next;
-  }
-  return retried;
-}
-
-void revive_dead_jobs(program::console& term, const client::cluster& cluster,
-                      const client::queue_description& queue,
-                      const std::map<client::topic_partition, int64_t>& offsets) {
-  const auto has_dead_jobs = [&offsets](const client::queue_partition_description& each) {
-    return each.counts.dead > 0 && offsets.contains(each.at);
-  };
-  if (letter_topic_of(queue).empty()
-      || std::none_of(queue.partitions.begin(), queue.partitions.end(), has_dead_jobs))
-    return;
-  const auto retried = retry_covered_letters(cluster, queue.name, offsets);
-  if (!retried)
-    term.warn(
-        "dead jobs from the new offsets on are delivered again, but still count as dead: "
-        + retried.error().message
-        + "; run 'pessoa queue retry' before a worker starts, because a later retry would run them twice");
-  else if (*retried > 0)
-    term.say("the seek has put back " + number_of(*retried, "dead job"));
+void tell_of_revived_jobs(program::console& term, const client::queue_admin& admin,
+                          const client::queue_description& before) {
+  if (before.counts().dead == 0) return;
+  if (const auto after = admin.describe(before.name); after && after->counts().dead < before.counts().dead)
+    term.say("the seek has put back " + number_of(before.counts().dead - after->counts().dead, "dead job"));
 }
 
 // A seek that does not go back passes all jobs that wait below its offset. Empty: there are none.
@@ -117,17 +79,14 @@ int seek_queue(program::console& term, const queue_seek_options& o) {
   if (plan->empty())
     return term.refuse(program::exit_failed, "queue " + o.name + " has no topics", "name one with --topic");
   const auto offsets = new_offsets(*plan);
-  const auto dropped = o.keeps_scheduled ? "" : describe_passed_jobs(*queue, offsets);
-  if (!dropped.empty() && !o.drops_scheduled)
-    return term.refuse(program::exit_failed, "the seek would drop " + dropped,
-                       "add --keep-scheduled or --drop-scheduled");
+  const auto dropped = o.drops_scheduled ? describe_passed_jobs(*queue, offsets) : "";
   if (!o.dry_run) {
     program::announce(term, *cluster);
-    const auto done = o.keeps_scheduled
-                          ? admin.seek_keeping_jobs(o.name, offsets, keeping_time_of(o.target.to))
-                          : admin.seek(o.name, offsets);
+    const auto done = o.drops_scheduled
+                          ? admin.seek(o.name, offsets, client::scheduled_jobs::drop)
+                          : admin.seek_keeping_jobs(o.name, offsets, keeping_time_of(o.target.to));
     if (!done) return fail_for_queue(term, done.error());
-    revive_dead_jobs(term, *cluster, *queue, offsets);
+    tell_of_revived_jobs(term, admin, *queue);
   }
   if (!dropped.empty()) term.warn((o.dry_run ? "the seek would drop " : "the seek drops ") + dropped);
   show_seek_plan(term, *plan, o.as_json);
@@ -148,8 +107,9 @@ void add_queue_seek(program::command queue, program::invocation& inv) {
       .required();
   app.add_texts("--topic", o->target.topics, "Only this topic; may be repeated (all of the queue)");
   add_partitions(app, o->target.partitions);
-  app.add_flag("--keep-scheduled", o->keeps_scheduled,
-               "Jobs before the offset still run if they are due after now, or after the time in --to");
+  app.add_flag(
+      "--keep-scheduled", o->keeps_scheduled,
+      "Jobs before the offset still run if they are due after now, or after the time in --to (the default)");
   app.add_flag("--drop-scheduled", o->drops_scheduled, "Scheduled jobs before the offset never run");
   app.add_flag("--dry-run", o->dry_run, "Only show what would change");
   program::add_output(app, o->as_json);

@@ -1,0 +1,57 @@
+#include "api/letter_defaults.hpp"
+
+#include "api/rights.hpp"
+#include "schema/records/queue_defaults.hpp"
+
+#include <algorithm>
+
+namespace pessoa::api {
+
+share_settings letter_defaults(const front& node, const std::string& queue, const share_settings& given,
+                               const std::vector<std::string>& topics) {
+  const auto may_write = [&node](const std::string& topic) {
+    return may(node, rights::dead_letter_target, resource_kind::topic, topic);
+  };
+  const auto may_read = [&node](const std::string& topic) {
+    return may(node, rights::dead_letter_source, resource_kind::topic, topic);
+  };
+  const auto routes = node.routes();
+  share_settings out;
+  const auto named = given.find(dead_letter_topic_setting);
+  auto target = named != given.end() ? named->second : default_letter_topic(queue);
+  const auto* existing = routes->find(target);
+  const bool is_unfit = std::ranges::count(topics, target) > 0
+                        || (existing != nullptr
+                            && (existing->config.compacts() || existing->config.is_indexed()
+                                || !existing->config.ownership.owner.empty() || !may_write(target)));
+  if (named == given.end() && is_unfit) target = out[dead_letter_topic_setting] = spare_letter_topic(queue);
+  if (!target.empty() && !(may_write(target) && std::ranges::all_of(topics, may_read)))
+    out[dead_letter_copy_setting] = "false";
+  return out;
+}
+
+share_settings first_queue_settings(const front& node, const protocol::share_request& request) {
+  const auto& queue = request.group;
+  const auto& what = request.what;
+  if (const auto* beat = std::get_if<protocol::share_heartbeat>(&what); beat != nullptr && beat->topics)
+    return letter_defaults(node, queue, {}, *beat->topics);
+  std::set<topic_id> ids;
+  share_settings given;
+  if (const auto* seek = std::get_if<protocol::seek_queue>(&what)) {
+    for (const auto& [key, position] : seek->positions)
+      ids.insert(key.topic);
+  } else if (const auto* open = std::get_if<protocol::open_queue>(&what);
+             open != nullptr && open->create_with) {
+    ids = open->topics;
+    given = *open->create_with;
+  } else {
+    return {};
+  }
+  const auto routes = node.routes();
+  std::vector<std::string> topics;
+  for (const auto& id : ids)
+    if (const auto* topic = routes->find(id)) topics.push_back(topic->name);
+  return letter_defaults(node, queue, given, topics);
+}
+
+} // namespace pessoa::api

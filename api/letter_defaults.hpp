@@ -1,0 +1,15 @@
+// A queue's default settings must not let its creator write or copy records where it could not by itself.
+#pragma once
+
+#include "api/front.hpp"
+
+namespace pessoa::api {
+
+// The settings of dead letters that take the place of the defaults, for a caller that gives the queue `given` and these topics.
+// Letters go to a spare topic if the usual one is another's or unfit, and have copies only with the rights that a user would need for them.
+share_settings letter_defaults(const front& node, const std::string& queue, const share_settings& given,
+                               const std::vector<std::string>& topics);
+// The same for a request, which may create its queue.
+share_settings first_queue_settings(const front& node, const protocol::share_request& request);
+
+} // namespace pessoa::api
