@@ -7,7 +7,7 @@ import re
 import unittest
 
 from confluent_kafka import Consumer, TopicPartition
-from confluent_kafka.admin import AdminClient, ConfigResource
+from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, NewTopic
 
 from broker import PATIENCE, native
 from groups_test import Member, Sharing
@@ -95,6 +95,20 @@ class Rebalances(KafkaGo):
             return sum(found.offset for found in consumer.committed([TopicPartition(topic, p) for p in range(4)], PATIENCE))
         finally:
             consumer.close()
+
+    @native
+    def test_a_reader_that_starts_before_its_topic_reads_it_and_its_later_partitions(self):
+        topic = self.group + "-late"
+        reader = self.reader(topic, "group", self.group)
+        self.while_running(reader, lambda: "in generation" in reader.errors(), "the first generation")
+        admin = AdminClient({"bootstrap.servers": self.kafka})
+        self.while_running(reader, lambda: admin.list_groups(self.group, PATIENCE)[0].state == "Stable", "the empty assignment")
+        admin.create_topics([NewTopic(topic, 1)])[topic].result(PATIENCE)
+        self.kcat("-P", "-t", topic, "-p", "0", stdin=b"first\n")
+        self.while_running(reader, lambda: (0, 0, "first") in reader.seen, "the record of the new topic")
+        admin.create_partitions([NewPartitions(topic, 2)])[topic].result(PATIENCE)
+        self.kcat("-P", "-t", topic, "-p", "1", stdin=b"second\n")
+        self.while_running(reader, lambda: (1, 0, "second") in reader.seen, "the record of the new partition")
 
     def test_the_fetch_and_commit_loop_survives_the_rebalances_of_ten_visitors(self):
         topic = self.topic("busy", 4)
