@@ -61,7 +61,7 @@ void key_clients::start(int32_t clients, const process_maker& add_process) {
 
 std::optional<std::string> key_clients::open() const {
   for (const auto& who : readers_)
-    if (who.last_reads <= account_keys) return who.in->name() + " has not read all keys";
+    if (who.last_reads <= account_keys && !is_evicted_) return who.in->name() + " has not read all keys";
   if (!plain_.is_done || !transactional_.is_done) return "a writer of the accounts waits";
   return std::nullopt;
 }
@@ -89,6 +89,10 @@ void key_clients::later(client_process& in, std::function<void()> work) const {
 void key_clients::turn_index_on(client_process& in) {
   in.run(client::alter_topic(*in.core(), {topic, std::nullopt, {{"index.keys", "true"}}})
              .then([this, &in](const client::result<client::topic_info>& done) {
+               if (!done && done.error().message.find("are only in the bucket") != std::string::npos) {
+                 is_evicted_ = true;
+                 return;
+               }
                if (!done) later(in, [this, &in] { turn_index_on(in); });
              }));
 }
@@ -96,7 +100,8 @@ void key_clients::turn_index_on(client_process& in) {
 void key_clients::open_topic(reader& who) {
   who.in->run(client::key_calls::open(*who.in->core(), topic)
                   .then([this, &who](const client::result<std::shared_ptr<client::key_calls>>& opened) {
-                    if (!opened) return later(*who.in, [this, &who] { open_topic(who); });
+                    if (!opened)
+                      return is_evicted_ ? void() : later(*who.in, [this, &who] { open_topic(who); });
                     who.calls = *opened;
                     go_on(who);
                   }));

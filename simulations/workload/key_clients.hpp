@@ -62,6 +62,8 @@ private:
 
   world& world_;
   const bool is_compacted_, is_indexed_later_;
+  bool is_evicted_ =
+      false; // a full disk has evicted records before the index was turned on, so it is refused
   std::map<std::string, key_operations> keys_;
   std::deque<reader> readers_;
   writer plain_, transactional_;
