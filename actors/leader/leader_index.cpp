@@ -90,6 +90,7 @@ offset leader_state::compactable_end() const {
 // -- appends ---
 
 result<void> leader_state::check_for_index(produce_command& command) {
+  // The letters of a queue on a node of 0.6 have the header of their job.
   const bool has_due_time = command.facts.has_due_header && !command.dead_letters;
   if (has_due_time && !config_.index_due && !command.restored) return due_time_is_stray(topic_name());
   if (command.restored || !(config_.index_keys || (config_.index_due && has_due_time))) return {};

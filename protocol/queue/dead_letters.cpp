@@ -1,6 +1,7 @@
 #include "protocol/queue/dead_letters.hpp"
 
 #include "protocol/partition/producer_rules.hpp"
+#include "schema/due_time.hpp"
 #include "schema/limits.hpp"
 #include "schema/probes.hpp"
 
@@ -109,6 +110,7 @@ void dead_letters::add_letter(const open_record& record, record_view letter, con
   // The record may be a letter of another queue.
   std::erase_if(letter.headers,
                 [](const header_view& header) { return header.key.starts_with(letter_header::prefix); });
+  adapt_due_headers(letter.headers, false);
   if (batch_builder::upper_bound(letter) > copied_bytes_max
       || letter.headers.size() + facts.size() > headers_per_record_max)
     letter = {};
