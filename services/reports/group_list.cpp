@@ -5,6 +5,7 @@
 #include "schema/mirror_report.hpp"
 #include "schema/topic_config.hpp"
 #include "services/reports/group_progress.hpp"
+#include "services/reports/queue_report.hpp"
 #include "services/reports/record_counts.hpp"
 #include "services/reports/state_json.hpp"
 
@@ -70,7 +71,8 @@ private:
 
 class group_rows {
 public:
-  explicit group_rows(const client::group_survey& survey) : survey_(survey) {
+  group_rows(const client::cluster& cluster, const client::group_survey& survey)
+      : cluster_(cluster), survey_(survey) {
     for (const auto& each : survey.groups) {
       auto& row = rows_.emplace_back(group_row{each.group});
       row.problem = each.failure;
@@ -88,12 +90,12 @@ public:
     }
   }
 
-  std::vector<group_row> count(const client::cluster& cluster, std::chrono::milliseconds time) && {
+  std::vector<group_row> count(std::chrono::milliseconds time) && {
     const auto deadline = std::chrono::steady_clock::now() + time;
     for (auto& [level, backlogs] : backlogs_) {
       std::map<std::string, std::string> reading;
       if (!level.empty()) reading["isolation.level"] = level;
-      backlogs.add_to_lags(cluster, reading, deadline, rows_);
+      backlogs.add_to_lags(cluster_, reading, deadline, rows_);
     }
     // Scheduled jobs may lie behind an open transaction, where no records were counted.
     for (auto& row : rows_)
@@ -157,12 +159,11 @@ private:
     row.has_dead_letter_topic = letters != queue.config.end() && !letters->second.empty();
     for (const auto& topic : queue.topics())
       find_logs(topic, row);
-    const auto level = queue.config.find("share.isolation.level");
-    auto& backlogs = backlogs_[level != queue.config.end() ? level->second : ""];
+    const auto levels = isolation_levels(cluster_, queue);
     for (const auto& each : queue.partitions)
       if (each.lag()) {
         if (row.lag) *row.lag += each.overdue - each.scheduled_unread;
-        backlogs.add(each.at, {each.next, each.high_watermark}, rows_.size() - 1);
+        backlogs_[levels.at(each.at.topic)].add(each.at, {each.next, each.high_watermark}, rows_.size() - 1);
       } else if (each.high_watermark < 0) {
         lose_lag(row, each.at.topic, {ec::leader_not_available, "a leader does not answer"});
       } else if (each.next >= 0) {
@@ -172,6 +173,7 @@ private:
       }
   }
 
+  const client::cluster& cluster_;
   const client::group_survey& survey_;
   std::vector<group_row> rows_;
   std::map<std::string, shared_backlogs>
@@ -180,8 +182,8 @@ private:
 
 std::vector<group_row> count_rows(const client::cluster& cluster, client::group_survey survey,
                                   const group_list_options& options) {
-  if (!options.is_worth_counting) return group_rows{survey}.count(cluster, options.counting_time);
-  auto rows = group_rows{survey}.count(cluster, {});
+  if (!options.is_worth_counting) return group_rows{cluster, survey}.count(options.counting_time);
+  auto rows = group_rows{cluster, survey}.count({});
   std::vector<size_t> chosen;
   auto all = std::exchange(survey.groups, {});
   for (size_t i = 0; i < rows.size(); ++i) {
@@ -189,7 +191,7 @@ std::vector<group_row> count_rows(const client::cluster& cluster, client::group_
     chosen.push_back(i);
     survey.groups.push_back(std::move(all[i]));
   }
-  auto counted = group_rows{survey}.count(cluster, options.counting_time);
+  auto counted = group_rows{cluster, survey}.count(options.counting_time);
   for (size_t i = 0; i < chosen.size(); ++i)
     rows[chosen[i]] = std::move(counted[i]);
   return rows;

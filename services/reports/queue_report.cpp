@@ -38,16 +38,32 @@ queue_lag queue_report::lag() const {
   return {records, is_exact};
 }
 
+std::map<std::string, std::string> isolation_levels(const client::cluster& cluster,
+                                                    const client::queue_description& queue) {
+  const auto chosen = queue.config.find("share.isolation.level");
+  std::map<std::string, std::string> out;
+  for (const auto& name : queue.topics()) {
+    auto& level = out[name] = chosen != queue.config.end() ? chosen->second : "";
+    if (level != "read_uncommitted") continue;
+    if (const auto topic = cluster.topic(name); topic && topic->committed_only) level = "read_committed";
+  }
+  return out;
+}
+
 client::result<queue_report> measure_queue(const client::cluster& cluster, std::string_view name) {
   queue_report out;
   PESSOA_TRY(out.queue, client::queue_admin{cluster}.describe(name));
-  client::partition_ranges unread;
+  const auto levels = isolation_levels(cluster, out.queue);
+  std::map<std::string, client::partition_ranges> unread; // by level
   for (const auto& each : out.queue.partitions)
-    if (each.lag()) unread[each.at] = {each.next, std::max(each.next, each.high_watermark)};
-  std::map<std::string, std::string> reading;
-  if (const auto level = out.queue.config.find("share.isolation.level"); level != out.queue.config.end())
-    reading["isolation.level"] = level->second;
-  const auto counts = count_records(cluster, unread, reading);
+    if (each.lag())
+      unread[levels.at(each.at.topic)][each.at] = {each.next, std::max(each.next, each.high_watermark)};
+  record_counts counts;
+  for (const auto& [level, ranges] : unread) {
+    std::map<std::string, std::string> reading;
+    if (!level.empty()) reading["isolation.level"] = level;
+    counts.merge(count_records(cluster, ranges, reading));
+  }
   for (const auto& each : out.queue.partitions) {
     auto& lag = out.lags[each.at];
     if (const auto count = counts.find(each.at); count != counts.end())

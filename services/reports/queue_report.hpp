@@ -19,6 +19,10 @@ struct queue_report {
   [[nodiscard]] queue_lag lag() const; // of all partitions
 };
 
+// By topic: the level at which the queue reads it. Empty: the queue does not say.
+std::map<std::string, std::string> isolation_levels(const client::cluster& cluster,
+                                                    const client::queue_description& queue);
+
 // Reads the unread records at the queue's isolation level, as far as that is cheap. Records behind an open transaction, and
 // those that the user may not read, are counted by offsets. Errors: those of queue_admin::describe().
 client::result<queue_report> measure_queue(const client::cluster& cluster, std::string_view name);

@@ -57,6 +57,7 @@ class Lists(QueueWorld):
             write_transaction(self, "jobs", ["a", "b"], commit)
         for offset in 0, 2, 4, 8:
             self.seek(f"at-{offset}", offset)
+        self.ok("topic", "isolation", "jobs", "--as-asked")
         self.ok("queue", "create", "all", "--from", "jobs", "-c", "share.isolation.level=read_uncommitted")
         self.ok("queue", "create", "committed", "--from", "jobs")
         # A slow machine may run out of time for counting.

@@ -407,6 +407,8 @@ class Management(CommandWorld):
         self.assertEqual(self.described("lag", "lagExact"), (3, False))
         self.assertRegex(self.ok("queue", "describe", "mail").out.decode(), r"(?s)lag +<=3\n.*<= means at most")
         self.ok("queue", "alter", "mail", "-c", "share.isolation.level=read_uncommitted")
+        self.assertEqual(self.described("lag", "lagExact"), (3, False))
+        self.ok("topic", "isolation", "jobs", "--as-asked")
         self.assertEqual(self.described("lag", "lagExact"), (4, True))
         transaction.end(commit=True)
         await_markers(self)
