@@ -55,7 +55,7 @@ class OnPostgres(CaptureWorld):
 
     def test_money_in_another_form_is_refused(self):
         self.sql("ALTER TABLE t ADD price money; ALTER TABLE copy ADD price money; INSERT INTO t VALUES (1, 1, 1234.5)")
-        self.catch_up({**self.source(), **self.sink()})
+        self.catch_up({**self.source(shared=True), **self.sink()})
         self.put_records("shop.t", {"key": '{"id":2}', "value": '{"id":2,"price":"$1.234"}',
                                     "headers": [{"key": "money", "value": "-$1.234.568"}]})
         self.is_blocked(self.sink(), "price.* reads money in the form .*SET lc_monetary")
@@ -67,12 +67,13 @@ class OnPostgres(CaptureWorld):
         self.node = self.start(self.path("secured"), "--secret-file", self.path("secret"))
         self.env["PESSOA_SECRET_FILE"] = self.path("secret")
         self.sql("INSERT INTO t VALUES (1, 1); INSERT INTO copy VALUES (1, 2)")
-        self.catch_up(self.source())
+        self.catch_up(self.source(shared=True))
         Path(self.path("password")).write_text("password-of-other\n")
         login = self.ok("user", "create", "other", "--password-file", self.path("password"), "--produce", "shop.t", "--for", "profile")
         Path(self.path("login")).write_bytes(login.out)
         self.ok("acl", "add", "other", "all", *(f"--{kind}=connect.other*" for kind in ("topic", "group", "transactional-id")))
-        file = self.config({"source.other": self.source(tables=["copy"], topic="shop.t", slot=self.database + "_other")["source.shop"]})
+        other = self.source(tables=["copy"], topic="shop.t", slot=self.database + "_other", shared=True)["source.shop"]
+        file = self.config({"source.other": other})
         run = ("connect", "run", file, "-e", "--client-settings", self.path("login"))
         self.ok("acl", "add", "other", "read", "--topic", "shop.t")
         self.fails(1, "connector shop has written topic shop.t too", *run)
@@ -86,8 +87,8 @@ class OnPostgres(CaptureWorld):
 
     def test_a_second_source_of_a_topic_is_refused(self):
         self.sql("INSERT INTO t VALUES (1, 1); CREATE TABLE u (LIKE t INCLUDING ALL)")
-        self.catch_up(self.source())
-        other = {"source.other": self.source(tables=["u"], topic="shop.t", slot=self.database + "_other")["source.shop"]}
+        self.catch_up(self.source(shared=True))
+        other = {"source.other": self.source(tables=["u"], topic="shop.t", slot=self.database + "_other", shared=True)["source.shop"]}
         self.is_blocked(other, "connector shop writes topic shop.t too")
         self.assertEqual(len(self.changes()), 1)
         self.ok("connect", "reset", self.config(other), "other", "--yes")

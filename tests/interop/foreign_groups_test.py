@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import unittest
 
-from broker import HERE, PATIENCE
+from broker import HERE, PATIENCE, native
 from groups_test import MEMBER, Member, Sharing, SharingOnACluster
 
 CLIENTS = os.environ["PESSOA_INTEROP_CLIENTS"]  # a folder with go/bin, python, npm and java
@@ -88,6 +88,14 @@ class Classic(Foreign):
 
     def test_two_of_sarama(self):
         self.share_and_take_over("sarama", "sarama")
+
+    @native
+    def test_sarama_reads_only_committed_records(self):
+        self.check_sees_only_committed(lambda topic: self.member("sarama", topic))
+
+    @native
+    def test_java_reads_only_committed_records(self):
+        self.check_sees_only_committed(lambda topic: self.member("java", topic))
 
     def test_three_different_clients_are_one_group(self):
         self.share_and_take_over("sarama", "franz", "kcat")

@@ -8,6 +8,8 @@ import threading
 import time
 import unittest
 
+from confluent_kafka import Producer
+
 from broker import FOREIGN, HERE, PATIENCE, Broker, native
 from tier import long_test
 from world import BINARY, World
@@ -112,6 +114,31 @@ class Sharing(Broker):
 
     def until_all_is_seen(self):
         self.until(lambda: self.seen() >= set(self.sent), "every record is seen")
+
+    def check_sees_only_committed(self, start_member):
+        """A client with its default isolation level, on a topic that `pessoa topic create` has made."""
+        topic = self.topic("committed")
+        producer = Producer({"bootstrap.servers": self.kafka, "transactional.id": self.group, "log_level": 0})
+        producer.init_transactions(PATIENCE)
+
+        def transact(values, end):
+            producer.begin_transaction()
+            for value in values:
+                producer.produce(topic, value)
+            producer.flush(PATIENCE)
+            end(PATIENCE)
+
+        many = ["x" * 300_000] * 40  # more than eleven responses
+        transact(many, producer.abort_transaction)
+        transact(["first"], producer.commit_transaction)
+        transact(many, producer.abort_transaction)
+        member = start_member(topic)
+        self.until(lambda: member.seen, "the first record")
+        transact(["lost"], producer.abort_transaction)
+        transact(["last"], producer.commit_transaction)
+        self.until(lambda: len(member.seen) >= 2, "the last record")
+        member.leave()
+        self.assertEqual([value[:10] for _, _, value in member.seen], ["first", "last"])
 
 
 class Groups(Sharing):

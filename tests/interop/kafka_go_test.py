@@ -88,6 +88,12 @@ class Compacted(KafkaGo):
         self.assertEqual(inside.seen, [last])
 
 
+class Transactions(KafkaGo):
+    @native
+    def test_a_committed_only_topic_hides_aborted_records_and_markers(self):
+        self.check_sees_only_committed(lambda topic: self.reader(topic, "from", 0, 1_000_000))
+
+
 class Rebalances(KafkaGo):
     def committed(self, topic):
         consumer = Consumer({"bootstrap.servers": self.kafka, "group.id": self.group})

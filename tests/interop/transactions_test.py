@@ -90,6 +90,8 @@ class Transactions(World):
         self.ok("produce", "t", "-p", "0", stdin=b"behind\n")
         self.eventually(self.read, ["a", "b", "c"])
         self.assertEqual(self.kcat("read_committed"), ["a", "b", "c"])
+        self.assertEqual(self.kcat("read_uncommitted"), ["a", "b", "c"])
+        self.ok("topic", "isolation", "t", "--as-asked")
         everything = ["a", "b", "behind", "c", "open", "x", "y"]
         self.assertEqual((self.read("--uncommitted"), self.kcat("read_uncommitted")), (everything, everything))
         self.eventually(lambda: (self.metric("committed_total"), self.metric("aborted_total")), (2, 1))

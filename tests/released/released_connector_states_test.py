@@ -272,6 +272,7 @@ class Capture(DatabaseWorld):
         self.assertEqual(len(before), 6)
         self.sql("INSERT INTO t VALUES (5, 5.50, 'high'); UPDATE t SET priority = 'low' WHERE id = 3; DELETE FROM t WHERE id = 4")
         self.assertNotIn("snapshot", self.capture_and_copy())
+        self.assertEqual(self.ok("topic", "owner", "shop.t").out, b"source shop\n")
         self.assertEqual(self.changes(), before + [("insert", '{"id":5}', '{"id":5,"amount":"5.50","priority":"high"}'),
                                                    ("update", '{"id":3}', '{"id":3,"amount":"3.30","priority":"low"}'),
                                                    ("delete", '{"id":4}', None)])

@@ -22,7 +22,7 @@ set_tests_properties(system.eviction_checks PROPERTIES TIMEOUT ${end_to_end_time
 add_test(NAME system.mirror_metrics COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_metrics_test.py)
 set_tests_properties(system.mirror_metrics PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
   "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${CMAKE_SOURCE_DIR}/third_party/python")
-foreach(file columns_travel mirror mirror_clients mirror_faults mirror_groups mirror_promotion mirror_sources writers)
+foreach(file columns_travel mirror mirror_clients mirror_faults mirror_groups mirror_promotion mirror_sources owners writers)
   add_test(NAME system.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(system.${file} PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
     "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
@@ -44,7 +44,7 @@ set_tests_properties(system.retention system.nearby system.evicted system.load s
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 
 set(every_command system.hints system.manual) # they walk through the help
-pessoa_starts(pessoa-streams ${every_command} system.evicted system.expressions system.index system.leases system.load system.mirror_promotion system.names system.nearby system.offsets
+pessoa_starts(pessoa-streams ${every_command} system.evicted system.expressions system.index system.leases system.load system.mirror_promotion system.names system.nearby system.offsets system.owners
   system.mirror_clients system.records system.retention system.streams system.tables system.tutorial)
 pessoa_starts(pessoa-connect ${every_command} system.settings_files system.evicted system.expressions system.mirror_clients system.mirror_promotion)
 pessoa_starts(pessoa-console ${every_command})

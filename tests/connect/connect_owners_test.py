@@ -1,0 +1,81 @@
+"""Sources claim their tables, and share their other topics."""
+import unittest
+from pathlib import Path
+
+from capture_world import CaptureWorld
+
+
+class Claims(CaptureWorld):
+    def setUp(self):
+        super().setUp()
+        self.sql("INSERT INTO t VALUES (1, 1), (2, 2)")
+
+    def owner(self, topic="shop.t"):
+        return self.ok("topic", "owner", topic).out.decode().strip()
+
+    def intrude(self):
+        return self.run_command("produce", "shop.t", "-k", "stranger", stdin=b"{}\n")
+
+    def test_a_source_owns_its_table_through_a_reset(self):
+        self.catch_up(self.source())
+        self.assertIn(b"belongs to source shop", self.intrude().err)
+        self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
+        self.assertEqual(self.owner(), "source shop")
+        self.catch_up(self.source())
+        self.assertEqual(self.ids(), [1, 2])
+
+    def test_a_topic_with_only_its_own_records_is_claimed_later(self):
+        shared = self.source(shared=True)
+        self.catch_up(shared)
+        self.sql(f"DELETE FROM t WHERE id = 2; SELECT pg_drop_replication_slot('{self.database}')")
+        self.request_snapshot(shared)
+        self.catch_up(shared)
+        self.assertEqual((self.changes()[-1], self.owner()), (("delete", '{"id":2}', None), ""))  # a tombstone that names no source
+        self.catch_up(self.source())
+        self.assertEqual(self.owner(), "source shop")
+
+    def test_a_strangers_record_stops_the_source_until_it_shares_or_is_handed_the_topic(self):
+        self.catch_up(self.source())
+        self.catch_up(self.source(shared=True))
+        self.assertEqual(self.intrude().status, 0)
+        self.sql("INSERT INTO t VALUES (3, 3)")
+        self.is_blocked(self.source(), "(?s)has records that source shop has not written.*shared = true"
+                                       ".*pessoa topic owner shop.t --source shop")
+        self.assertEqual((len(self.records("shop.t")), self.intrude().status), (3, 0))
+        self.catch_up(self.source(shared=True))
+        self.ok("topic", "owner", "shop.t", "--source", "shop")
+        self.sql("INSERT INTO t VALUES (4, 4)")
+        self.catch_up(self.source())
+        self.assertEqual((len(self.records("shop.t")), self.intrude().status), (6, 1))
+
+    def test_a_renamed_source_is_handed_its_table(self):
+        self.catch_up(self.source())
+        renamed = {"source.store": self.source(slot=self.database + "_store")["source.shop"]}
+        self.check_finds(renamed, "(?s)belongs to source shop.*pessoa topic owner shop.t --source store")
+        self.ok("topic", "owner", "shop.t", "--source", "store")
+        self.catch_up(renamed)
+        self.assertEqual(self.ids(), [1, 2])
+        self.is_blocked(self.source(), "belongs to source store")
+
+    def test_a_running_source_claims_again(self):
+        self.worker(self.config(self.source()))
+        self.read("shop.t", 2)
+        self.ok("topic", "owner", "shop.t", "--clear")
+        self.until(lambda: self.owner() == "source shop", "the claim after --clear")
+        self.ok("topic", "delete", "shop.t", "--yes")
+        self.run_command("topic", "create", "shop.t", "-c", "cleanup.policy=compact")
+        self.until(lambda: self.owner() == "source shop", "the claim of the new topic")
+
+    def test_file_sources_share_a_topic_that_becomes_committed_only(self):
+        self.ok("topic", "create", "logs")
+        self.ok("topic", "isolation", "logs", "--as-asked")
+        for name in "ab":
+            Path(self.path(name)).write_text(name + "\n")
+        self.catch_up({f"source.{name}": {"type": "file", "paths": [self.path(name)], "topic": "logs"} for name in "ab"})
+        self.produce("logs", ["c"])
+        self.assertCountEqual(self.values("logs"), "abc")
+        self.assertEqual(self.ok("topic", "isolation", "logs").out, b"committed records only\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
