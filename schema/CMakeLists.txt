@@ -53,6 +53,7 @@ pessoa_library(pessoa_schema
     schema_guard.cpp
     setting_units.cpp
     partitioners.cpp
+    table_growth.cpp
     topic_config.cpp
     topic_ownership.cpp
     topic_text.cpp

@@ -64,6 +64,8 @@ private:
       PESSOA_TRY(const auto described, client::admin{cluster_}.describe_topic(name));
       out_.topics[name] = described.topic;
       out_.chosen_configs[name] = *described.chosen_config;
+      for (const auto& each : described.partitions)
+        if (each.high_watermark > each.log_start) out_.topics_with_records.insert(name);
     }
     if (!needs_bucket) return {};
     PESSOA_TRY(const auto status, client::bucket_admin{cluster_}.status());

@@ -18,6 +18,7 @@ struct cluster_state {
   std::string login;                 // the user whose password this connection has; may be empty
   std::map<std::string, client::topic_info> topics;
   std::map<std::string, setting_map> chosen_configs; // of the topics that the file lists
+  std::set<std::string> topics_with_records;         // likewise
   std::map<std::string, client::queue_description> queues;
   identity_map queue_identities;
   std::set<std::string> other_groups;       // their names are taken

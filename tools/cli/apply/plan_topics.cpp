@@ -4,6 +4,7 @@
 #include "schema/index_settings.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "schema/setting_units.hpp"
+#include "schema/table_growth.hpp"
 #include "tools/cli/apply/planner.hpp"
 
 #include <algorithm>
@@ -151,6 +152,10 @@ void plan_present_topic(planner& p, const client::topic_info& present, const wan
                         : "is being restored: let 'pessoa restore' finish"));
   check_capacity(p, name, topic, request.replicas, request.config);
   check_index(p, name, topic, present.config, request.partitions.has_value());
+  if (request.partitions && p.found.topics_with_records.contains(name)
+      && grows_only_while_empty(name, parse_known_settings(topic.config),
+                                [&p](const std::string& other) { return p.found.topics.contains(other); }))
+    p.refuse(topic.lines.of("partitions"), table_cannot_grow(name, *request.partitions).message);
   next.how = std::move(request);
   p.out.changes.push_back(std::move(next));
 }
