@@ -29,7 +29,8 @@ error no_partitioner_fits(const std::string& table) {
              " fit no single partitioner (murmur2, crc32 or fnv1a), so a record could miss the partition of "
              "its key"),
       joined("write to a copy that has each key in one partition: ", command_for("topic copy", table), " NEW",
-             "\n  or: give each record its partition, or choose one with the client setting partitioner"),
+             "\n  or: give each record its partition, or choose one with the client setting partitioner "
+             "(--partitioner)"),
       error_reason::partitioner_unknown);
 }
 

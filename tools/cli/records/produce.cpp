@@ -41,6 +41,7 @@ struct produce_options {
   formats::input_options input;
   int64_t skip = 0;
   std::optional<int64_t> partition;
+  std::optional<key_partitioner> partitioner;
   std::string acks = "all";
   std::string codec; // empty: that of the client settings
   bool create = false;
@@ -396,6 +397,7 @@ client::settings settings_within(client::settings settings, const produce_option
   }
   settings.set("acks", o.acks).value();
   o.atomic.apply(settings);
+  if (o.partitioner) settings.set("partitioner", name_of(*o.partitioner)).value();
   if (!o.codec.empty()) settings.set("compression.type", o.codec).value();
   // The topic says how large a record may be, and a record of that size needs a place to wait in.
   settings.set("max.request.size", std::to_string(message_bytes_max)).value();
@@ -665,6 +667,7 @@ void add_produce(program::command parent, program::invocation& inv) {
       "-p,--partition", o->partition,
       [](const std::string& t) { return program::parse_integer(t, 0, INT32_MAX, "a partition"); },
       "Write to this partition only");
+  add_partitioner(app, o->partitioner);
   app.add_parsed("--acks", o->acks, one_of("all", "1", "0"),
                  "all: synced on all in-sync replicas; 1: the same, or on the leader with "
                  "leader.acks.enable; 0: no acknowledgement");

@@ -60,20 +60,20 @@ std::optional<partition_merge::entry> partition_merge::take() {
   return taken;
 }
 
-void split_keys::note(const client::received& record) {
+void newest_versions::note(const client::received& record) {
   if (!record.key) return;
   auto& versions = last_[std::string{*record.key}];
   std::erase_if(versions, [&](const version& each) { return each.partition == record.partition; });
   versions.push_back({record.timestamp_ms, record.partition, record.offset});
 }
 
-size_t split_keys::drop_whole_keys() {
+size_t newest_versions::drop_whole_keys() {
   std::erase_if(last_, [](const auto& key) { return key.second.size() == 1; });
   return last_.size();
 }
 
-bool split_keys::is_outdated(const partition_merge::entry& taken,
-                             const std::vector<int64_t>& positions) const {
+bool newest_versions::is_outdated(const partition_merge::entry& taken,
+                                  const std::vector<int64_t>& positions) const {
   const auto found = taken.record.key && !last_.empty() ? last_.find(*taken.record.key) : last_.end();
   if (found == last_.end()) return false;
   const auto& versions = found->second;

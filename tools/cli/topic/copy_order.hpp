@@ -52,7 +52,7 @@ private:
 
 // The keys of a table that lie in several partitions. Of the last record in each, the one with the latest time is the key's
 // newest version. Times need not rise within a partition, so the merge alone could put an older version behind it.
-class split_keys {
+class newest_versions {
 public:
   // Every record of the table, in the order of each partition. It keeps each key in memory.
   void note(const client::received& record);

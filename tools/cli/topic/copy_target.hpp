@@ -2,6 +2,7 @@
 #pragma once
 
 #include "pessoa/admin.hpp"
+#include "schema/partitioners.hpp"
 #include "services/program/console.hpp"
 
 namespace pessoa::cli {
@@ -9,6 +10,7 @@ namespace pessoa::cli {
 struct copy_request {
   std::string from, to;
   std::optional<int64_t> partitions;
+  std::optional<key_partitioner> partitioner;
   std::map<std::string, std::string> config; // instead of the source's; an empty value stands for the default
 };
 

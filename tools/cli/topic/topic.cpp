@@ -43,6 +43,17 @@ void add_topic_config(program::command app, std::map<std::string, std::string>& 
       about);
 }
 
+void add_partitioner(program::command app, std::optional<key_partitioner>& target) {
+  app.add_parsed(
+      "--partitioner", target,
+      [](const std::string& text) -> result<key_partitioner> {
+        if (const auto known = partitioner_named(text)) return *known;
+        return error{ec::invalid_argument, pessoa::quoted(text) + " is not one of murmur2, crc32, fnv1a"};
+      },
+      "Hash keys as Java (murmur2), librdkafka (crc32) or Sarama (fnv1a) does, whatever the topic's keys "
+      "fit");
+}
+
 std::string settings_footer() {
   std::string out = "Settings:\n";
   for (auto& key : topic_config_keys()) {

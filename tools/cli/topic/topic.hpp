@@ -1,6 +1,7 @@
 // Shared by the commands of `pessoa topic`.
 #pragma once
 
+#include "schema/partitioners.hpp"
 #include "services/program/command.hpp"
 #include "services/program/connection.hpp"
 #include "services/reports/state_json.hpp"
@@ -27,6 +28,8 @@ void add_topic_isolation(program::command topic, program::invocation& inv);
 void add_topic_name(program::command app, std::string& target);
 // -c KEY=VALUE, checked against the table of settings.
 void add_topic_config(program::command app, std::map<std::string, std::string>& target, bool empty_resets);
+// --partitioner, which stands for the client setting.
+void add_partitioner(program::command app, std::optional<key_partitioner>& target);
 // The table of settings, for --help.
 std::string settings_footer();
 

@@ -171,7 +171,8 @@ private:
     if (is_resumed_) {
       PESSOA_TRY(allowed, find_fitting(cluster_, target_.topic, UINT64_MAX));
     }
-    auto demanded = partitioner_named(cluster_.settings().get("partitioner").value());
+    auto demanded = request_.partitioner;
+    if (!demanded) demanded = partitioner_named(cluster_.settings().get("partitioner").value());
     if (!demanded && setting_of(target_.topic, index_keys_setting) == "true")
       demanded = key_partitioner::murmur2;
     if (allowed.empty() || (demanded && !allowed.contains(*demanded)))
@@ -282,7 +283,7 @@ private:
   std::vector<int64_t> read_; // by partition of the source; one that is missing begins at its start
   bool is_resumed_ = false;
   key_partitioner partitioner_ = key_partitioner::murmur2;
-  split_keys split_;
+  newest_versions split_;
   uint64_t copied_ = 0, outdated_ = 0, split_count_ = 0;
 };
 
@@ -324,6 +325,7 @@ void add_topic_copy(program::command topic, program::invocation& inv) {
         return program::parse_integer(text, 1, 10'000, "a number of partitions");
       },
       "The partitions of the copy (as many as FROM has)");
+  add_partitioner(app, o->partitioner);
   add_topic_config(app, o->config, true);
   program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_copy(term, *o); }; });
