@@ -340,7 +340,7 @@ class Faults(TableWorld):
     def test_an_aggregate_refuses_an_output_that_has_gained_partitions(self):
         refusal = "(?s)out has 3 partitions instead of 1.*delete the output topic"
         worker = self.start_totals()
-        self.ok("topic", "alter", "out", "-p", "3")
+        self.ok("topic", "alter", "out", "-p", "3", "-c", "allow.more.partitions=true")
         self.await_failure(worker, 1, refusal)
         self.fails(1, refusal, "sql", TOTALS)
         self.ok("topic", "delete", "out", "--yes")
@@ -349,21 +349,19 @@ class Faults(TableWorld):
         self.await_output("out", totals(a=1, b=1))
 
     @long_test
-    def test_a_join_warns_of_an_output_that_has_gained_partitions_and_its_revisions_win(self):
+    def test_a_join_refuses_an_output_that_has_gained_partitions(self):
+        refusal = "(?s)out has 3 partitions instead of 2.*delete the output topic"
         self.table("orders", [(str(i), {"customer": 1}) for i in range(20)], 2)
         self.table("customers", [("1", {"id": 1, "land": "PT"})])
         worker = self.insert(JOIN)
         self.await_written("out", 20)
-        self.ok("topic", "alter", "out", "-p", "3")
-        self.end([worker])
-        self.put("customers", [("1", {"id": 1, "land": "SE"})])
-        worker = self.insert(JOIN)
-        self.await_written("out", 40)
-        self.assertEqual(self.column("SELECT land FROM out"), ["SE"] * 20)
-        self.assertIn("warning: the output topic out has 3 partitions instead of 2", worker.log())
-        self.ok("topic", "alter", "out", "-p", "4")
-        self.await_log(worker, "warning: the output topic out has 4 partitions instead of 3")
-        self.check_running()
+        self.ok("topic", "alter", "out", "-p", "3", "-c", "allow.more.partitions=true")
+        self.await_failure(worker, 1, refusal)
+        self.fails(1, refusal, "sql", JOIN)
+        self.ok("topic", "delete", "out", "--yes")
+        self.table("out", partitions=3)
+        self.insert(JOIN)
+        self.await_written("out", 20)
 
     def test_a_preview_follows_both_tables(self):
         self.table("orders", [("1", {"customer": 1, "n": "1.50"}), ("2", {"customer": 1, "n": 2})], 2)

@@ -37,7 +37,7 @@ store::slot result_row_operator::store_row(const element& record) {
 void result_row_operator::send_refreshed(store::slot at) {
   const auto& row = row_of(at);
   const bool can_store = encode_contribution(at);
-  // If the output has gained partitions, readers take the result with the later timestamp.
+  // Where records are merged by time, the result with the later timestamp wins.
   if (row.has_result && row.items != items_) ++at->time;
   if (needs_result(row)) write_result({key_of(at), nullptr, at->time});
   keep_result(at, can_store, false);

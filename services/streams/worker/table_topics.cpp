@@ -65,8 +65,7 @@ client::error deleted_table_output(const std::string& name) {
                      "results of the table again");
 }
 
-result<void> check_output_partitions(const stage& rows, const client::topic_info& output, int32_t before,
-                                     const settings& options) {
+result<void> check_output_partitions(const client::topic_info& output, int32_t before) {
   if (std::ssize(output.partitions) == before) return {};
   const auto problem =
       joined("the output topic ", output.name, " has ", output.partitions.size(), " partitions instead of ",
@@ -74,25 +73,21 @@ result<void> check_output_partitions(const stage& rows, const client::topic_info
   const auto remedy =
       joined("stop all workers, delete the output topic and start again, which writes all results; to keep ",
              output.partitions.size(), " partitions, create the topic with them before the start");
-  if (!rows.row_output) return with_remedy(ec::invalid_config, problem, remedy);
-  options.log(joined("warning: ", problem, "; ", remedy));
-  return {};
+  return with_remedy(ec::invalid_config, problem, remedy);
 }
 
-routine<void> watch_table_outputs(cluster_access& cluster, const plan& of,
-                                  std::map<std::string, client::topic_info> outputs,
-                                  const settings& options) {
+routine<void> watch_table_outputs(cluster_access& cluster,
+                                  std::map<std::string, client::topic_info> outputs) {
   for (;;) {
     PESSOA_AWAIT_CHECK(cluster.sleep(std::chrono::seconds{1}));
-    for (auto& entry : outputs) {
-      auto& known = entry.second;
+    for (const auto& entry : outputs) {
+      const auto& known = entry.second;
       PESSOA_AWAIT(const auto found, find_topic(cluster, known.name));
       if (found ? found->info.id != known.id : found.error().code == ec::unknown_topic)
         co_return deleted_table_output(known.name);
       if (!found) continue;
       const auto before = static_cast<int32_t>(known.partitions.size());
-      PESSOA_CO_CHECK(check_output_partitions(*rows_behind(of, known.name), found->info, before, options));
-      known = found->info;
+      PESSOA_CO_CHECK(check_output_partitions(found->info, before));
     }
   }
 }

@@ -25,13 +25,10 @@ const stage* rows_behind(const plan& of, const std::string& output);
 
 client::error deleted_table_output(const std::string& name);
 
-// With another number of partitions, a key's next result may not replace its last one. Error: invalid_config, for an
-// aggregate. A join gets a warning, because it has always run on.
-result<void> check_output_partitions(const stage& rows, const client::topic_info& output, int32_t before,
-                                     const settings& options);
+// With another number of partitions, a key's next result may not replace its last one. Error: invalid_config.
+result<void> check_output_partitions(const client::topic_info& output, int32_t before);
 
 // Ends only with an error: an output was deleted, or check_output_partitions() has refused it.
-routine<void> watch_table_outputs(cluster_access& cluster, const plan& of,
-                                  std::map<std::string, client::topic_info> outputs, const settings& options);
+routine<void> watch_table_outputs(cluster_access& cluster, std::map<std::string, client::topic_info> outputs);
 
 } // namespace pessoa::streams

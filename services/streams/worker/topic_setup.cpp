@@ -373,7 +373,7 @@ private:
                          "delete the output topic and start again, which writes all results: "
                              + command_for("topic delete", output.name, "--yes"));
     if (before.partitions > 0) wanted.partitions = before.partitions;
-    return check_output_partitions(rows, output, wanted.partitions, options_);
+    return check_output_partitions(output, wanted.partitions);
   }
 
   routine<void> ensure_outputs(const client::topic_info& home) {

@@ -113,7 +113,7 @@ routine<void> worker::live() {
   std::optional<routine<void>> output_watch, source_watch, statement_check;
   if (context_.descriptions.has_sources()) source_watch.emplace(context_.descriptions.await_change());
   if (const auto& outputs = context_.layout.table_outputs; !outputs.empty())
-    output_watch.emplace(watch_table_outputs(cluster_, *context_.of, outputs, context_.options));
+    output_watch.emplace(watch_table_outputs(cluster_, outputs));
   bool awaits_check = false; // before its first records
   for (;;) {
     if (const auto why = group_->failure()) fail(*why);
