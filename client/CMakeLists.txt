@@ -98,3 +98,5 @@ pessoa_library(pessoa_client_worker
     worker/write_receipt.cpp
   LINK pessoa_client)
 pessoa_has_coroutines(pessoa_client_worker)
+# tests/keys replaces it by a copy with planted bugs.
+set_source_files_properties(core/key_placement.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

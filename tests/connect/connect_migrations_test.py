@@ -204,10 +204,27 @@ class Migrations(CaptureWorld):
         self.assertEqual(self.ids(), [1, 2, 3])
 
     def test_keys_stay_in_their_partition_when_the_topic_gains_some(self):
-        self.ok("topic", "alter", "shop.t", "--partitions", "4")
+        self.ok("topic", "alter", "shop.t", "--partitions", "4", "-c", "allow.more.partitions=true")
         self.sql("INSERT INTO t SELECT generate_series(3, 20), 0; DELETE FROM t WHERE id < 3")
         self.assertIn("keeps to the first 1", self.catch_up(self.source()))
         self.assertEqual({record["partition"] for record in self.records("shop.t")}, {0})
+
+    def test_a_key_with_several_spellings_needs_one_partition(self):
+        self.sql("""CREATE EXTENSION citext; CREATE TABLE named (n int, id citext, PRIMARY KEY (n, id));
+                    CREATE TABLE loose (id numeric PRIMARY KEY);
+                    ALTER TABLE named REPLICA IDENTITY FULL; ALTER TABLE loose REPLICA IDENTITY FULL;
+                    CREATE TABLE exact (a numeric(9, 2), b char(3), c uuid, PRIMARY KEY (a, b, c));
+                    INSERT INTO named VALUES (1, 'Ana'); INSERT INTO loose VALUES (1.0)""")
+        source = self.source(tables=["t", "exact", "named", "loose"], partitions=4)
+        self.ok("topic", "create", "shop.loose", "-p", "2", "-c", "cleanup.policy=compact")
+        self.is_blocked(source, r"(?s)shop.named must have one partition.*id \(citext\).*pessoa topic create shop.named -p 1")
+        self.ok("topic", "create", "shop.named", "-p", "1", "-c", "cleanup.policy=compact")
+        self.is_blocked(source, r"(?s)shop.loose must have one partition.*id \(numeric\).*pessoa topic delete shop.loose")
+        self.ok("topic", "delete", "shop.loose", "--yes")
+        self.ok("topic", "create", "shop.loose", "-p", "1", "-c", "cleanup.policy=compact")
+        self.catch_up(source)
+        self.assertEqual([len(self.records(topic)) for topic in ("shop.named", "shop.loose")], [1, 1])
+        self.assertEqual(len(self.ok("topic", "describe", "shop.exact", "--output", "json").json()["partitions"]), 4)
 
     def test_a_table_that_is_created_again(self):
         self.sql("DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (3, 30)")

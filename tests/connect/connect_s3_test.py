@@ -90,6 +90,16 @@ class OnAnyServer(S3World):
         described = self.ok("topic", "describe", "restored.orders", "--output", "json").json()
         self.assertEqual((len(described["partitions"]), described["config"]["retention.ms"]), (3, "-1"))
 
+    def test_restore_into_more_partitions_places_keys_anew(self):
+        rows = [(f"k{n}", "v") for n in range(20)]
+        for topic, partitions in ("orders", "2"), ("back", "5"):
+            self.ok("topic", "create", topic, "-p", partitions)
+            self.put_records(topic, *rows)
+        self.catch_up(self.connector("sink.lake", topics="orders"))
+        self.catch_up(self.restore())
+        places = self.ok("consume", "back", "-e", "-f", "%k %p\\n").out.splitlines()
+        self.assertEqual((len(places), len(set(places))), (40, 20))
+
     def test_missing_link_blocks_the_restore(self):
         self.archive("abc")
         self.server.request("DELETE", self.chain()[1])

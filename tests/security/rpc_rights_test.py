@@ -19,7 +19,7 @@ ROWS = {
                 "initTransactions": "write X", "sendOffsets": "write X, read G, read T", "endTransaction": "write X",
                 "stableOffsets": "describe G, describe T"},
     "GroupMembership": {"heartbeat": "read G", "commit": "read G, read T", "subscribe": "read G, describe T", "leave": ""},
-    "Producer": {**dict.fromkeys(("produce", "produceRecords", "produceMany"), "write T"), "appendIf": "read T, write T"},
+    "Producer": {**dict.fromkeys(("produce", "produceRecords", "produceMany", "sampleKeys"), "write T"), "appendIf": "read T, write T"},
     "Consumer": {"offset": "describe T", **dict.fromkeys(("fetch", "fetchRecords", "fetchMany", "get", "history"), "read T"),
                  **dict.fromkeys(("work", "retryLetters", "retrySelectedLetters", "discardLetters"), "read G, read T")},
     "Admin": {"createTopic": "create T", "alterTopic": "alter T, alter-configs T, alter C", "describeTopic": "describe T", "cluster": "",
@@ -49,6 +49,7 @@ def parameters(method, topic):
     return {
         "work": {"request": {**queue, "worker": "w", "partitions": [{"topic": topic}]}},
         **dict.fromkeys(("retryLetters", "retrySelectedLetters", "discardLetters"), {**queue, "topic": topic}),
+        "sampleKeys": {"topic": topic},
         "get": {"topic": topic}, "history": {"topic": topic}, "appendIf": {"request": {"topic": topic, "records": [{"timestamp": 1}]}},
         **dict.fromkeys(("createQueue", "alterQueue"), {**queue, "validateOnly": True}), "describeQueue": queue,
         **dict.fromkeys(("openQueue", "deleteQueue"), {**queue, "topics": ["orders"]}), "seekQueue": {**queue, **offsets},

@@ -238,7 +238,7 @@ class Insert(SqlWorld):
         self.produce("orders", [{"customer": 1}, {"customer": 2}, {}])
         writer.communicate(timeout=PATIENCE)
         self.await_written("out", 4)
-        self.ok("topic", "alter", "people", "-p", "2")
+        self.ok("topic", "alter", "people", "-p", "2", "-c", "allow.more.partitions=true")
         self.put("people", [{"key": "3", "value": '{"id":3,"name":"third"}', "partition": 1}, {"key": "1", "value": None, "partition": 0}])
         self.produce("orders", [{"customer": 3}, {"customer": 1}])
         self.assertEqual([value["name"] for _, value in self.await_written("out", 6)], ["old", "new", "second", None, "third", None])

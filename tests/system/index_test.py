@@ -144,7 +144,6 @@ class Keys(CommandWorld):
         self.ok("topic", "alter", "old", "-p", "3")
         self.ok("produce", "old", "-f", "%k %v\\n", stdin="".join(f"{key} second\n" for key in keys).encode())
         self.ok("produce", "old", "-f", "json", stdin=b'{"key": "k0", "value": "from a slow clock", "timestamp": %d}' % (now_ms() - 60_000))
-        self.ok("topic", "create", "new", "-p", "3", *KEYED)
         commands = (pathlib.Path(__file__).parents[2] / "docs/reference/index.md").read_text().split("```sh\n")[-1].split("```")[0]
         subprocess.run(["bash", "-o", "pipefail", "-c", 'pessoa() { "$0" "$@"; }\n' + commands, BINARY], check=True, timeout=PATIENCE,
                        env=self.env | {"PESSOA_BOOTSTRAP": self.node.rpc})

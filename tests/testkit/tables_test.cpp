@@ -287,7 +287,7 @@ TEST_CASE("tables on nodes: the changelog of the rows gains partitions with the 
   shop.write({{.key = "1", .value = "ana:5"}});
   const auto worker = shop.start(shop.query(true));
   shop.await_quiet();
-  admin.alter_topic({"orders", 2, {}}).value();
+  admin.alter_topic({"orders", 2, {{"allow.more.partitions", "true"}}}).value();
   shop.write({{.key = "2", .value = "ana:6", .partition = 1}});
   CHECK(shop.w.run_until([&] { return shop.output() == shop.expected(true); }, 1min));
   CHECK_THAT(shop.log, Contains("topic orders has gained partitions") && !Contains("retention deletes"));
