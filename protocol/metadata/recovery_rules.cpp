@@ -43,6 +43,7 @@ void plan_partition(const topic_state& topic, size_t index, node_id survivor, re
   next.topic = topic.id;
   next.partition = partition_id{static_cast<int32_t>(index)};
   next.pinned = before.pinned;
+  next.doubt = before.doubt;
   next.epoch = leader_epoch{before.epoch.value() + recovery_epoch_gap};
   next.partition_epoch = before.partition_epoch + recovery_epoch_gap;
   for (auto node : before.replicas) {
