@@ -18,7 +18,7 @@ foreach(scenario cut_link cut_link_all_needed cut_from_followers cut_from_contro
 endforeach()
 set(stale_disks one_stale one_stale_snapshot one_stale_under_load two_stale three_stale folder_removed offsets_removed
   metadata_removed deleted_keys copy_beside_original late_node_sets_aside late_node_refuses stale_and_absent_voter
-  rolled_back_in_place stop_after_commit older_partitions_wait)
+  rolled_back_in_place stop_after_commit older_partitions_wait rollback_is_outwaited wait_is_ended journal_without_folder)
 set(damage leader_bit_flip leader_cut_short stopped_leader_cut_short follower_scrub follower_verify last_copy
   metadata_bit_flip sole_metadata_bit_flip)
 set(scaling grow_and_shrink interrupted_moves rolling_restart replaced_volumes unclean_election bad_requests)
@@ -125,7 +125,7 @@ pessoa_long_tests(
   "chaos: stale_disks offsets_removed" "chaos: fenced_disk" "chaos: scaling grow_and_shrink"
   "chaos: producers coordinator_behind" "chaos: full_disks filled_by_transaction" "chaos: full_disks last_byte"
   "chaos: full_disks group_reads" "chaos: producers abort_after_lost_answer" "chaos: producers abort_before_late_request"
-  "chaos: stale_disks rolled_back_in_place" "chaos: stale_disks stop_after_commit"
+  "chaos: stale_disks rolled_back_in_place" "chaos: stale_disks stop_after_commit" "chaos: stale_disks rollback_is_outwaited"
   "chaos: real_disks frozen_under_load" "chaos: real_disks greedy_neighbour" "chaos: real_disks frozen_while_idle without io_uring"
   "chaos: real_disks frozen_under_load without io_uring"
   "chaos: full_disks without_retention" "chaos: full_disks evicted" "chaos: backup other_sizes" "chaos: sites for ten minutes"

@@ -209,10 +209,10 @@ def copy_beside_original(run: Run) -> None:
     run.check_whole()
 
 
-# -- saved high watermarks --
+# -- rollbacks that leave no trace, and what health says afterwards --
 
 def rolled_back_in_place(run: Run) -> None:
-    """One of the two replicas in sync is rolled back, and the other starts late. The third knows enough to make the partition wait."""
+    """One of the two replicas in sync is rolled back, and the other starts late. The third refutes the older log."""
     voters = [node["id"] for node in json.loads(run.must("cluster", "info", "--output", "json"))["nodes"] if node["voter"]]
     stale, behind, _, late = sorted(run.nodes, key=lambda node: node.id not in voters)  # the voters keep all metadata
     run.create("ledger", 1, 3)
@@ -229,13 +229,93 @@ def rolled_back_in_place(run: Run) -> None:
     run.roll_back(stale, copy)
     run.cluster.start(run.cluster.others(late))
     expect("the directory is a copy" not in stale.log(), f"node {stale.id} has noticed the rollback by itself")
-    time.sleep(12)  # a witness that nobody refutes leads after 5 s
-    reasons = run.health()["reasons"]
+    run.await_reason("ledger", f"waits for node {late.id}")
+    status, _, err = run.cluster.ask("cluster", "stop-waiting", "--yes")
+    expect(status != 0 and "topic elect ledger -p 0 --unclean" in err, f"stop-waiting ended with {status}: {err}")
     run.cluster.start([late])
     run.await_in_sync()
     run.check_served()
-    expect(any("ledger" in reason and f"waits for node {late.id}" in reason for reason in reasons), f"meanwhile, health said {reasons}")
     run.check_whole()
+
+
+def roll_back_one_of_two(run: Run) -> Node:
+    """One replica of `ledger` loses its second 100 records, and nobody knows. Returns the other, which is still down."""
+    stale, late, _ = run.nodes
+    run.create("ledger", 1, 2)
+    run.must("topic", "move", "ledger", "-p", "0", "--to", f"{stale.id},{late.id}")
+    run.must("cluster", "moves", "-w")
+    run.track("ledger")
+    run.write(100, "ledger")
+    copy = run.back_up(stale)
+    run.await_health()
+    run.write(100, "ledger")
+    run.cluster.crash()
+    run.roll_back(stale, copy)
+    (run.folder(late, "ledger") / "high-watermark").unlink(missing_ok=True)  # as if it had been killed before its first upkeep
+    run.cluster.start(run.cluster.others(late))
+    expect("the directory is a copy" not in stale.log(), f"node {stale.id} has noticed the rollback by itself")
+    return late
+
+
+def rollback_is_outwaited(run: Run) -> None:
+    """No node that is up can tell that records are missing. The partition waits all the same, and loses none."""
+    late = roll_back_one_of_two(run)
+    time.sleep(12)  # longer than the wait for a replica that is only starting
+    findings = json.loads(run.cluster.ask("status", "--output", "json")[1])["findings"]
+    run.cluster.start([late])
+    run.await_in_sync()
+    run.check_served()
+    expect(any(f"wait for node {late.id}" in each["message"] and "cluster stop-waiting" in each["remedy"] for each in findings),
+           f"meanwhile, status said {findings}")
+    run.check_whole()
+
+
+def wait_is_ended(run: Run) -> None:
+    """The operator goes on without the late node. Health names what that node sets aside, although it has saved no high watermark."""
+    late = roll_back_one_of_two(run)
+    run.await_reason(f"wait for node {late.id}")
+    expect(run.cluster.ask("cluster", "stop-waiting")[0] == 2 and run.health()["leaderless"] > 0, "the wait has ended without --yes")
+    run.must("cluster", "stop-waiting", "--yes")
+    kept, missing = run.acknowledged["ledger"][:100], run.acknowledged["ledger"][100:]
+    run.acknowledged["ledger"] = kept
+    run.check_served()
+    run.cluster.start([late])
+    run.await_in_sync()
+    expect(not run.health()["healthy"], f"healthy, although node {late.id} has set acknowledged records aside")
+    check_named(run, late, "ledger", missing)
+    run.check_whole()
+
+
+def check_named(run: Run, node: Node, topic: str, missing: list[Record]) -> None:
+    """The node has set aside these records and no others, and health says so until that is acknowledged."""
+    entries = json.loads(run.offline(node, "set-aside", "--output", "json"))
+    expect([entry["topic"] for entry in entries] == [topic], f"node {node.id} has set aside {entries}")
+    expect_same_records(parse_records(run.offline(node, "set-aside", entries[0]["file"])), missing, f"set aside on node {node.id}")
+    run.await_reason(topic, "may have been committed", f"on node {node.id}, from set-aside/{run.folder(node, topic).name}")
+    run.must("cluster", "acknowledge")
+    run.await_health()
+
+
+def journal_without_folder(run: Run) -> None:
+    """Only the journal has the records of two partitions. One has moved away, and the topic of the other is deleted."""
+    other, _, node = run.nodes
+    for topic in ("ledger", "deleted"):
+        run.create(topic, 1, 1)
+        run.must("topic", "move", topic, "-p", "0", "--to", str(node.id))
+        run.must("cluster", "moves", "-w")
+        run.write(10, topic)
+    node.end(signal.SIGKILL)
+    for topic in ("ledger", "deleted"):
+        shutil.rmtree(run.folder(node, topic))
+    run.await_reason("ledger", "no leader")
+    run.must("topic", "delete", "deleted", "--yes")
+    del run.topics["deleted"], run.acknowledged["deleted"]
+    run.must("topic", "elect", "ledger", "-p", "0", "--unclean", "--node", str(other.id), "--yes")
+    run.must("cluster", "acknowledge")
+    node.start()
+    check_named(run, node, "ledger", run.acknowledged["ledger"])
+    node.end(signal.SIGKILL)
+    run.start_all()  # what was acknowledged is not reported again
 
 
 def stop_after_commit(run: Run) -> None:
@@ -271,6 +351,7 @@ def restore_two(run: Run, part: str = "") -> Node:
 def serve_without(run: Run, intact: Node) -> list[Record]:
     """Starts the other nodes, which reuse the offsets of the records that they lack. Returns these records."""
     run.cluster.start(run.cluster.others(intact))
+    run.must("cluster", "stop-waiting", "--yes")
     before, run.acknowledged[TOPIC] = run.acknowledged[TOPIC], []
     run.write(20)
     served = set(run.served(TOPIC))
@@ -382,7 +463,7 @@ def stale_and_absent_voter(run: Run) -> None:
 SCENARIOS = [Scenario(act) for act in (
     one_stale, one_stale_snapshot, one_stale_under_load, two_stale, three_stale, folder_removed, offsets_removed, metadata_removed,
     deleted_keys, copy_beside_original, late_node_sets_aside, late_node_refuses, stale_and_absent_voter, stop_after_commit,
-    older_partitions_wait)]
+    older_partitions_wait, rollback_is_outwaited, wait_is_ended, journal_without_folder)]
 SCENARIOS.append(Scenario(rolled_back_in_place, nodes=4))
 
 if __name__ == "__main__":

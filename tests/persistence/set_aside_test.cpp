@@ -55,6 +55,21 @@ ASIDE_TEST("set aside: a tail survives a power loss, and so does its removal") {
   CHECK(disk.names_in("data/set-aside").empty());
 }
 
+ASIDE_TEST("set aside: a replica stays unchecked across power losses, until it is marked") {
+  const auto folder = log->directory();
+  crash();
+  set_aside_store{disk.env(), "data"}.move_replica(folder, key, "orders", timestamp{5}).value();
+  for (const size_t expected : {size_t{1}, size_t{0}}) {
+    crash();
+    set_aside_store store{disk.env(), "data"};
+    store.load().value();
+    CHECK(store.take_unchecked().size() == expected);
+    CHECK(store.take_unchecked().empty());
+    CHECK(store.tip_of(store.entries().at(0)).value().end == offset{20});
+    store.mark_checked(store.entries().at(0).name).value();
+  }
+}
+
 ASIDE_TEST("set aside: a full disk leaves no part of an entry") {
   disk.set_capacity(disk.bytes_used() + 100);
   set_aside_store store{disk.env(), "data"};

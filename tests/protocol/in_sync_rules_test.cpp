@@ -166,7 +166,7 @@ IN_SYNC_TEST("when the power was lost everywhere, the best of the logs that are 
   CHECK(log().leader == node_id{-1}); // the others do not answer, and may have lost as much
   CHECK(log().epoch > began);
   CHECK(log().eligible == nodes_of({1}));
-  SECTION("two of three are enough, whichever they are") {
+  SECTION("two of three go on after the wait, whichever they are") {
     come_back(2);
     commit(fence(node_id{3}, image));
     CHECK(log().isr.empty());

@@ -1,5 +1,6 @@
 // Directories that went back in time, folders that are gone, and disks that are full: what the controller decides.
 #include "protocol/hosting/disk_watch.hpp"
+#include "protocol/metadata/election_rules.hpp"
 #include "schema/feature_level.hpp"
 #include "tests/protocol/in_sync_fixture.hpp"
 
@@ -109,6 +110,79 @@ STALE_TEST("an eligible replica that stays away is awaited for ten minutes") {
   CHECK_FALSE(look(instant{599s}));
   REQUIRE(look(instant{10min}));
   CHECK(log().leader == node_id{2});
+}
+
+STALE_TEST("an operator ends the wait for a replica that is down, but not for a refuted witness") {
+  const elect_leader_request request{.topic = "log", .partition = partition_id{0}, .ends_wait = true};
+  const auto end_wait = [&](instant now) {
+    said.look(image, now);
+    return elect_leader(request, image, living_nodes{image, &back}, said);
+  };
+  restart_with_one_witness();
+  CHECK(end_wait({}).error().code == ec::leader_not_available); // node 3 is about to report
+  const bool refutes = GENERATE(false, true);
+  report_committed(3, 2, 200, refutes ? 101 : 100);
+  const auto decided = end_wait({});
+  if (refutes) {
+    CHECK(decided.error().code == ec::eligible_leader_not_available);
+    return;
+  }
+  commit(decided.value().records);
+  CHECK(log().leader == node_id{3});
+  CHECK(image.losses().empty());
+  CHECK(end_wait({}).error().code == ec::election_not_needed);
+}
+
+STALE_TEST("only an election that could not compare all logs casts doubt on what it passed over") {
+  const auto doubts = [&](int32_t epoch, int64_t end) {
+    return log().doubt.doubts_tail(leader_epoch{epoch}, {leader_epoch{epoch}, offset{end}});
+  };
+  SECTION("a failover") {
+    commit(fence(node_id{1}, image));
+    CHECK_FALSE(doubts(0, 700));
+  }
+  SECTION("all have reported") {
+    restart_all({6, 6, 6});
+    for (const int32_t id : {1, 2, 3})
+      report(id, 2, 600);
+    REQUIRE(look());
+    CHECK_FALSE(doubts(2, 700));
+  }
+  SECTION("a replica outside the set was away") {
+    ask(proposal({1, 2}));
+    restart_all({6, 6, 0});
+    for (const int32_t id : {1, 2})
+      report(id, 2, 600);
+    REQUIRE(look());
+    CHECK(doubts(2, 700));
+    CHECK_FALSE(doubts(1, 700)); // a failover had ended that epoch
+    CHECK_FALSE(doubts(log().epoch.value(), 700));
+    CHECK_FALSE(log().doubt.has_passed_over({leader_epoch{2}, offset{600}}));
+    CHECK(metadata_image::restored(image.summary(), image.last()).value() == image);
+
+    const auto first = log().epoch.value();
+    ask(proposal({1, 2}));
+    restart_all({7, 7, 0});
+    for (const int32_t id : {1, 2})
+      report(id, first, 900);
+    REQUIRE(look());
+    CHECK(doubts(2, 700));
+  }
+}
+
+STALE_TEST(
+    "a user keeps the mark of its creation, whatever callers send, and a later one of its name has another") {
+  const auto change = [&](user_change::action what) {
+    ask(access_changed{{{.name = "app", .what = what, .created = 7}}});
+    const auto* account = image.access()->account_of("User:app");
+    return account != nullptr ? account->created : -1;
+  };
+  const auto first = change(user_change::action::create);
+  CHECK(first == image.last().value());
+  CHECK(change(user_change::action::put) == first);
+  CHECK(metadata_image::restored(image.summary(), image.last()).value() == image);
+  change(user_change::action::remove);
+  CHECK(change(user_change::action::create) > first);
 }
 
 STALE_TEST("a witness that lacks what another replica knows as committed does not lead") {

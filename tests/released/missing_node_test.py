@@ -35,6 +35,7 @@ class MissingNode(World):
         for node in present:
             cluster.start(node, *getattr(cluster, "bucket", ()))
         until(lambda: all("ready node=" in (home / f"{node}.log").read_text() for node in present), "both nodes are ready")
+        cluster.run("cluster", "stop-waiting", "--yes")
 
         wanted = saved_records(json.loads((home / "wanted.json").read_text()))
         self.assertGreater(sum(map(len, wanted.values())), 100)

@@ -65,7 +65,7 @@ std::vector<controller_request> one_of_each_request() {
           "orders", partition_id{3}, move_partition_request::action::unpin, {node_id{4}}, true},
       configure_moves_request{false, 1U << 20U},
       elect_leader_request{"orders", partition_id{3}, true, node_id{2}, true,
-                           partition_origin{5, offset{1}, offset{9}}},
+                           partition_origin{5, offset{1}, offset{9}}, true},
       check_stop_request{{node_id{2}, node_id{5}}},
       drain_node_request{node_id{2}, false, true, 60'000},
       remove_nodes_request{{node_id{4}}, true, true},

@@ -1,6 +1,6 @@
 # Secured nodes of the real binary. The clients are packages of Debian's own Python.
 foreach(file secured_nodes secured_login token_login kafka_rights rpc_rights rolling quotas foreign_producer equal_rights
-  bucket_rights queue_rights printed_settings trust_anchors unmatched_entries secured_mirror secured_source)
+  bucket_rights queue_rights printed_settings trust_anchors unmatched_entries secured_mirror secured_source audit_sync)
   add_test(NAME security.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(security.${file} PROPERTIES COST ${starts_early} TIMEOUT ${end_to_end_timeout} ENVIRONMENT
     "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/console:${CMAKE_SOURCE_DIR}/kafka:${CMAKE_SOURCE_DIR}/third_party/python")

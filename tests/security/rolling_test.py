@@ -175,7 +175,7 @@ class Rolling(SecuredWorld):
         self.ok("topic", "create", "first")
         node.until(lambda: (folder / "log.1").exists())
         folder.rename(self.path("away"))
-        self.ok("topic", "create", "second")
+        self.fails(1, "the change is made, but the audit log may lack it", "topic", "create", "second")
         node.until(lambda: "events are lost" in node.errors())
         folder.mkdir()
         self.assertEqual(node.end(), 0)

@@ -184,6 +184,11 @@ class OpenCluster(ApplyWorld):
         self.apply("", *PRUNE)
         self.assertEqual(self.names("topic"), [])
 
+    def test_a_subject_that_release_0_6_has_recorded_without_an_id_is_pruned(self):
+        self.apply("name = 'f'\n" + subject("old", avro(("id", "long"))))
+        self.ok("produce", "__pessoa_apply", "-f", "%k %v\\n", stdin=b'["created","schema","old"] ["f",""]\n')
+        self.assertEqual(self.apply("name = 'f'", *PRUNE), ["delete schema old"])
+
     @long_test
     def test_an_unconfirmed_creation_counts_only_while_the_file_lists_the_topic(self):
         self.apply("name = 'f'\n[topics.first]")
@@ -252,6 +257,35 @@ class SecuredCluster(ApplyWorld):
         self.fails(5, "password", "topic", "list", *self.login("checkout", "first-secret"))
         self.ok("topic", "list", *self.login("checkout", "second-secret"))
         self.assertNotIn(b"-secret", first.out + first.err + second.err)
+
+    def test_pruning_spares_what_was_deleted_and_created_again_by_hand(self):
+        self.node()
+        schema = avro(("id", "long"))
+
+        def things(name):
+            return f"[users.{name}]\nno_password = true\n[queues.{name}]\ntopics = 'a'\n" + subject(name, schema)
+
+        def create_again(name):
+            self.ok("user", "delete", name)
+            self.ok("user", "create", name, "--no-password")
+            self.ok("queue", "delete", name, "--yes")
+            self.ok("queue", "create", name, "--from", "a")
+            self.ok("schema", "delete", name, "--yes")
+            self.ok("schema", "add", name, self.save("order.avsc", schema))
+
+        base = "name = 'f'\n[topics.a]\n"
+        self.apply(base + things("own") + things("again") + things("listed") + things("old"))
+        for kind in ("user", "queue", "schema"):  # as release 0.6 has recorded them
+            self.ok("produce", "__pessoa_apply", "-f", "%k %v\\n", stdin=f'["created","{kind}","old"] ["f",""]\n'.encode())
+        for name in ("again", "listed", "old"):
+            create_again(name)
+        self.ok("user", "alter", "own", "--admin")
+        self.ok("user", "create", "root", "--no-password", "--admin")
+        self.ok("queue", "alter", "own", "-c", "share.delivery.count.limit=3")
+        self.ok("schema", "add", "own", self.save("order.avsc", avro()))
+        self.assertEqual(self.apply(base + things("listed"), *PRUNE), ["delete schema own", "delete queue own", "delete user own"])
+        self.assertEqual(self.notes.count("again is not known to be the one that this file has created"), 3)
+        self.assertEqual(self.apply(base, *PRUNE), [])
 
     @long_test
     def test_pruning_spares_the_last_administrator_and_what_was_made_by_hand(self):
