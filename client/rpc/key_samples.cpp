@@ -52,7 +52,8 @@ kj::Promise<sample_outcome> fetch_sample(wire::Consumer::Client& consumer, const
       if (why.code != ec::topic_denied) return why;
       return with_remedy(
           why.code, "nodes before release 0.7 show a table's partitioner only to its readers: " + why.message,
-          "name it with the client setting partitioner, such as partitioner=murmur2, or upgrade the nodes");
+          "name it with the client setting partitioner, such as partitioner=murmur2, or upgrade the nodes",
+          why.reason);
     }
     const auto page = answer.getResult();
     sampled_keys out;

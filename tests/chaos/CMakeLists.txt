@@ -48,6 +48,9 @@ set_tests_properties("chaos: upgrade" PROPERTIES FIXTURES_REQUIRED last_release 
 add_test(NAME "chaos: upgrade of a pipeline" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_pipeline_test.py)
 set_tests_properties("chaos: upgrade of a pipeline" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 900 LABELS "chaos;long"
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${old_command};PYTHONPATH=${CMAKE_SOURCE_DIR}/examples/shop")
+add_test(NAME "chaos: keys on the last release" COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tests/keys/last_release_test.py)
+set_tests_properties("chaos: keys on the last release" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 120 LABELS "chaos;long"
+  ENVIRONMENT "PESSOA_BIN=${command_alone}/pessoa;PESSOA_OLD_BIN=${old_command};PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/console")
 add_test(NAME "chaos: forming" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/forming_test.py)
 set_tests_properties("chaos: forming" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)

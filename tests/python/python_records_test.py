@@ -23,6 +23,17 @@ def test_a_record_arrives_as_it_was_sent(cluster, name):
     assert records[0].key == b"42" and pickle.loads(pickle.dumps(records)) == records
 
 
+def test_a_producer_follows_the_partitioner_of_a_table(cluster, name):
+    cluster.admin().create_topic(name, 4, config={"cleanup.policy": "compact"})
+
+    def place(**settings):
+        with cluster.producer(settings=settings) as producer:
+            return [producer.send(name, "v", key=str(number)).result().partition for number in range(20)]
+    assert place(partitioner="consistent_random") == place() != place(partitioner="murmur2")
+    with pytest.raises(pessoa.Error, match="fit no single partitioner"):
+        place()
+
+
 @pytest.mark.parametrize("codec", ["none", "gzip", "snappy", "lz4", "zstd"])
 def test_text_buffers_empty_and_none_stay_distinct(cluster, topic, codec):
     with cluster.producer(settings={"compression.type": codec}) as producer:
