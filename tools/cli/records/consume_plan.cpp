@@ -84,6 +84,13 @@ client::result<consume_plan> plan_consume(const client::cluster& cluster, const 
   // A start that is not in the log may lie among the blocked offsets.
   auto needed = plan ? missed_offsets(logs.blocked, plan->ranges, o.range) : logs.blocked;
   if (needed.empty()) return plan;
+  // The records before the transactions may be enough, so it waits only when it gets there.
+  if (plan && o.count && !o.latest && !o.range.to && o.range.from.of != formats::place::kind::from_end) {
+    for (const auto& each : needed)
+      plan->ranges.at(each.at).end = each.missing.end;
+    plan->waits = true;
+    return plan;
+  }
   PESSOA_TRY(const auto reader, create_lone_consumer(cluster));
   PESSOA_CHECK(await_transactions(reader, std::move(needed), wait));
   PESSOA_TRY(logs, find_readable_logs(cluster, partitions));
