@@ -76,6 +76,8 @@ pessoa_library(pessoa_client PLANTED
     admin_columns.cpp
     admin_ownership.cpp
   LINK pessoa_wire)
+# tests/client links a copy with planted bugs in its place.
+set_source_files_properties(core/split_keys.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 foreach(variant IN ITEMS pessoa_client pessoa_client_planted)
   target_include_directories(${variant} PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
   target_compile_definitions(${variant} PRIVATE PESSOA_VERSION="${PROJECT_VERSION}")

@@ -1,6 +1,9 @@
 add_library(pessoa_fake_node STATIC fake_node.cpp)
 target_link_libraries(pessoa_fake_node PUBLIC pessoa_client)
 
+# The rule of split keys, with the bugs of plants/ to switch on.
+pessoa_read_plants(${CMAKE_CURRENT_SOURCE_DIR}/plants)
+pessoa_plant_copy(../../client/core/split_keys.cpp planted_split_keys)
 pessoa_test(client
   SOURCES
     connect_test.cpp
@@ -12,6 +15,7 @@ pessoa_test(client
     partition_queue_test.cpp
     process_test.cpp
     round_trip_test.cpp
+    split_keys_test.cpp
     throughput_bench.cpp
     truncation_test.cpp
     wakeup_test.cpp
@@ -21,6 +25,8 @@ pessoa_test(client
     overloads_test.cpp
     guarded_stream_test.cpp
   LINK pessoa_fake_node pessoa_client_worker)
+target_sources(test_client PRIVATE ${planted_split_keys})
+pessoa_compile_alone(${planted_split_keys})
 pessoa_compile_alone(leader_test.cpp)
 pessoa_compile_alone(overloads_test.cpp)
 target_compile_definitions(test_client PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

@@ -65,7 +65,8 @@ TEST_CASE("consumer: seeks by offset, start, end and time", "[client][consumer]"
   filled f;
   auto c = f.make({{"max.poll.records", "1"}});
   c.assign({t0}).value();
-  CHECK(c.position(t0).value() == 100); // auto.offset.reset is latest
+  CHECK(c.position(t0).value() == 0);
+  c.seek(t0, 7).value();
   c.seek_to_start(t0).value();
   CHECK(filled::next(c).value == "0");
   CHECK(c.position(t0).value() == 1);
@@ -164,6 +165,30 @@ TEST_CASE("consumer: out of range resets as told, or is an error", "[client][con
     expected.push_back({t0, 10, 100});
   }
   CHECK(gaps == expected);
+}
+
+TEST_CASE("consumer: by default it begins at the oldest record, and fails at a gap until a seek",
+          "[client][consumer]") {
+  filled f;
+  admin{*f.on}.delete_records(t0, 60).value();
+  auto c = f.make();
+  c.assign({t0}).value();
+  CHECK(filled::next(c).value == "60");
+  c.seek(t0, 10).value();
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    for (const auto& r : c.until_end())
+      FAIL(r.offset);
+    REQUIRE(c.error().has_value());
+    CHECK(c.error()->code == ec::offset_out_of_range);
+    CHECK_THAT(c.error()->hint, Catch::Contains("seek_to_start()"));
+    CHECK(c.position(t0).value() == 10);
+  }
+  c.seek_to_start().value();
+  CHECK(filled::next(c).value == "60");
+
+  auto of_new_records = f.make({{"auto.offset.reset", "latest"}});
+  of_new_records.assign({t0}).value();
+  CHECK(of_new_records.position(t0).value() == 100);
 }
 
 TEST_CASE("consumer: a loop to the end reads exactly what was there", "[client][consumer]") {

@@ -136,7 +136,7 @@ TEST_CASE("fetch plan: a position that is out of range again and again is looked
 
 TEST_CASE("fetch plan: a start that moves before the first fetch is looked up again", "[client][consumer]") {
   fetch_settings settings;
-  settings.reset = GENERATE(offset_reset::none, offset_reset::end);
+  settings.reset = GENERATE(offset_reset::none, offset_reset::strict, offset_reset::end);
   fetch_plan plan{settings};
   seeded_random random{1};
   instant now{1s};
@@ -165,7 +165,7 @@ TEST_CASE("fetch plan: a start that moves before the first fetch is looked up ag
   (void)plan.fetch_answered(next_question().id, nothing, now, random);
   (void)plan.fetch_answered(next_question().id, removed, now, random);
   const auto asked = plan.questions(now += 1min);
-  CHECK(asked.size() == (settings.reset == offset_reset::none ? 0 : 1));
+  CHECK(asked.size() == (settings.reset == offset_reset::end ? 1 : 0));
   CHECK(std::ranges::none_of(asked, asks_for_start));
 }
 
@@ -204,7 +204,7 @@ TEST_CASE("fetch plan: its counts agree whatever is asked, sought, paused, taken
   fetch_settings s;
   s.bytes_max = 100;
   s.ahead_bytes_max = 500;
-  s.reset = GENERATE(offset_reset::start, offset_reset::none);
+  s.reset = GENERATE(offset_reset::start, offset_reset::strict, offset_reset::none);
   fetch_plan plan{s};
   seeded_random random{static_cast<uint64_t>(seed)};
   instant now{1s};

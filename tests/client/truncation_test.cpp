@@ -74,7 +74,7 @@ TEST_CASE("truncation: through losses, seeks and restarts a reader ends with the
           "[client][consumer]") {
   const auto seed = GENERATE(range(1U, 300U));
   CAPTURE(seed);
-  epoch_reader r{offset_reset::end, seed};
+  epoch_reader r{GENERATE(offset_reset::end, offset_reset::strict), seed};
   uint8_t epoch = 0;
   for (int step = 0; step < 200; ++step) {
     const auto action = r.up_to(19);

@@ -71,6 +71,15 @@ class PostgresSink(ForgetfulTopic):
     def rows(self, database=None):
         return [int(each) for each in self.server.sql(database or self.database, "SELECT id FROM t ORDER BY id")]
 
+    def test_a_deletion_in_another_partition_blocks_a_sink_that_has_started_again(self):
+        self.ok("topic", "create", "shop.t", "-p", "2", "-c", "cleanup.policy=compact")
+        self.put(1, 2, 3)
+        self.catch_up(self.sink)
+        first = self.records("shop.t")[0]
+        self.put_records("shop.t", {"key": first["key"], "value": None, "partition": 1 - first["partition"]})
+        self.is_blocked(self.sink, "(?s)of topic shop.t is in partitions 0 and 1.*pessoa topic copy shop.t NEW")
+        self.assertEqual(self.rows(), [1, 2, 3])
+
     def test_a_sink_that_has_missed_deletions_is_blocked_and_its_remedy_gives_an_exact_copy(self):
         origin = self.new_database()
         source = {"source.shop": {"type": "postgres", "url": self.server.url(origin), "tables": ["t"], "topic": "shop.{table}",
@@ -223,6 +232,13 @@ class OtherReaders(ForgetfulTopic):
         self.put(3)
         self.assertRegex(self.catch_up(sink), MISSED)
 
+    def test_a_key_in_two_partitions_blocks_a_search_sink(self):
+        server = SearchStandIn(self.addCleanup)
+        self.ok("topic", "create", "shop.t", "-p", "2", "-c", "cleanup.policy=compact")
+        self.put_records("shop.t", *({"key": "1", "value": json.dumps({"id": n}), "partition": n} for n in (0, 1)))
+        sink = {"sink.search": {"type": "elasticsearch", "topics": ["shop.t"], "url": server.url, "index": "t"}}
+        self.is_blocked(sink, "the key '1' of topic shop.t is in partitions 0 and 1")
+
     @long_test
     def test_a_search_sink_is_blocked_and_its_remedy_gives_an_exact_index(self):
         server = SearchStandIn(self.addCleanup)
@@ -346,6 +362,22 @@ class OtherReaders(ForgetfulTopic):
         self.follow(worker.log(), ACCEPTANCE)
         self.run_until(command, [1, 2, 3, 4])
 
+    def test_a_copy_without_offsets_goes_on_only_while_the_table_has_its_tombstones(self):
+        arguments = ["streams", "run", "copy", "--from", "shop.t", "--to", "out"]
+        self.ok("topic", "create", "shop.t", "-p", "1", "-c", "cleanup.policy=compact")
+        self.put(1, 2, 3)
+        self.run_until([BINARY, *arguments], [1, 2, 3])
+        self.ok("group", "delete", "copy", "--yes")
+        self.delete(1)
+        self.assertNotIn("warning", self.run_until([BINARY, *arguments], [2, 3]))
+        self.ok("group", "delete", "copy", "--yes")
+        self.ok("topic", "alter", "shop.t", *FORGETFUL)
+        self.delete_unseen(2)
+        self.put(4)
+        said = self.fails(1, "(?s)offsets in the table shop.t are gone.*pessoa streams reset copy", *arguments).err
+        self.follow(said, r"pessoa group seek .* --to start")
+        self.run_until([BINARY, *arguments], [2, 3, 4])
+
     @long_test
     def test_a_stream_application_that_copies_a_table_stops(self):
         self.stops_until_its_remedy_is_followed("streams", "run", "copy", "--from", "shop.t", "--to", "out", "--delete-unmatched",
@@ -399,17 +431,23 @@ class OtherReaders(ForgetfulTopic):
         self.assertIn(b"left out theirs-0", self.ok(*accept).err)
         self.fails(1, "no offsets of a sink or stream application", *accept, "--topic", "theirs")  # they still have no mark
 
-    def test_a_queue_worker_says_how_many_offsets_are_lost(self):
+    def test_a_queue_worker_that_is_to_end_fails_once_for_lost_jobs(self):
         self.ok("topic", "create", "jobs", "-p", "1")
         work = ("queue", "work", "mail", "--from", "jobs", "-e", "--", "true")
         self.produce("jobs", ["first"])
         self.assertNotIn(b"lost", self.ok(*work).err)
+        self.ok("queue", "create", "unused", "--from", "jobs")
         self.produce("jobs", ["a", "b", "c"])
         self.ok("topic", "alter", "jobs", "-c", "retention.ms=1")
         self.until(lambda: not self.values("jobs"), "retention deletes the jobs")
         self.ok("topic", "alter", "jobs", "-c", "retention.ms=-1")
+        unused = ("queue", "work", "unused", "-e", "--", "true")
+        self.fails(1, "queue unused has lost up to 4 jobs", *unused)
         self.produce("jobs", ["last"])
-        self.assertIn(b"the queue has lost 3 offsets of jobs-0", self.ok(*work).err)
+        said = self.fails(1, "(?s)1 accepted.*queue mail has lost up to 3 jobs", *work).err
+        self.assertIn(b"the queue has lost 3 offsets of jobs-0", said)
+        for again in work, unused:
+            self.ok(*again)
 
 
 if __name__ == "__main__":

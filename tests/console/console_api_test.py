@@ -141,7 +141,8 @@ class Api(ConsoleWorld):
         blocked = [{"partition": 0, "lastStableOffset": 0, "endOffset": 3, "transactions": ["loader"]}]
         for query, expected in ("offset=-10", blocked), ("offset=:end", blocked), ("partition=1", []), ("offset=0:0", []):
             self.assertEqual(self.api.get("topics/orders/records?" + query)["blocked"], expected, query)
-        self.assertIn("'loader'", self.api.request("GET", "topics/orders/records?format=csv").headers["Pessoa-Blocked"])
+        follower = self.api.request("GET", "topics/orders/records?follow=true&limit=1")
+        self.assertIn("'loader'", follower.headers["Pessoa-Blocked"])
         self.assertIn("'loader'", self.api.call("PUT", "groups/g/offsets", {"to": "end", "topics": ["orders"]})["warnings"][0])
 
     def test_no_cell_of_an_export_is_a_formula(self):

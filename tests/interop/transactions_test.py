@@ -88,8 +88,7 @@ class Transactions(World):
         self.begin(producer, "c").commit_transaction(PATIENCE)
         self.begin(producer, "open")
         self.ok("produce", "t", "-p", "0", stdin=b"behind\n")
-        self.eventually(self.read, ["a", "b", "c"])
-        self.assertEqual(self.kcat("read_committed"), ["a", "b", "c"])
+        self.eventually(lambda: self.kcat("read_committed"), ["a", "b", "c"])
         self.assertEqual(self.kcat("read_uncommitted"), ["a", "b", "c"])
         self.ok("topic", "isolation", "t", "--as-asked")
         everything = ["a", "b", "behind", "c", "open", "x", "y"]
@@ -123,7 +122,7 @@ class Transactions(World):
         self.assertEqual(self.ok("txn", "describe", "app", "--output", "json").json()["partitions"],
                          [{"topic": "t", "partition": 0}, {"topic": "t", "partition": 1}])
         self.eventually(lambda: self.metric("oldest_open_seconds") > 0, True)
-        self.assertEqual(self.read(), [])
+        self.assertEqual(self.kcat("read_committed"), [])
         self.fails(2, "--yes", "txn", "abort", "app")
         self.fails(4, "no open transaction", "txn", "abort", "idle", "--yes")
         self.ok("txn", "abort", "app", "--yes")

@@ -12,6 +12,7 @@ import pyarrow.parquet
 
 from lake_readers import Spark
 from lake_world import HAS_SPARK, LakeWorld, unused_files, without_own
+from tier import long_test
 from world import BINARY, PATIENCE
 
 COMMITS = int(os.environ.get("PESSOA_LAKE_COMMITS", "150"))
@@ -53,15 +54,22 @@ class Tables(LakeWorld):
         self.assertEqual(self.by_key("t"), {str(key): {"v": 2 - key % 2} for key in range(40_000) if key % 5})
         self.assertEqual(self.verify("t", "--memory", "1MiB")["equal"], 32_000)
 
-    def test_of_a_key_in_two_partitions_the_later_record_counts(self):
+    def test_a_key_in_two_partitions_blocks_the_sink_also_after_a_restart(self):
         self.create_table_topic("t", 2)
-        for partition in (0, 1):
-            self.put_records("t", *({"key": key, "value": value, "partition": partition, "timestamp": at} for key, value, at in (
-                [("a", '{"n": 2}', 2), ("b", None, 2), ("c", '{"n": 1}', 1)],
-                [("a", '{"n": 1}', 1), ("b", '{"n": 1}', 1), ("c", None, 2)])[partition]))
-        self.assertIn("has a key in two partitions", self.fill("t"))
-        self.assertEqual(self.by_key("t"), {"a": {"n": 2}})
-        self.assertFalse(self.verify("t")["differs"])
+        self.put_records("t", {"key": "a", "value": '{"n": 1}', "partition": 0}, {"key": "b", "value": None, "partition": 0})
+        self.fill("t")
+        self.put_records("t", {"key": "b", "value": '{"n": 1}', "partition": 1, "timestamp": 1})
+        self.cannot_fill("(?s)the key 'b' of topic t is in partitions 0 and 1.*pessoa topic copy t NEW", "t")
+        self.assertEqual(self.by_key("t"), {"a": {"n": 1}})
+
+    @long_test
+    def test_a_stray_key_beyond_the_sample_of_keys_blocks_the_sink(self):
+        self.create_table_topic("t", 2)
+        for partition, keys in (0, range(150_000)), (1, range(150_000, 300_000)):
+            self.produce("t", (f"{key}={{}}" for key in keys), "-f", "%k=%v\n", "-p", str(partition))
+        self.fill("t")
+        self.put_records("t", {"key": "7", "value": None, "partition": 1})
+        self.cannot_fill("key .*of topic t is in partitions 0 and 1", "t")
 
     def test_select_filters_rows_or_keeps_their_history(self):
         self.create_table_topic("t")

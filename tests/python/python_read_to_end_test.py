@@ -7,6 +7,7 @@ import subprocess
 import sys
 import threading
 import time
+import urllib.error
 import urllib.request
 from http.client import IncompleteRead
 from pathlib import Path
@@ -161,7 +162,7 @@ left_out = asyncio.run(main())
 
 
 def console_page(scene, topic):
-    with scene.get(f"topics/{topic}/records?offset=start&limit=1000&preview=64") as response:
+    with scene.get(f"topics/{topic}/records?offset=start&limit=1000&preview=64&onDeleted=skip") as response:
         page = json.load(response)
     remarks = [each["message"] for each in page.get("deleted", [])] + ["open transaction" for _ in page["blocked"]]
     numbers = numbers_in(json.dumps(page["records"]))
@@ -169,7 +170,7 @@ def console_page(scene, topic):
         return Outcome(True, numbers, "".join(remarks))
     # The gate has outlasted the page's time.
     for _ in range(100):
-        with scene.get(f"topics/{topic}/records?limit=1000&preview=64&cursor={page['cursor']}") as response:
+        with scene.get(f"topics/{topic}/records?limit=1000&preview=64&onDeleted=skip&cursor={page['cursor']}") as response:
             page = json.load(response)
         remarks += [each["message"] for each in page.get("deleted", [])]
         numbers += numbers_in(json.dumps(page["records"]))
@@ -180,9 +181,8 @@ def console_page(scene, topic):
 
 def console_export(scene, topic):
     with scene.get(f"topics/{topic}/records?offset=start&format=jsonl") as response:
-        said = response.headers.get("Pessoa-Blocked", "")
         try:
-            return Outcome(True, numbers_in(response.read().decode()), said)
+            return Outcome(True, numbers_in(response.read().decode()), "")
         except IncompleteRead as cut:
             return Outcome(False, numbers_in(cut.partial.decode()), cut.partial.decode().splitlines()[-1])
 
@@ -195,28 +195,30 @@ def foreign_schema(number):
 
 class Reader(NamedTuple):
     read: object
-    open_transaction: str  # "stops", "waits", "fails", or "passes" if it reads uncommitted records
-    deleted: str  # "fails", "skips", or "skips, then fails"
+    open_transaction: str  # "stops", "waits", "waits silently", "fails", or "passes" if it reads uncommitted records
+    deleted: str  # "fails" or "skips"
     is_table: bool = False
     shape: object = plain_record
 
 
 READERS = {
-    "consume": Reader(command("consume", "{topic}", "-e"), "stops", "fails"),
-    "consume_group": Reader(command("consume", "{topic}", "-e", "-g", "g-{topic}"), "stops", "skips"),
-    "consume_latest": Reader(command("consume", "{topic}", "--latest"), "stops", "fails", is_table=True),
+    "consume": Reader(command("consume", "{topic}", "-e"), "waits", "fails"),
+    "consume_group": Reader(command("consume", "{topic}", "-e", "-g", "g-{topic}"), "waits", "fails"),
+    "consume_latest": Reader(command("consume", "{topic}", "--latest"), "waits", "fails", is_table=True),
     "select": Reader(select('changes("{topic}")'), "waits", "fails"),
     "select_table": Reader(select('latest("{topic}")'), "waits", "fails", is_table=True),
-    "preview": Reader(command("streams", "run", "try", "--from", "{topic}", "-e"), "stops", "skips, then fails"),
-    "bench": Reader(command("bench", "consume", "--topic", "{topic}", "--output", "json", parse=field("records")), "stops", "skips"),
+    "preview": Reader(command("streams", "run", "try", "--from", "{topic}", "-e"), "waits", "fails"),
+    "bench": Reader(command("bench", "consume", "--topic", "{topic}", "--output", "json", parse=field("records")), "waits", "skips"),
     "queue_retry": Reader(command("queue", "retry", "{queue}", "--output", "json", parse=field("foreign")), "passes", "skips"),
     "schema_import": Reader(command("schema", "import", "--topic", "{topic}", "--dry-run", "--output", "json",
                                     parse=lambda out: field("versions")(out) if out else 0),
                             "fails", "fails", is_table=True, shape=foreign_schema),
     "console_page": Reader(console_page, "stops", "skips"),
-    "console_export": Reader(console_export, "stops", "skips, then fails"),
-    "until_end": Reader(python(BLOCKING), "stops", "skips"),
-    "until_end_aio": Reader(python(ASYNCHRONOUS), "stops", "skips"),
+    "console_export": Reader(console_export, "waits silently", "fails"),
+    "until_end": Reader(python(BLOCKING), "waits silently", "fails"),
+    "until_end_aio": Reader(python(ASYNCHRONOUS), "waits silently", "fails"),
+    "until_end_earliest": Reader(python(BLOCKING.replace("argv[1]", 'argv[1], settings={"auto.offset.reset": "earliest"}')),
+                                 "waits silently", "skips"),
 }
 if is_short_tier:
     del READERS["until_end_aio"]  # it shares nearly all its code with the blocking call
@@ -301,8 +303,12 @@ def test_an_open_transaction(scene, reader, topic, until):
         def commit_when_named():
             until(lambda: "waiting for open transactions" in scene.log.read_text())
             producer.commit_transaction()
-        if reader.open_transaction == "waits":
-            return check_has(read_beside(scene, reader, topic, commit_when_named), range(COUNT + 5))
+
+        def commit_later():
+            time.sleep(1.5)  # nothing shows the wait; a reader that begins later passes too
+            producer.commit_transaction()
+        if commit := {"waits": commit_when_named, "waits silently": commit_later}.get(reader.open_transaction):
+            return check_has(read_beside(scene, reader, topic, commit), range(COUNT + 5))
         outcome = reader.read(scene, topic)
         producer.abort_transaction()
     if reader.open_transaction == "fails":
@@ -321,7 +327,7 @@ def test_retention_that_overtakes_the_reader(scene, reader, topic):
     lost = sum(map(int, re.findall(r"(?:skipped|omitted) (\d+) offsets", outcome.said)))
     assert lost > 0 and outcome.count + lost == COUNT, (outcome.succeeded, outcome.count, outcome.said)
     assert isinstance(outcome.numbers, int) or outcome.numbers == [*range(KEPT_FROM - lost), *range(KEPT_FROM, COUNT)]
-    assert outcome.succeeded == (reader.deleted == "skips"), outcome.said
+    assert outcome.succeeded, outcome.said
 
 
 def compact(scene, topic, until, offset):
@@ -349,6 +355,37 @@ def test_compaction_that_replaces_unread_records(scene, reader, topic, until):
 def test_records_that_arrive_meanwhile(scene, reader, topic):
     outcome = read_around(scene, reader, topic, lambda: scene.write(topic, range(COUNT, COUNT + 50)))
     check_whole(outcome, range(COUNT + 50 if reader.read is console_page and outcome.count > COUNT else COUNT))
+
+
+def test_a_table_up_to_an_offset_is_not_shown_if_compaction_has_replaced_one_of_its_records(scene, topic, until):
+    reader = command("consume", "{topic}", "--latest", "-o", f":{COUNT}")
+    scene.cluster.admin().alter_topic(topic, config={"cleanup.policy": "compact"})
+    scene.write(topic, [COUNT])
+    check_whole(reader(scene, topic), range(COUNT))
+    scene.write(topic, [1349])
+    compact(scene, topic, until, 349)
+    outcome = reader(scene, topic)
+    assert not outcome.succeeded and not outcome.numbers and "keys would be missing" in outcome.said, outcome.said
+
+
+def test_the_consoles_cursor_fails_at_a_gap(scene, topic):
+    with scene.get(f"topics/{topic}/records?limit=1") as response:
+        cursor = json.load(response)["cursor"]
+    scene.cluster.admin().delete_records((topic, 0), KEPT_FROM)
+    with pytest.raises(urllib.error.HTTPError) as refused:
+        scene.get(f"topics/{topic}/records?cursor={cursor}")
+    assert "onDeleted=skip" in refused.value.read().decode()
+
+
+def test_stop_ends_the_wait_for_a_transaction(scene, topic):
+    with scene.cluster.producer(transactional_id=topic) as producer, pessoa.connect(scene.gate.address) as other:
+        producer.begin_transaction()
+        scene.write(topic, [COUNT], producer)
+        consumer = other.consumer(topic)
+        threading.Timer(0.2, consumer.stop).start()
+        assert list(consumer.until_end()) == []
+        producer.abort_transaction()
+        assert len(list(consumer.until_end())) == COUNT
 
 
 each_table_reader = pytest.mark.parametrize("name_of_reader", ["consume_latest", "select_table"])
@@ -396,7 +433,7 @@ def test_a_removed_tombstone_beyond_the_end_does_not_stop_a_reader(scene, name_o
     check_whole(outcome, [0, *range(2, COUNT), 1001])  # the key 0 was there when the reader began
 
 
-def test_a_query_that_follows_says_how_many_offsets_it_lost(scene, topic):
+def test_a_query_that_follows_fails_at_a_gap(scene, topic):
     def follow(scene, topic):
         with scene.log.open("w") as log, subprocess.Popen([BINARY, "sql", "--follow", f"SELECT n FROM {topic}"], env=scene.world.env,
                                                           stdout=subprocess.PIPE, stderr=log, text=True) as process:
@@ -408,13 +445,13 @@ def test_a_query_that_follows_says_how_many_offsets_it_lost(scene, topic):
             process.terminate()
             bound.cancel()
         return Outcome(process.returncode == 0, numbers, scene.log.read_text())
-    test_retention_that_overtakes_the_reader(scene, Reader(follow, "waits", "skips"), topic)
+    test_retention_that_overtakes_the_reader(scene, Reader(follow, "waits", "fails"), topic)
 
 
 def test_the_consoles_tail_says_how_many_offsets_it_lost(scene, topic):
     def tail(scene, topic):
         numbers, said = [], ""
-        with scene.get(f"topics/{topic}/records?offset=start&follow=true") as response:
+        with scene.get(f"topics/{topic}/records?offset=start&follow=true&onDeleted=skip") as response:
             while COUNT - 1 not in numbers and (line := response.readline().decode()):
                 numbers += numbers_in(line)
                 said += json.loads(line).get("deleted", {}).get("message", "")
@@ -567,31 +604,6 @@ def test_the_search_for_the_earlier_record_of_a_repeated_row(scene, event, topic
     assert written[:COUNT] == list(range(COUNT)) and 9999 not in written
     assert outcome.succeeded == (event in ("open_transaction", "arrival")), outcome.said
     assert outcome.succeeded or "has no earlier record" in outcome.said, outcome.said
-
-
-@each_event
-def test_the_sample_of_keys(scene, event, name, until):
-    """It is given up after a second. The worker begins at the end, so that only the sample can cause the warning."""
-    fill(scene, name, plain_record, partitions=2)
-    admin, application = scene.cluster.admin(), f"app-{name}"
-    scene.producer.send(name, "{}", key="390", partition=1).result()
-    admin.seek_group(application, {(name, 0): COUNT, (name, 1): 1})
-    took, state = [], scene.world.path(name)
-
-    def start(scene, topic):
-        began = time.monotonic()
-        words = ("streams", "run", application, "--from", topic, "--to", f"{topic}.out", "--count", "n", "--no-repartition",
-                 "--state-dir", state)
-        with scene.log.open("w") as log, subprocess.Popen([BINARY, *words], env=scene.world.env, stderr=log) as worker:
-            try:
-                until(lambda: any(each.name.startswith(application) for each in admin.list_topics()))
-                took.append(time.monotonic() - began)
-                return Outcome(worker.poll() is None, 0, scene.log.read_text())
-            finally:
-                worker.kill()
-    outcome = meet(scene, event, start, name, until)
-    assert outcome.succeeded, outcome.said
-    assert 'the key "390" is in partitions 0 and 1' in outcome.said.replace("'", '"') or took[0] > 1, outcome.said
 
 
 def test_a_sink_that_is_to_end_names_the_open_transaction_that_it_waits_for(scene, topic, until):

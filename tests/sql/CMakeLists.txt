@@ -4,7 +4,7 @@ pessoa_test(sql SOURCES text_test.cpp retraction_test.cpp LINK pessoa_sql)
 find_program(PESSOA_PYTHON python3 REQUIRED)
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>"
   "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/chaos:${CMAKE_SOURCE_DIR}/tests/connect")
-foreach(part equivalence functions insert members oracle postgres reports results saved_forms select types windows)
+foreach(part equivalence functions insert members oracle postgres reports results saved_forms select split_keys types windows)
   add_test(NAME sql.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/sql_${part}_test.py)
   set_tests_properties(sql.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600 COST ${starts_early} PROCESSORS ${busy_slots})
   pessoa_starts(pessoa-streams sql.${part})

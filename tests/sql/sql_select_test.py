@@ -229,9 +229,6 @@ class Select(SqlWorld):
         for source in ('"table"', "latest(log)"):
             self.assertEqual(self.column(f"SELECT n FROM {source} WHERE n < 10"), [1])
         self.assertEqual(self.column('SELECT count(*) FROM changes("table")'), [5])
-        self.put("table", [{"key": "4", "value": '{"n":%d}' % n, "partition": n % 2, "timestamp": n} for n in (41, 40)])
-        self.assertEqual(self.column('SELECT n FROM "table" WHERE n > 30'), [41])
-        self.assertIn(b"is in partitions", self.ok("sql", 'SELECT * FROM "table"').err)
 
     def test_it_waits_for_an_open_transaction_and_leaves_out_aborted_records(self):
         self.stream("t", [{"n": 1}])

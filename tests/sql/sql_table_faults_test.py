@@ -170,10 +170,10 @@ class Faults(TableWorld):
         self.assertNotIn("warning", self.run_copy(COPY.format("PT"), c=3))
 
     @long_test
-    def test_a_copy_of_release_0_5_warns_of_lost_offsets_and_stops_at_missed_deletions(self):
+    def test_a_copy_of_release_0_5_survives_lost_offsets_and_stops_at_missed_deletions(self):
         self.start_copy_of_release_0_5()
         self.ok("group", "delete", "sql-out", "--yes")
-        self.assertRegex(self.run_copy(COPY.format("PT"), a=1, c=3), "warning: .* no offsets in the table t, .*streams reset sql-out")
+        self.assertNotIn("warning", self.run_copy(COPY.format("PT"), a=1, c=3))
         self.delete_unseen("t", [("a", None)])
         for land in "PT", "SE":
             self.assertIn(b"may keep deleted keys", self.run_command("sql", COPY.format(land)).err)

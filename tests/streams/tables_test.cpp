@@ -110,15 +110,13 @@ TEST_CASE("tables: a row that cannot be stored stops an aggregate under any poli
   CHECK_THAT(why.message, Catch::Contains(has_long_key ? "its key has 5000 bytes" : "more than 1 MiB"));
 }
 
-TEST_CASE("tables: a key with rows in two partitions draws a warning", "[streams]") {
-  texts log;
+TEST_CASE("tables: a key in two partitions stops the application under any policy", "[streams]") {
   test_driver driver{sales_by_shop(),
-                     {.partitions = 2, .settings = {.log = [&](const text& line) { log.push_back(line); }}}};
+                     {.partitions = 2, .settings = {.on_bad_record = bad_record_policy::skip}}};
   send_to(driver, "sales", 0, R"({"shop":"Porto","cents":5})", 0);
-  CHECK(log.empty());
-  send_to(driver, "sales", 1, R"({"shop":"Porto","cents":5})", 0);
-  REQUIRE(log.size() == 1);
-  CHECK_THAT(log.front(), Catch::Contains("has rows in partitions 0 and 1"));
+  const auto why = failure_of([&] { send_to(driver, "sales", 1, R"({"shop":"Porto","cents":5})", 0); });
+  CHECK_THAT(why.message, Catch::Contains("the key 'k' of topic sales is in partitions 0 and 1"));
+  CHECK_THAT(why.hint, Catch::Contains("pessoa topic copy sales NEW"));
 }
 
 TEST_CASE("tables: a table needs a use, and its definition names its aggregates", "[streams]") {

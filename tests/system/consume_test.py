@@ -1,6 +1,7 @@
 """`pessoa consume` with several topics, with keys and tombstones, and in a group whose readers or topics misbehave."""
 import json
 import os
+import re
 import signal
 import subprocess
 import tempfile
@@ -94,6 +95,21 @@ class Printing(OneNode):
 
 
 class InAGroup(OneNode):
+    def test_it_fails_at_a_gap_until_it_is_moved_or_told_to_skip(self):
+        self.fill("t", 1, b"read\nlost\n")
+        for group in "moved", "told":
+            self.ok("consume", "t", "-g", group, "-n", "1")
+        self.ok("topic", "alter", "t", "-c", "retention.ms=1")
+        self.nodes[0].until(lambda: self.run_command("consume", "t", "-o", "1:2").status != 0)
+        self.ok("topic", "alter", "t", "-c", "retention.ms=-1")
+        self.ok("produce", "t", stdin=b"next\n")
+        for _ in range(2):
+            failed = self.fails(1, "offset 1 is outside the log", "consume", "t", "-g", "moved", "-e")
+        self.ok(*re.search(r"'pessoa (group seek [^']*)'", failed.err.decode())[1].split())
+        self.assertEqual(self.ok("consume", "t", "-g", "moved", "-e").out, b"next\n")
+        for group, reset, expected in ("told", "earliest", b"next\n"), ("new", "latest", b""):
+            self.assertEqual(self.ok("consume", "t", "-g", group, "-e", "--client-config", "auto.offset.reset=" + reset).out, expected)
+
     def test_after_head_the_group_continues_at_the_next_record(self):
         self.fill("t", 1, numbers(0, 1000))
         for flags, begin in (((), 0), (("-e",), 3)):

@@ -310,7 +310,7 @@ class Tombstones(Expressions):
 
 
 class KeysInTwoPartitions(Expressions):
-    WARNING = "warning: the key 'ana' is in partitions 0 and 2"
+    SPLIT = "(?s)the key 'ana' of topics? .* is in partitions 0 and 2.*pessoa topic copy"
     COUNT = ("--count", "n", "--no-repartition")
 
     def test_a_new_application_has_one_total_for_the_key(self):
@@ -327,10 +327,8 @@ class KeysInTwoPartitions(Expressions):
         self.assertEqual(self.read("counts", 3), [("ana", f'{{"n":{n}}}') for n in (1, 2, 3)])
         self.fails(2, "needs an aggregate", "streams", "run", "try", "--from", topic, "--no-repartition")
 
-    def test_state_without_a_repartition_stays_and_one_misplaced_record_draws_a_warning(self):
-        """No sample could show it: the key's other records may come later, or go to another worker."""
+    def test_state_without_a_repartition_stays(self):
         topic = self.topic(("ana", "1"), partitions=2)
-        own = int(self.ok("consume", topic, "-e", "-f", "%p\n").out)
         count = ["count", "--from", topic, "--to", "counts", "--count", "n"]
         first = self.worker(*count, "--no-repartition")
         self.read("counts", 1)
@@ -338,48 +336,39 @@ class KeysInTwoPartitions(Expressions):
         self.produce(topic, [{"key": "ana", "value": "1"}], "-f", "json")
         self.worker(*count)
         self.assertEqual(self.read("counts", 2)[1], ("ana", '{"n":2}'))
-        misplaced = self.topic(("ana", "1", 1 - own), ("ana", "1", 1 - own), partitions=2)
-        worker = self.worker("other", "--from", misplaced, "--to", "others", *self.COUNT)
-        self.read("others", 2)
-        self.assertRegex(worker.log(), f"warning: topic {misplaced}, partition {1 - own}, offset 0: .* the key 'ana' into partition {own}")
 
-    def test_a_preview_and_a_worker_warn_once(self):
+    def test_a_preview_and_a_worker_stop(self):
         topic = self.topic(("ana", "1", 0), ("ana", "1", 2), ("ana", "1", 2), ("ben", "1", 1), partitions=3)
-        self.assertEqual(self.preview(topic, *self.COUNT).err.decode().count(self.WARNING), 1)
-        worker = self.worker("count", "--from", topic, "--to", "counts", *self.COUNT)
-        self.read("counts", 4)
-        self.assertEqual(worker.log().count(self.WARNING), 1, worker.log())
-        for flags in (["--count", "n", "--key", "key"], ["--where", "1"]):
+        self.refuses(self.SPLIT, topic, *self.COUNT)
+        self.fails(1, self.SPLIT, "streams", "run", "count", "--from", topic, "--to", "counts", *self.COUNT)
+        self.assertNotIn("ana", dict(self.records("counts")))
+        for flags in (["--count", "n", "--key", "key"], ["--where", "1"], ["--where", "key = 'ben'", *self.COUNT]):
             self.assertNotIn(b"warning", self.preview(topic, *flags).err)
 
     @long_test
-    def test_a_worker_notices_new_records_and_those_that_it_does_not_process(self):
+    def test_a_worker_remembers_the_keys_of_an_earlier_run(self):
         topic = self.topic(("ana", "1", 0), partitions=3)
         count = ["count", "--from", topic, "--to", "counts", *self.COUNT]
         first = self.worker(*count)
         self.read("counts", 1)
-        self.produce(topic, [{"key": "ana", "value": "1", "partition": 2}], "-f", "json")
-        self.read("counts", 2)
-        self.assertIn(self.WARNING, first.log())
         self.assertEqual(first.stop(), 0, first.log())
-        second = self.worker(*count)
-        self.until(lambda: self.WARNING in second.log(), "the next worker warns")
+        self.produce(topic, [{"key": "ana", "value": "1", "partition": 2}], "-f", "json")
+        self.fails(1, self.SPLIT, "streams", "run", *count)
+        self.assertEqual(len(self.records("counts")), 1)
 
     @long_test
     def test_several_topics_must_agree_on_the_partition(self):
         first, same, other = (self.topic(("ana", "1", index), partitions=count) for index, count in ((0, 1), (0, 3), (2, 3)))
-        self.assertIn(self.WARNING, self.preview(first, "--from", other, *self.COUNT).err.decode())
-        self.assertNotIn(b"is in partitions", self.preview(first, "--from", same, *self.COUNT).err)
-        worker = self.worker("count", "--from", same, "--from", other, "--to", "counts", *self.COUNT)
-        self.read("counts", 2)
-        self.assertIn(self.WARNING, worker.log())
+        self.refuses(self.SPLIT, first, "--from", other, *self.COUNT)
+        self.preview(first, "--from", same, *self.COUNT)
+        self.fails(1, self.SPLIT, "streams", "run", "count", "--from", same, "--from", other, "--to", "counts", *self.COUNT)
 
     @long_test
     def test_more_keys_than_the_sample_holds_do_not_hide_it(self):
         self.ok("topic", "create", "many", "-p", "2")
-        self.produce("many", (f"{key}\t1" for key in range(50_000)), "-f", "%k\t%v\n", "-p", "0")
-        self.produce("many", (f"{key}\t1" for key in range(49_950, 100_000)), "-f", "%k\t%v\n", "-p", "1")
-        self.assertRegex(self.preview("many", *self.COUNT).err.decode(), r"the key '499\d\d' is in partitions 0 and 1")
+        self.produce("many", (f"{key}\t1" for key in range(150_000)), "-f", "%k\t%v\n", "-p", "0")
+        self.produce("many", (f"{key}\t1" for key in range(149_950, 300_000)), "-f", "%k\t%v\n", "-p", "1")
+        self.refuses(r"the key '1499\d\d' of topic many is in partitions 0 and 1", "many", *self.COUNT)
 
 
 if __name__ == "__main__":

@@ -87,23 +87,42 @@ class BehindAnOpenTransaction(World):
         self.transaction.write(["0 k 2\n"])
         self.ok("produce", "t", "-p", "0", "-k", "a", stdin=b"3\n4\n")
 
-    def test_a_reader_that_stops_there_names_it(self):
-        for flags in ["-e"], ["-o", ":end"], ["-e", "-o", "-1"], ["--latest"], ["-e", "-g", "g"]:
-            self.assertRegex(self.ok("consume", "t", *flags).err, self.NAMED, flags)
+    def start_waiting(self, *command):
+        process = self.enterContext(subprocess.Popen([BINARY, *command], stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=self.env))
+        self.addCleanup(process.kill)
+        return process
+
+    def outputs_after_the_commit(self, *commands):
+        readers = [self.start_waiting(*command) for command in commands]
+        for reader in readers:
+            self.assertRegex(reader.stderr.readline(), b"waiting for open transactions: " + self.NAMED, reader.args)
+        self.transaction.end(commit=True)
+        outputs = [sorted(reader.communicate(timeout=PATIENCE)[0].decode().split()) for reader in readers]
+        self.assertEqual([reader.returncode for reader in readers], [0] * len(readers))
+        return outputs
+
+    def test_a_reader_with_an_end_waits_for_it(self):
+        everything = [*"01234", "other"]
+        cases = {("-e",): everything, ("-o", ":end"): everything, ("-e", "-g", "g"): everything, ("-e", "-o", "-1"): ["4", "other"],
+                 ("--latest", "-f", "%v\n"): ["2", "4", "other"], ("-p", "0", "-o", "4", "-e"): ["4"]}
+        self.assertEqual(self.outputs_after_the_commit(*(("consume", "t", *flags) for flags in cases)), list(cases.values()))
+
+    def test_a_reader_that_is_interrupted_in_that_wait_fails(self):
+        reader = self.start_waiting("consume", "t", "-e")
+        self.assertRegex(reader.stderr.readline(), self.NAMED)
+        reader.terminate()
+        self.assertEqual((reader.communicate(timeout=PATIENCE)[0], reader.returncode), (b"", 1))
+
+    def test_commands_that_do_not_wait_name_it(self):
         self.assertRegex(self.ok("group", "seek", "g", "--to", "end").err, self.NAMED)
         self.assertRegex(self.ok("group", "describe", "g").err, self.NAMED)
         self.fails(1, self.NAMED.decode(), "consume", "t", "-p", "0", "-o", "4")
 
     @long_test
-    def test_a_preview_a_benchmark_and_a_count_from_the_end_name_it(self):
-        commands = [["streams", "run", "try", "--from", "t", "-e"], ["bench", "consume", "--topic", "t"],
-                    ["consume", "t", "-e", "-o", "-3:-1"], ["consume", "t", "-p", "0", "-o", ":-1"]]
-        for command in commands:
-            with self.subTest(command):
-                self.assertRegex(self.ok(*command).err, self.NAMED)
-        self.transaction.end(commit=True)
-        for command in commands:
-            self.assertNotIn(b"transaction", self.ok(*command).err, command)
+    def test_a_preview_a_benchmark_and_a_count_from_the_end_wait_for_it(self):
+        outputs = self.outputs_after_the_commit(["streams", "run", "try", "--from", "t", "-e"], ["consume", "t", "-p", "0", "-o", "-3:-1"],
+                                                ["bench", "consume", "--topic", "t"])
+        self.assertEqual(outputs[:2], [[*"01234", "other"], ["2", "3"]])
 
     def test_a_reader_that_misses_nothing_is_silent(self):
         for flags in ["-e", "-p", "1"], ["-e", "--uncommitted"], ["-p", "0", "-o", "0:2"], ["-e", "-n", "1"]:

@@ -236,6 +236,7 @@ class Records(World):
                 reader.stdout.readline()
                 reader.send_signal(signal.SIGTERM)
                 self.assertIn(b"the output is incomplete", reader.communicate(timeout=PATIENCE)[1])
+                self.assertEqual(reader.returncode, 1)
 
     def test_following_goes_on_to_partitions_that_are_added(self):
         reader = subprocess.Popen([BINARY, "consume", "t"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=self.env)

@@ -1,8 +1,11 @@
-// world::read() against each event that can cut it short. Its result is whole, or it says what it lacks.
+// world::read() and other readers against each event that can cut it short. Its result is whole, or it says what it lacks.
+#include "client/cluster_state.hpp"
+#include "client/worker/topic_access.hpp"
 #include "pessoa/access.hpp"
 #include "tests/testkit/programs.hpp"
 
 #include <functional>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -98,6 +101,73 @@ TEST_CASE_METHOD(filled_world, "testkit: read() is whole, or says what it lacks"
     meanwhile([this](const client::admin&) { write(w, count, count + 2); });
     CHECK(read() == numbers(0, count));
     CHECK(read() == numbers(0, count + 2));
+  }
+}
+
+TEST_CASE_METHOD(filled_world,
+                 "testkit: a worker reads on past the records of its state that compaction has replaced") {
+  using client::on_compaction;
+  const auto compaction = GENERATE(on_compaction::read_past, on_compaction::ignore);
+  const auto on = connect_to(w, {{"fetch.max.bytes", "1"}});
+  client::cluster_access worker{on.internals()->core, on.internals()->config};
+  const auto run = [&worker](auto awaited) {
+    for (worker.begin_step(); !awaited.poll(); worker.begin_step())
+      worker.wait();
+    return awaited.take().value();
+  };
+  std::vector<int> seen;
+  const client::record_visitor visit = [&](const client::received& each) -> result<void> {
+    seen.push_back(std::stoi(std::string{each.value.value()}));
+    if (seen.size() > 1) return {};
+    write(w, 138, 140);
+    client::admin{w.cluster()}
+        .alter_topic({"t", {}, {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "50"}}})
+        .value();
+    w.run_for(10s);
+    return {};
+  };
+  run(client::read_up_to(worker, run(client::find_topic(worker, "t")), 0, std::nullopt, visit, {},
+                         compaction));
+  CHECK(seen == (compaction == on_compaction::ignore ? numbers(0, 38) : numbers(138, 140, numbers(0, 38))));
+}
+
+TEST_CASE_METHOD(filled_world,
+                 "testkit: until_end() waits for an open transaction, unless it is the program's own") {
+  const auto on = connect_to(w, {{"default.api.timeout.ms", "10000"}});
+  auto reader = client::consumer::create(on).value();
+  reader.assign("t").value();
+  const auto count_records = [&reader] {
+    const auto all = reader.until_end();
+    return std::distance(all.begin(), all.end());
+  };
+  SECTION("it commits") {
+    auto loader = begin_transaction();
+    w.spawn("commit", [&loader] {
+      sleep_for(5s);
+      write(loader, count + 2, count + 3);
+      loader.commit_transaction().value();
+    });
+    CHECK(count_records() == count + 3);
+    CHECK_FALSE(reader.error().has_value());
+  }
+  SECTION("it stays open") {
+    const auto loader = begin_transaction();
+    CHECK(count_records() == 0);
+    REQUIRE(reader.error().has_value());
+    CHECK(reader.error()->code == ec::timed_out);
+    CHECK_THAT(reader.error()->message, Contains("an open transaction holds back offsets 40 to 41 of t-0"));
+  }
+  SECTION("its own") {
+    client::settings settings;
+    settings.set("transactional.id", "own").value();
+    auto own = client::producer::create(on, settings).value();
+    own.begin_transaction().value();
+    write(own, count, count + 1);
+    CHECK(count_records() == 0);
+    REQUIRE(reader.error().has_value());
+    CHECK(reader.error()->code == ec::invalid_transaction_state);
+    own.commit_transaction().value();
+    CHECK(count_records() == count + 1);
   }
 }
 
