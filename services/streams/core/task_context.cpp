@@ -131,9 +131,12 @@ void task_context::write_dead_letter(const provenance& record, const std::string
 }
 
 void task_context::check_key_partition() const {
-  if (!options.keys || original == nullptr || !original->key) return;
-  if (const auto used = options.keys->use(*original->key, options.partition, original->value.has_value());
-      !used)
+  if (original != nullptr && original->key) check_key(*original->key, original->value.has_value());
+}
+
+void task_context::check_key(std::string_view key, bool is_value) const {
+  if (!options.keys) return;
+  if (const auto used = options.keys->use(key, options.partition, is_value); !used)
     throw task_failure{used.error()};
 }
 

@@ -77,6 +77,8 @@ public:
   bool admits(const std::optional<std::string_view>& key, const void* value);
   // For an operator that looks up the key of the record in hand. Throws task_failure if that is in two partitions.
   void check_key_partition() const;
+  // Likewise for a key of this task's partition.
+  void check_key(std::string_view key, bool is_value) const;
 
   // Records that were written together reach the upstream tasks at different moments. Without this wait, the first task
   // to leave idleness would make the records of the others late.
