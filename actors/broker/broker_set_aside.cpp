@@ -32,32 +32,46 @@ void check_entry(const environment* env, const set_aside_entry& entry, const dou
   env->ask_controller(std::move(command));
 }
 
+struct journal_owners {
+  std::set<partition_key> hosted;
+  std::map<topic_id, std::string> names;
+  std::set<topic_id> deleted;
+};
+
+// Blocks. Returns the logs whose frames could not be saved.
+std::vector<partition_key> save_unclaimed(const environment& env, const journal_owners& owners) {
+  std::vector<partition_key> failed;
+  for (const auto& key : env.commits->unclaimed()) {
+    const auto name = owners.names.find(key.topic);
+    const bool exists = name != owners.names.end();
+    if (owners.hosted.contains(key) || (!exists && owners.deleted.contains(key.topic))) continue;
+    const auto saved = set_unclaimed_aside(env, key, exists ? name->second : to_string(key.topic));
+    if (saved) continue;
+    failed.push_back(key);
+    env.log->warn("broker", joined("the journal's records of ", to_string(key),
+                                   " cannot be set aside: ", to_string(saved.error())));
+  }
+  return failed;
+}
+
 } // namespace
 
 // The old journal is removed when all hosted logs are open. It may have the last copy of records of other logs: their folder is
 // gone, or the metadata does not explain it.
 void broker_state::save_unclaimed_frames() {
   if (stopping_) return;
-  std::map<partition_key, std::string> topics;
-  for (const auto& key : env_->commits->unclaimed()) {
-    if (key == metadata_key() || hosting_->find(key) != nullptr) continue;
-    if (const auto* topic = image_.find(key.topic))
-      topics[key] = topic->name;
-    else if (!image_.was_deleted(key.topic))
-      topics[key] = to_string(key.topic);
-  }
-  if (topics.empty()) return;
+  journal_owners owners;
+  for (const auto& [key, replica] : hosting_->all())
+    owners.hosted.insert(owners.hosted.end(), key);
+  owners.hosted.insert(metadata_key());
+  for (const auto& [id, topic] : image_.topics())
+    owners.names[id] = topic.name;
+  for (const auto& deleted : image_.deleted_topics())
+    owners.deleted.insert(deleted.topic);
   auto report = begin_listing();
-  report->stranded.emplace();
-  for (const auto& [key, name] : topics)
-    report->stranded->push_back(key);
-  env_->reads->post([env = env_, topics = std::move(topics), report = std::move(report)] {
-    for (const auto& [key, name] : topics)
-      if (const auto saved = set_unclaimed_aside(*env, key, name))
-        std::erase(*report->stranded, key);
-      else
-        env->log->warn("broker", joined("the journal's records of ", to_string(key),
-                                        " cannot be set aside: ", to_string(saved.error())));
+  report->stranded.emplace(); // also a job that is dropped ends the listing
+  env_->reads->post([env = env_, owners = std::move(owners), report = std::move(report)] {
+    report->stranded = save_unclaimed(*env, owners);
   });
 }
 
