@@ -177,6 +177,7 @@ void bind_nodes(nb::class_<connection>& type) {
       .def("cancel_move", partition_method(&admin::cancel_move))
       .def("unpin", partition_method(&admin::unpin))
       .def("elect_preferred", partition_method(&admin::elect_preferred))
+      .def("stop_waiting", partition_method(&admin::stop_waiting))
       .def("elect_unclean",
            [](const connection& c, const partition_name& at, std::optional<int32_t> node, bool validate_only,
               bool from_bucket) {

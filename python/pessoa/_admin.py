@@ -216,6 +216,10 @@ class Admin:
     async def elect_preferred(self, partition: tuple[str, int]) -> t.Decision:
         return await self._result(self._native.elect_preferred(partition))
 
+    async def stop_waiting(self, partition: tuple[str, int]) -> t.Decision:
+        """After a restart of all its replicas, the partition no longer waits for in-sync ones that are down."""
+        return await self._result(self._native.stop_waiting(partition))
+
     async def elect_unclean(self, partition: tuple[str, int], *, node: int | None = None, validate_only: bool = False,
                             from_bucket: bool = False) -> t.Decision:
         """Gives a partition without a leader one that may lack acknowledged records: `node`, or the one with the best log.

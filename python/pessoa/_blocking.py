@@ -74,6 +74,7 @@ class Admin:
     cancel_move = blocking(aio.Admin.cancel_move)
     unpin = blocking(aio.Admin.unpin)
     elect_preferred = blocking(aio.Admin.elect_preferred)
+    stop_waiting = blocking(aio.Admin.stop_waiting)
     elect_unclean = blocking(aio.Admin.elect_unclean)
     accept_loss = blocking(aio.Admin.accept_loss)
     can_stop = blocking(aio.Admin.can_stop)

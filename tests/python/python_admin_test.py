@@ -127,7 +127,8 @@ def test_partitions_move_and_nodes_drain(world, until):
         admin.move_partition(("orders", 0), [target])
         until(lambda: admin.moves().settled and admin.describe_topic("orders").topic.partitions[0].replicas == [target])
         assert admin.can_stop([1, 2, 3]).obstacles
-        for call, code in ((admin.cancel_move, "no_move_in_progress"), (admin.elect_preferred, "election_not_needed")):
+        for call, code in ((admin.cancel_move, "no_move_in_progress"), (admin.elect_preferred, "election_not_needed"),
+                           (admin.stop_waiting, "election_not_needed")):
             with pytest.raises(pessoa.Error, match=code):
                 call(("orders", 0))
         with pytest.raises(pessoa.Error, match="election_not_needed"):
