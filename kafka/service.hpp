@@ -43,6 +43,14 @@ struct caller {
   api::unacknowledged_batches batches = {};
   std::shared_ptr<read_ahead> ahead = nullptr;
   std::shared_ptr<follower_refusals> refusals = nullptr;
+  // librdkafka's send_offsets_to_transaction() waits for ever for a group coordinator that it has dropped, unless one of its
+  // connections changes its state. So from AddOffsetsToTxn until EndTxn, this one is closed when it is idle for a moment.
+  bool may_be_stuck = false;
+
+  [[nodiscard]] bool is_librdkafka() const {
+    return software.find("rdkafka") != std::string::npos
+           || software.find("confluent-kafka") != std::string::npos;
+  }
 };
 
 struct answer {

@@ -95,9 +95,7 @@ bool fails_over(const api::front& to, const metadata_question& q) {
 
 // Whether the request may be librdkafka's reaction to a failure that this node is about to notice. Other clients ask again soon.
 bool may_precede_failover(const exchange& x, const metadata_question& q) {
-  const auto& software = x.from->software;
-  if (software.find("rdkafka") == std::string::npos && software.find("confluent-kafka") == std::string::npos)
-    return false;
+  if (!x.from->is_librdkafka()) return false;
   const auto& to = x.to();
   if (!links_broken_within(to, failover_wait_max).empty()) return false;
   const auto routes = to.routes();

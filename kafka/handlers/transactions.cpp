@@ -74,6 +74,7 @@ template <>
 kj::Promise<answer> add_offsets_to_txn_handler::handle(exchange x, add_offsets_to_txn_request asked) {
   x.frame = {};
   auto finish = [x](int16_t code, const producer_identity& /*producer*/) {
+    x.from->may_be_stuck = code == 0 && x.from->is_librdkafka();
     add_offsets_to_txn_response out;
     out.error_code = code;
     return reply(x, out);
@@ -96,6 +97,7 @@ kj::Promise<answer> add_offsets_to_txn_handler::handle(exchange x, add_offsets_t
 template <>
 kj::Promise<answer> end_txn_handler::handle(exchange x, end_txn_request asked) {
   x.frame = {};
+  x.from->may_be_stuck = false;
   return ask_coordinator(x,
                          protocol::end_transaction{asked.transactional_id, producer_of(asked),
                                                    asked.committed, x.version >= first_of_kip_890},

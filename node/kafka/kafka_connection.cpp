@@ -276,9 +276,12 @@ void kafka_connection::check_deadlines() {
                              + std::to_string(options_.write_bytes_max) + " in "
                              + std::to_string(patience / std::chrono::seconds{1}) + " s"
                              + (short_of_memory ? ", and unread responses use too much memory" : "")});
-  if (auto since = frames_.idle_since();
-      since && !leaving_ && turns_.empty()
-      && now >= std::max(*since, last_written_) + to_kj(options_.idle_deadline))
+  const auto since = frames_.idle_since();
+  if (!since || leaving_ || !turns_.empty()) return;
+  const auto idle = now - std::max(*since, last_written_);
+  constexpr duration stuck_after = std::chrono::seconds{3};
+  if (caller_->may_be_stuck && idle >= to_kj(stuck_after)) return end();
+  if (idle >= to_kj(options_.idle_deadline))
     refuse({ec::timed_out,
             "idle for " + std::to_string(options_.idle_deadline / std::chrono::seconds{1}) + " s"});
 }

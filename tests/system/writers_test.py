@@ -1,4 +1,5 @@
 """What Kafka's producers are promised and told with their own default settings."""
+import json
 import signal
 import unittest
 
@@ -40,6 +41,27 @@ class Writers(RackWorld):
         for node in (self.west, self.north):
             suspend(node.process)
         self.assertIsNone(self.write(patient, "quick"))
+
+    def test_librdkafka_is_woken_after_it_has_sent_offsets_and_can_still_commit(self):
+        node = self.start(None, "--peer-listen", "127.0.0.1:0")
+        self.ok("topic", "create", "t")
+        events = []
+        producer = self.producer(node, **{"transactional.id": "app", "stats_cb": lambda text: events.append(json.loads(text)),
+                                          "statistics.interval.ms": 100})
+        consumer = confluent_kafka.Consumer({"bootstrap.servers": node.kafka, "group.id": "g"})
+        self.addCleanup(consumer.close)
+        producer.init_transactions(PATIENCE)
+        producer.begin_transaction()
+        self.assertIsNone(self.write(producer, "t"))
+        producer.send_offsets_to_transaction([confluent_kafka.TopicPartition("t", 0, 1)], consumer.consumer_group_metadata(), PATIENCE)
+
+        def connections():
+            producer.poll(0.2)
+            return events[-1]["brokers"]["TxnCoordinator"]["connects"] if events else 0
+        before = self.until(connections, "statistics")
+        self.until(lambda: connections() > before, "a new connection")
+        producer.commit_transaction(PATIENCE)
+        self.assertEqual(consumer.committed([confluent_kafka.TopicPartition("t", 0)], PATIENCE)[0].offset, 1)
 
     def test_the_log_and_the_status_give_the_reason_that_librdkafka_hides(self):
         self.start_racks()
