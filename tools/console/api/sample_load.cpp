@@ -80,7 +80,9 @@ private:
   }
 
   client::result<void> verify() {
-    PESSOA_TRY(auto scan, record_scan::open(cluster_, {.topic = topic, .cursor = first_cursor_}));
+    PESSOA_TRY(auto scan,
+               record_scan::open(
+                   cluster_, {.topic = topic, .cursor = first_cursor_, .deleted = client::on_deleted::skip}));
     std::unique_lock lock{mutex_};
     tally_.forget_reads();
     lock.unlock();
@@ -114,9 +116,10 @@ client::result<void> sample_load::start(const client::cluster& cluster) {
   const auto created =
       client::admin{cluster}.create_topic({topic, load_partitions, {}, {{"retention.ms", "7200000"}}, true});
   if (!created && created.error().code != ec::topic_exists) return created.error();
-  PESSOA_TRY(
-      auto tail,
-      record_scan::open(cluster, {.topic = topic, .range = {{formats::place::kind::end}}, .follow = true}));
+  PESSOA_TRY(auto tail, record_scan::open(cluster, {.topic = topic,
+                                                    .range = {{formats::place::kind::end}},
+                                                    .follow = true,
+                                                    .deleted = client::on_deleted::skip}));
   PESSOA_TRY(auto producer, client::producer::create(cluster));
   const std::lock_guard lock{mutex_};
   if (current_ && current_->status()["state"] != "stopped") return {};
