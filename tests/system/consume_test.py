@@ -96,11 +96,12 @@ class Printing(OneNode):
 
 class InAGroup(OneNode):
     def test_it_fails_at_a_gap_until_it_is_moved_or_told_to_skip(self):
+        node = self.start(self.path("quick"), "--upkeep-interval", "100ms")
         self.fill("t", 1, b"read\nlost\n")
         for group in "moved", "told":
             self.ok("consume", "t", "-g", group, "-n", "1")
         self.ok("topic", "alter", "t", "-c", "retention.ms=1")
-        self.nodes[0].until(lambda: self.run_command("consume", "t", "-o", "1:2").status != 0)
+        node.until(lambda: self.run_command("consume", "t", "-o", "1:2").status != 0)
         self.ok("topic", "alter", "t", "-c", "retention.ms=-1")
         self.ok("produce", "t", stdin=b"next\n")
         for _ in range(2):
