@@ -3,6 +3,7 @@
 #include "tools/cli/queue/queue.hpp"
 #include "tools/cli/records/consume.hpp"
 
+#include <algorithm>
 #include <map>
 
 namespace pessoa::cli {
@@ -29,11 +30,17 @@ client::result<reports::seek_plan> plan_queue_seek(program::console& term, const
   return plan;
 }
 
-void tell_of_revived_jobs(program::console& term, const client::queue_admin& admin,
-                          const client::queue_description& before) {
+void tell_of_dead_jobs(program::console& term, const client::queue_admin& admin,
+                       const client::queue_description& before) {
   if (before.counts().dead == 0) return;
-  if (const auto after = admin.describe(before.name); after && after->counts().dead < before.counts().dead)
-    term.say("the seek has put back " + number_of(before.counts().dead - after->counts().dead, "dead job"));
+  const auto after = admin.describe(before.name);
+  if (!after) return;
+  if (const auto revived = before.counts().dead - after->counts().dead; revived > 0)
+    term.say("the seek has put back " + number_of(revived, "dead job"));
+  if (std::ranges::any_of(after->partitions,
+                          [](const auto& each) { return each.end == 0 && each.counts.dead > 0; }))
+    term.warn("some jobs are delivered again, but still count as dead, because the dead-letter topic lacks "
+              "their letters");
 }
 
 // A seek that does not go back passes all jobs that wait below its offset. Empty: there are none.
@@ -86,7 +93,7 @@ int seek_queue(program::console& term, const queue_seek_options& o) {
                           ? admin.seek(o.name, offsets, client::scheduled_jobs::drop)
                           : admin.seek_keeping_jobs(o.name, offsets, keeping_time_of(o.target.to));
     if (!done) return fail_for_queue(term, done.error());
-    tell_of_revived_jobs(term, admin, *queue);
+    tell_of_dead_jobs(term, admin, *queue);
   }
   if (!dropped.empty()) term.warn((o.dry_run ? "the seek would drop " : "the seek drops ") + dropped);
   show_seek_plan(term, *plan, o.as_json);
