@@ -56,9 +56,10 @@ class Queue(Sharing):
         self.addCleanup(vars(self).pop, "admin")
 
     def configure(self, **settings):
-        """The queue begins at the earliest records. Underscores stand for dots."""
+        """The queue begins at the earliest records, and has Kafka's pace of retries. Underscores stand for dots."""
+        pace = {} if FOREIGN else {"share_delivery_count_limit": 5, "share_retry_backoff_ms": 0}
         entries = [ConfigEntry(name.replace("_", "."), str(value), incremental_operation=AlterConfigOpType.SET)
-                   for name, value in {"share_auto_offset_reset": "earliest", **settings}.items()]
+                   for name, value in {"share_auto_offset_reset": "earliest", **pace, **settings}.items()]
         resource = ConfigResource("group", self.group, incremental_configs=entries)
         self.admin.incremental_alter_configs([resource])[resource].result(PATIENCE)
 

@@ -85,6 +85,18 @@ def test_a_delay_needs_the_setting_and_then_holds(cluster, topic):
     assert queue.counts.scheduled == 1 and queue.next_due_ms > due * 1000
 
 
+def test_a_seek_keeps_scheduled_jobs_unless_it_is_told_to_drop_them(cluster, topic):
+    admin, queue = cluster.admin(), "q" + topic
+    admin.alter_topic(topic, config={"index.due": "true"})
+    sent = cluster.producer().send(topic, "later", delay=timedelta(days=7)).result()
+    admin.create_queue(queue, topics=[topic])
+    for flags, scheduled in ({}, 1), ({"drop_scheduled": True}, 0):
+        admin.seek_queue(queue, {(topic, sent.partition): 1}, **flags)
+        assert admin.describe_queue(queue).counts.scheduled == scheduled
+    with pytest.raises(ValueError, match="contradicts"):
+        admin.seek_queue(queue, {}, keep_due_after_ms=0, drop_scheduled=True)
+
+
 def test_dead_jobs_are_discarded(cluster, ten, until):
     admin, queue = cluster.admin(), "q" + ten
     with cluster.queue(queue, ten) as worker:

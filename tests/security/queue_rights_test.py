@@ -1,6 +1,7 @@
 """The rights that `pessoa queue` needs: each command passes with only its rights, and is denied without any one of them."""
 import unittest
 
+from kafka_wire import Connection
 from secured_world import SecuredWorld
 
 DENIED = 5
@@ -62,6 +63,19 @@ class QueueRights(SecuredWorld):
         self.assertEqual(ended.status, DENIED, ended)
         self.assertIn(b"cannot be created", ended.err)
         self.assertEqual(self.ok("queue", "list", "--output", "json").json(), [])
+
+    def test_a_kafka_member_gets_no_copies_and_no_foreign_topic_without_the_right_to_write_letters(self):
+        self.ok("topic", "create", "taken.dead")
+        self.ok("group", "seek", "readers", "--topic", "jobs", "--to", "start")
+        self.user("ana", "--consume", "jobs", "--produce", "own.dead", *(f"--group={queue}" for queue in ("mail", "taken", "own")))
+        member = self.enterContext(Connection(self.nodes[0].kafka, self.tls()))
+        member.log_in("ana")
+        for queue, topic, copies in ("mail", r"mail\.dead", "false"), ("taken", r"taken-\d+\.dead", "false"), ("own", r"own\.dead", "true"):
+            beat = {"group_id": queue, "member_id": "m", "member_epoch": 0, "subscribed_topic_names": "jobs"}
+            self.await_everywhere(lambda _, values=beat: member.ask("share_group_heartbeat", **values)["error_code"] == [0])
+            config = self.ok("queue", "describe", queue, "--output", "json").json()["config"]
+            self.assertRegex(config["errors.deadletterqueue.topic.name"], f"^{topic}$")
+            self.assertEqual(config["errors.deadletterqueue.copy.record.enable"], copies)
 
     def test_the_lists_say_what_the_user_may_not_see(self):
         self.prepare("list")

@@ -285,8 +285,8 @@ class Endings(CommandWorld):
         self.assertEqual(self.lines("values"), ["late"])
 
     def test_until_empty_fails_if_letters_cannot_be_written(self):
-        self.prepare("a")
-        self.ok("topic", "delete", "mail.dead", "--yes")
+        self.prepare("a", errors_deadletterqueue_topic_name="letters")
+        self.ok("topic", "delete", "letters", "--yes")
         pathlib.Path("settings").write_text("default.api.timeout.ms=2000\n")
         self.fails(3, "1 dead letter that cannot be written", "queue", "work", "mail", "-e", "--client-settings", "settings", "--",
                    "sh", "-c", "exit 65")

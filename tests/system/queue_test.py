@@ -267,7 +267,7 @@ class DeadLetters(QueueWorld):
                          [(0, b"key", b"poison", {"trace": b"7", **{"__dlq.errors." + name: value for name, value in facts.items()}})])
 
     def test_a_record_at_which_its_workers_close_dies_alone(self):
-        self.create_with_dead_letters()
+        self.create_with_dead_letters(share_delivery_count_limit=5)
         for releases in False, True:  # librdkafka and Java leave the unfinished records held, and franz-go releases them
             with self.subTest(releases=releases):
                 first = self.submit(10)
@@ -300,7 +300,7 @@ class DeadLetters(QueueWorld):
             return [self.ok("cluster", "health", "--output", "json", "-b", node.rpc).json()["notes"] for node in self.nodes]
 
         self.start_three_nodes()
-        self.create(errors_deadletterqueue_topic_name="dead")
+        self.create(errors_deadletterqueue_topic_name="dead", errors_deadletterqueue_copy_record_enable="false")
         self.submit(2)
         worker = self.worker()
         worker.take(2)
@@ -351,7 +351,7 @@ class Failures(QueueWorld):
 class TheLog(QueueWorld):
     def test_read_committed_skips_aborted_records_and_waits_for_open_ones(self):
         self.create(share_isolation_level="read_committed", share_partition_max_record_locks=10)
-        self.configure("eager", share_auto_offset_reset="earliest")
+        self.configure("eager", share_isolation_level="read_uncommitted")
         write_transaction(self, "jobs", ["aborted"] * 50, commit=False)
         write_transaction(self, "jobs", ["committed"])
         undecided = Transaction(self, "jobs", "undecided")
@@ -439,7 +439,7 @@ class Administration(QueueWorld):
             self.assertEqual([self.settings(other)["share.delivery.count.limit"] for other in self.nodes], [str(limit)] * 3)
         self.configure(share_order="key", share_heartbeat_interval_ms=5000)
         self.assertEqual(self.alter({"share.delivery.count.limit": None}, config_operation=DELETE), (0, ""))
-        self.assertEqual([self.settings()[name] for name in ("share.delivery.count.limit", "share.order")], ["5", "key"])
+        self.assertEqual([self.settings()[name] for name in ("share.delivery.count.limit", "share.order")], ["10", "key"])
         self.assertEqual(self.alter({"share.retry.backoff.ms": "7"}, api="alter_configs"), (0, ""))
         self.assertEqual([self.settings()[name] for name in ("share.retry.backoff.ms", "share.order")], ["7", "none"])
 
@@ -458,7 +458,7 @@ class Administration(QueueWorld):
                                     ("errors.deadletterqueue.topic.name", "compacted", "compacted"),
                                     ("errors.deadletterqueue.topic.name", "jobs", "read")):
             with self.subTest(name=name, value=value):
-                code, message = self.alter({"errors.deadletterqueue.copy.record.enable": "true", name: value})
+                code, message = self.alter({"errors.deadletterqueue.copy.record.enable": "false", name: value})
                 self.assertEqual(code, INVALID_CONFIG)
                 self.assertIn(reason, message)
         self.assertEqual(self.alter({"share.oder": None}, config_operation=DELETE), (0, ""))

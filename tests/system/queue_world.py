@@ -20,11 +20,11 @@ def with_dots(settings):
 
 class QueueWorld(World):
     def create(self, *topic_flags, **settings):
-        """Starts a node if there is none. Unless the settings differ, the queue begins at the start, and no lock ends."""
+        """Starts a node if there is none. Unless the settings differ, no lock ends, and a failed record comes back at once."""
         if not self.nodes:
             self.start()
         self.ok("topic", "create", "jobs", "-p", "1", *topic_flags)
-        self.configure(**{"share_auto_offset_reset": "earliest", "share_record_lock_duration_ms": 3_600_000, **settings})
+        self.configure(**{"share_retry_backoff_ms": 0, "share_record_lock_duration_ms": 3_600_000, **settings})
 
     def create_with_dead_letters(self, *target_flags, **settings):
         self.create(errors_deadletterqueue_topic_name="dead", errors_deadletterqueue_copy_record_enable="true", **settings)
