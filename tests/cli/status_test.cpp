@@ -60,6 +60,17 @@ TEST_CASE("status: thousands of findings fit every screen, and hide no other kin
   CHECK_THAT(all, !Contains("--all"));
 }
 
+TEST_CASE("status: no command in a remedy is broken over lines") {
+  const std::string command = "'pessoa topic alter a-topic-with-a-long-name -c retention.ms=7d'";
+  for (size_t before = 0; before < 100; ++before) {
+    status_report report;
+    report.findings = {
+        {.message = "text", .remedy = std::string(before, 'x') + " run " + command + ", or add disks"}};
+    for (const size_t columns : {40U, 80U})
+      CHECK_THAT(status_as_text(report, {columns, std::nullopt, ""}), Contains(command) && Contains("disks"));
+  }
+}
+
 TEST_CASE("status: only warnings leave it ok, and a part that was not seen is not ok") {
   status_report report;
   CHECK(report.is_ok());

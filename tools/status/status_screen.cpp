@@ -17,6 +17,14 @@ namespace {
 
 constexpr size_t margin_columns = 9;
 
+// `line` begins `text`. If it ends inside a cited command, which could then not be pasted, it ends before or behind that instead.
+std::string_view with_whole_command(std::string_view text, std::string_view line) {
+  const auto begin = text.rfind("'pessoa ", line.size());
+  const auto end = begin == std::string_view::npos ? begin : text.find('\'', begin + 1);
+  if (end == std::string_view::npos || end < line.size()) return line;
+  return text.substr(0, begin > 0 ? text.find_last_not_of(' ', begin - 1) + 1 : text.find(' ', end));
+}
+
 // No character takes more columns than bytes, so widths are counted in bytes.
 class status_page {
 public:
@@ -67,9 +75,11 @@ private:
       if (line == lines_max) return out + margin + abbreviated(rest, width - 3) + "\n";
       const auto space = rest.rfind(' ', width);
       const bool breaks_at_space = space != std::string_view::npos && space > width / 2;
-      const auto part = breaks_at_space ? rest.substr(0, space) : whole_characters(rest, width);
+      const auto part =
+          with_whole_command(rest, breaks_at_space ? rest.substr(0, space) : whole_characters(rest, width));
       out += margin + std::string{part} + "\n";
-      rest.remove_prefix(part.size() + (breaks_at_space ? 1 : 0));
+      rest.remove_prefix(part.size());
+      if (rest.starts_with(' ')) rest.remove_prefix(1);
     }
     return out;
   }
