@@ -399,7 +399,7 @@ class TheLog(QueueWorld):
         worker = self.worker()
         self.assertEqual(self.deliverable(worker), [*each(range(4), 2), *each(range(4, 9), 1)])
         self.assertEqual((worker.acknowledge(ACCEPT, *range(9)), self.positions()), (0, [(10, 0)]))
-        self.eventually(stored, [1, 5, 6, 7, 8])
+        self.eventually(stored, [1, 5, 6, 7, 8, 9])
 
     def test_a_topic_of_the_same_name_begins_anew(self):
         self.create()
