@@ -39,22 +39,25 @@ std::string size_setting(const char* key, uint64_t bytes) {
 }
 
 // retention.bytes removes only closed segments, and only while that many bytes follow them.
-std::string remedy_for(const topic_usage& topic, uint64_t room) {
+std::string remedy_for(const topic_usage& topic, const disk_space& space) {
   constexpr uint64_t kept_min = 256 << 10;
   const auto segment = static_cast<uint64_t>(topic.settings.segment_bytes);
   const bool has_many_segments = topic.bytes / topic.replicas >= 4 * segment;
-  const auto kept = std::bit_floor((room + (has_many_segments ? topic.bytes : 0)) / topic.replicas / 2);
-  if (!has_many_segments && kept < kept_min)
+  // Other files may have taken a part of the reserve, and writing resumes only at an eighth above it.
+  const auto available = has_many_segments ? space.free_bytes + topic.bytes : room_on(space);
+  const auto reserved = has_many_segments ? space.reserve_bytes + space.reserve_bytes / 8 : 0;
+  const auto kept = std::bit_floor((available - std::min(available, reserved)) / topic.replicas / 2);
+  if (kept < kept_min)
     return joined("enlarge the disk, or delete all records of ", topic.name, ": ",
                   command_for("topic truncate", topic.name, "--yes"));
   auto flags = size_setting("retention.bytes", kept);
-  if (!has_many_segments && kept / 4 < segment) flags += ' ' + size_setting("segment.bytes", kept / 4);
+  if (kept / 4 < segment) flags += ' ' + size_setting("segment.bytes", kept / 4);
   return joined("enlarge the disk, or let ", topic.name, " delete its oldest records, read or not: ",
                 command_for("topic alter", topic.name, flags.c_str()));
 }
 
 disk_warning blame(std::string message, const char* heading, std::vector<suspect> suspects, const char* unit,
-                   uint64_t room) {
+                   const disk_space& space) {
   if (suspects.empty())
     return {std::move(message), "enlarge the disk, add nodes, or lower a topic's retention"};
   std::ranges::stable_sort(suspects, std::greater{}, &suspect::bytes);
@@ -65,7 +68,7 @@ disk_warning blame(std::string message, const char* heading, std::vector<suspect
   const auto& first = *suspects.front().topic;
   if (first.is_restoring)
     return {std::move(message), joined("enlarge the disk: ", first.name, " has the settings of its source")};
-  return {std::move(message), remedy_for(first, room)};
+  return {std::move(message), remedy_for(first, space)};
 }
 
 } // namespace
@@ -84,7 +87,7 @@ std::optional<disk_warning> warn_of_filling_disk(node_id node, const disk_usage&
       if (is_unlimited(usage.at(id)) && share >= rate / 100)
         suspects.push_back({&usage.at(id), share * seconds_per_day});
     return blame(joined("the disk of node ", node, " will be full in about ", about(outlook->full_in)),
-                 "; topics that grow without a retention: ", std::move(suspects), " a day", room);
+                 "; topics that grow without a retention: ", std::move(suspects), " a day", space);
   }
   if (space.total_bytes == 0 || room > space.total_bytes / 10) return std::nullopt;
   uint64_t held = 0;
@@ -96,7 +99,7 @@ std::optional<disk_warning> warn_of_filling_disk(node_id node, const disk_usage&
   if (held <= std::max(room, space.total_bytes / 50)) return std::nullopt; // other files have filled it
   return blame(joined("the disk of node ", node, " has ",
                       room == 0 ? "no room" : "room for only " + format_bytes(static_cast<double>(room))),
-               "; topics without a retention: ", std::move(suspects), "", room);
+               "; topics without a retention: ", std::move(suspects), "", space);
 }
 
 } // namespace pessoa::protocol

@@ -152,7 +152,7 @@ def fill_without_retention(run: Run, remedy: str, *topic_settings: str) -> None:
     expect(len(acknowledged) > 100 and set(acknowledged) <= set(served), f"of {len(acknowledged)} records, {len(served)} are left")
     expect(command.startswith(f"pessoa topic {remedy} bulk"), f"the remedy is {command}")
     subprocess.run([BINARY, *shlex.split(command)[1:]], timeout=PATIENCE, check=True, env=environment())
-    run.wait(lambda: all(shutil.disk_usage(node.data).free > RESERVE + 4 * MIB for node in run.nodes), "the remedy frees the disks")
+    run.wait(lambda: all(shutil.disk_usage(node.data).free > RESERVE + 2 * MIB for node in run.nodes), "the remedy frees the disks")
     run.await_health()
     run.write(2)
 

@@ -144,6 +144,9 @@ TEST_CASE("disk warning: without a history, a full disk gets the remedy that fre
         == "the disk of node 1 has no room; topics without a retention: logs (1.0 TB)");
   CHECK_THAT(disk.warning().value().remedy,
              Catch::EndsWith(": pessoa topic alter logs -c retention.bytes=256GiB"));
+  const disk_space without_reserve{disk.total_bytes, 0, 800 * gigabyte};
+  CHECK_THAT(warn_of_filling_disk(node_id{1}, disk.usage, without_reserve, std::nullopt).value().remedy,
+             Catch::EndsWith("retention.bytes=32GiB"));
   logs.replicas = 1000; // each has one segment
   CHECK_THAT(disk.warning().value().remedy, Catch::EndsWith(": pessoa topic truncate logs --yes"));
   logs.bytes = 950 * gigabyte;
