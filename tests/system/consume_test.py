@@ -109,7 +109,9 @@ class InAGroup(OneNode):
         self.ok(*re.search(r"'pessoa (group seek [^']*)'", failed.err.decode())[1].split())
         self.assertEqual(self.ok("consume", "t", "-g", "moved", "-e").out, b"next\n")
         for group, reset, expected in ("told", "earliest", b"next\n"), ("new", "latest", b""):
-            self.assertEqual(self.ok("consume", "t", "-g", group, "-e", "--client-config", "auto.offset.reset=" + reset).out, expected)
+            with open(self.path("settings"), "w") as file:
+                file.write(f"auto.offset.reset={reset}\n")
+            self.assertEqual(self.ok("consume", "t", "-g", group, "-e", "--client-settings", file.name).out, expected)
 
     def test_after_head_the_group_continues_at_the_next_record(self):
         self.fill("t", 1, numbers(0, 1000))

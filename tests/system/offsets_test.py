@@ -114,7 +114,7 @@ class BehindAnOpenTransaction(World):
         self.assertEqual((reader.communicate(timeout=PATIENCE)[0], reader.returncode), (b"", 1))
 
     def test_commands_that_do_not_wait_name_it(self):
-        self.assertRegex(self.ok("group", "seek", "g", "--to", "end").err, self.NAMED)
+        self.assertRegex(self.ok("group", "seek", "g", "--topic", "t", "--to", "end").err, self.NAMED)
         self.assertRegex(self.ok("group", "describe", "g").err, self.NAMED)
         self.fails(1, self.NAMED.decode(), "consume", "t", "-p", "0", "-o", "4")
 
