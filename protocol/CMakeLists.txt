@@ -95,6 +95,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/term_history.cpp
     metadata/index_rules.cpp
     metadata/topic_rules.cpp
+    metadata/unheard_sets.cpp
     partition/append_checks.cpp
     partition/appended_bytes.cpp
     partition/cold_read_pacer.cpp

@@ -6,6 +6,7 @@
 #include "protocol/metadata/controller_rules.hpp"
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/maintenance_rules.hpp"
+#include "protocol/metadata/unheard_sets.hpp"
 #include "schema/feature_level.hpp"
 
 namespace pessoa::actors {
@@ -245,6 +246,9 @@ controller_state::records controller_state::fence_and_unfence() {
   if (!decided) return {};
   auto name = "node " + std::to_string(decided->node.value());
   if (decided->why != cause::returned) {
+    if (auto first = protocol::empty_unheard_sets(decided->node, image_, leases_->alive(image_));
+        !first.empty())
+      return first;
     timers_.note_fenced(decided->node, now());
     if (const auto avoided = reconnect_waits_.waiting(now()); !avoided.empty())
       decided->records = protocol::fence(decided->node, image_, avoided);

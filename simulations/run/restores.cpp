@@ -100,6 +100,15 @@ void restores::roll_back_before_late_start() {
   std::stable_partition(all_.begin(), all_.end(),
                         [&](auto* node) { return protocol::contains(voters, node->id()); });
   back_up(*all_[0], false);
+  if (random().below(3) == 0) { // or all three end together, and two are rolled back
+    back_up(*all_[1], false);
+    return when_whole([this] {
+      end(all_, false, [this] {
+        restore({all_[0], all_[1]});
+        finish(all_.back(), 15 * second);
+      });
+    });
+  }
   auto cluster_ends = [this] {
     end(all_, false, [this] {
       restore({all_[0]});

@@ -1,6 +1,7 @@
 // Directories that went back in time, folders that are gone, and disks that are full: what the controller decides.
 #include "protocol/hosting/disk_watch.hpp"
 #include "protocol/metadata/election_rules.hpp"
+#include "protocol/metadata/unheard_sets.hpp"
 #include "schema/feature_level.hpp"
 #include "tests/protocol/in_sync_fixture.hpp"
 
@@ -110,6 +111,20 @@ STALE_TEST("an eligible replica that stays away is awaited for ten minutes") {
   CHECK_FALSE(look(instant{599s}));
   REQUIRE(look(instant{10min}));
   CHECK(log().leader == node_id{2});
+}
+
+STALE_TEST("a replica that is fenced before the others have registered again is awaited too") {
+  CHECK(empty_unheard_sets(node_id{3}, image, {node_id{2}}).empty());
+  back.clear();
+  commit(empty_unheard_sets(node_id{3}, image, back));
+  commit(fence(node_id{3}, image));
+  for (const int32_t id : {1, 2})
+    start(id, 6);
+  for (const int32_t id : {1, 2})
+    report(id, 0, 500);
+  CHECK_FALSE(look());
+  CHECK_FALSE(look(instant{9min}));
+  CHECK(look(instant{10min}));
 }
 
 STALE_TEST("an operator ends the wait for a replica that is down, but not for a refuted witness") {

@@ -38,6 +38,7 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "second_commit_not_synced", "idle_partition_stays_idle", "state_before_commit", "offsets_before_fencing",
                   "event_time_forgotten", "marks_ignored", "bundles_split", "idle_by_timer", "gap_after_a_refusal",
                   "gap_after_overtaking", "forget_the_absent_replica", "doubt_no_tail", "doubt_every_tail",
+                  "fence_beside_the_unheard",
                   "acks_one_waits_for_the_leader", "recent_producers_forgotten",
                   "wait_for_abandoned_batch", "skip_a_refused_first_batch", "epoch_file_needs_space", "reused_sequences_repeat",
                   "recreated_topic_at_epoch_zero", "acceptance_before_its_store", "delivery_before_its_store",
