@@ -107,7 +107,9 @@ void queue_backup::note_missing_topics(const std::string& name, const client::st
                         " that your user may not describe: its progress there is left out"));
   const auto letter_topic = dead_letter_topic_in(queue.described.chosen_config);
   // The topic may be created only with the first letter.
-  const bool may_have_letters = !of_all_topics || queue.described.counts().dead > 0;
+  const auto counts = queue.described.counts();
+  const bool may_have_letters =
+      !of_all_topics || queue.described.hidden_topics > 0 || counts.dead + counts.dying > 0;
   if (has_new_progress && may_have_letters && !letter_topic.empty() && !saved.contains(letter_topic))
     report_.note(joined(subject, " has the dead-letter topic ", letter_topic,
                         ", which this run has not saved: after a restore, dead records can lack the letters "
