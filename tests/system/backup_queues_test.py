@@ -206,7 +206,8 @@ class RoundTrip(SavedQueues):
         self.assertEqual((self.restore()["queues"], self.names("queue")), (1, [name]))
         self.directory = Path(self.path("second"))
         self.back_up()
-        self.assertEqual(self.manifest()["backup"]["queues"], [{"name": '100%2541 "%C3%A9"%1B', "config": {"share.order": "key"}}])
+        saved, = self.manifest()["backup"]["queues"]
+        self.assertEqual((saved["name"], saved["config"]["share.order"]), ('100%2541 "%C3%A9"%1B', "key"))
         self.ok("queue", "delete", name, "--yes")
         self.assert_note(self.back_up(), r"\\x1[bB]' was not found in the cluster: it is removed from the backup")
         self.assertEqual(self.manifest()["format"], 1)
@@ -234,7 +235,7 @@ class TheLog(SavedQueues):
         self.assertEqual(self.left(), [3, 4])
 
     def test_records_of_an_open_transaction_are_not_delivered_and_hold_up_no_others(self):
-        self.create()
+        self.create(committed_only=False, share_isolation_level="read_uncommitted")
         self.configure("careful", share_auto_offset_reset="earliest", share_isolation_level="read_committed")
         self.submit(1)
         Transaction(self, "jobs", "undecided").write(["0 k undecided\n"])

@@ -92,7 +92,7 @@ class Defaults(CommandWorld):
     def setUp(self):
         super().setUp()
         self.start(None, "--auto-create", "off")
-        self.ok("topic", "create", "jobs", "-p", "1")
+        self.create_as_kafka_client("jobs")
 
     def member(self, queue="mail"):
         self.assertEqual(self.heartbeat("member", group=queue)["error_code"], [0])
@@ -186,7 +186,7 @@ class Limit(CommandWorld):
         self.says(worker, f"fill its {setting} of 2")
         self.assertIn(f"fill its {setting} of 2", self.ok("queue", "describe", "mail").err.decode())
         self.assertIn(f"fill its {setting} of 2", self.run_command("status").out.decode())
-        self.assertIn(f"pessoa queue alter mail -c {setting}=10000", worker.errors())
+        self.assertIn(f"pessoa queue alter mail -c '{setting}=10000'", worker.errors())
         self.ok("queue", "alter", "mail", "-c", f"{setting}=10000")
         self.until(lambda: self.lines("done"))
         self.assertNotIn(setting, self.run_command("status").out.decode())

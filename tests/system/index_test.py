@@ -265,7 +265,7 @@ class DueTimes(CommandWorld):
         self.ok("queue", "work", "mail", "-e", "--", "sh", "-c", NOTE_TIME)
         self.assertEqual(list(self.done()), ["soon"])
         self.without_workers()
-        self.fails(1, "would drop 1 scheduled job", "queue", "seek", "mail", "--to", "end")
+        self.assertIn(b"would drop 1 scheduled job", self.ok("queue", "seek", "mail", "--to", "end", "--drop-scheduled", "--dry-run").err)
 
     def test_all_reports_count_due_jobs_as_lag_from_their_time(self):
         def lags():

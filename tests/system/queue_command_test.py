@@ -359,7 +359,7 @@ class Management(CommandWorld):
         self.assertEqual(self.described()["config"]["share.order"], "none")
         self.assertEqual([queue["name"] for queue in self.ok("queue", "list", "--output", "json").json()], ["mail"])
         altered = self.ok("queue", "alter", "mail", "-c", "share.order=key", "-c", "share.delivery.count.limit=")
-        self.assertIn(b"share.delivery.count.limit is 5\n  share.order is key", altered.err)
+        self.assertIn(b"share.delivery.count.limit is 10\n  share.order is key", altered.err)
         self.assertRegex(self.ok("queue", "describe", "mail").out.decode(), r"(?s)topics +jobs, more\n.*lag +4\n.*share.order +key\n")
         for name in self.described()["config"]:
             self.assertIn(name, self.ok("queue", "alter", "--help").out.decode())

@@ -350,7 +350,7 @@ class Failures(QueueWorld):
 
 class TheLog(QueueWorld):
     def test_read_committed_skips_aborted_records_and_waits_for_open_ones(self):
-        self.create(share_isolation_level="read_committed", share_partition_max_record_locks=10)
+        self.create(committed_only=False, share_partition_max_record_locks=10)
         self.configure("eager", share_isolation_level="read_uncommitted")
         write_transaction(self, "jobs", ["aborted"] * 50, commit=False)
         write_transaction(self, "jobs", ["committed"])

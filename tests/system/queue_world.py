@@ -19,12 +19,21 @@ def with_dots(settings):
 
 
 class QueueWorld(World):
-    def create(self, *topic_flags, **settings):
+    def create(self, *topic_flags, committed_only=True, **settings):
         """Starts a node if there is none. Unless the settings differ, no lock ends, and a failed record comes back at once."""
         if not self.nodes:
             self.start()
-        self.ok("topic", "create", "jobs", "-p", "1", *topic_flags)
+        if committed_only:
+            self.ok("topic", "create", "jobs", "-p", "1", *topic_flags)
+        else:
+            self.create_as_kafka_client("jobs")
         self.configure(**{"share_retry_backoff_ms": 0, "share_record_lock_duration_ms": 3_600_000, **settings})
+
+    def create_as_kafka_client(self, topic):
+        """Unlike the command's topics, it serves uncommitted records."""
+        answer = self.ask("create_topics", name=topic, num_partitions=1, replication_factor=-1, assignments=[], configs=[],
+                          timeout_ms=1000 * PATIENCE)
+        self.assertEqual(answer["error_code"], [0], answer)
 
     def create_with_dead_letters(self, *target_flags, **settings):
         self.create(errors_deadletterqueue_topic_name="dead", errors_deadletterqueue_copy_record_enable="true", **settings)
