@@ -236,7 +236,7 @@ class TheLog(SavedQueues):
 
     def test_records_of_an_open_transaction_are_not_delivered_and_hold_up_no_others(self):
         self.create(committed_only=False, share_isolation_level="read_uncommitted")
-        self.configure("careful", share_auto_offset_reset="earliest", share_isolation_level="read_committed")
+        self.configure("careful", share_retry_backoff_ms=0)
         self.submit(1)
         Transaction(self, "jobs", "undecided").write(["0 k undecided\n"])
         self.submit(1)
