@@ -138,7 +138,7 @@ class Migrations(CaptureWorld):
 
     @long_test
     def test_truncate_under_snapshot_with_expressions(self):
-        settings = {"truncate": "snapshot", "key": "'k' || (key->>'id')", "where": "value->>'v' < 50", "topic": "keyed"}
+        settings = {"truncate": "snapshot", "key": "'k' || (key->>'id')", "where": "value->>'v' < 50", "topic": "keyed", "shared": True}
         self.assertIn("a row that changes and stops matching is not deleted", self.catch_up(self.source(**settings)))
         self.put_records("keyed", ("foreign", '{"id":99}'))
         self.after("TRUNCATE t; INSERT INTO t VALUES (2, 60), (3, 30)", **settings)

@@ -3,6 +3,7 @@ import unittest
 from pathlib import Path
 
 from capture_world import CaptureWorld
+from tier import long_test
 
 
 class Claims(CaptureWorld):
@@ -16,6 +17,7 @@ class Claims(CaptureWorld):
     def intrude(self):
         return self.run_command("produce", "shop.t", "-k", "stranger", stdin=b"{}\n")
 
+    @long_test
     def test_a_source_owns_its_table_through_a_reset(self):
         self.catch_up(self.source())
         self.assertIn(b"belongs to source shop", self.intrude().err)
@@ -24,6 +26,7 @@ class Claims(CaptureWorld):
         self.catch_up(self.source())
         self.assertEqual(self.ids(), [1, 2])
 
+    @long_test
     def test_a_topic_with_only_its_own_records_is_claimed_later(self):
         shared = self.source(shared=True)
         self.catch_up(shared)
@@ -57,6 +60,7 @@ class Claims(CaptureWorld):
         self.assertEqual(self.ids(), [1, 2])
         self.is_blocked(self.source(), "belongs to source store")
 
+    @long_test
     def test_a_running_source_claims_again(self):
         self.worker(self.config(self.source()))
         self.read("shop.t", 2)
@@ -65,6 +69,23 @@ class Claims(CaptureWorld):
         self.ok("topic", "delete", "shop.t", "--yes")
         self.run_command("topic", "create", "shop.t", "-c", "cleanup.policy=compact")
         self.until(lambda: self.owner() == "source shop", "the claim of the new topic")
+
+    @long_test
+    def test_a_worker_needs_no_right_beyond_writing(self):
+        self.node = self.start(self.path("secured"), "--secret-file", self.path("secret"))
+        self.env["PESSOA_SECRET_FILE"] = self.path("secret")
+        self.ok("topic", "create", "shop.t", "-c", "cleanup.policy=compact")
+        Path(self.path("password")).write_text("password-of-worker\n")
+        login = self.ok("user", "create", "worker", "--password-file", self.path("password"), "--produce", "shop.t", "--for", "profile")
+        Path(self.path("login")).write_bytes(login.out)
+        self.ok("acl", "add", "worker", "all", *(f"--{kind}=connect.shop*" for kind in ("topic", "group", "transactional-id")))
+        run = ("connect", "run", self.config(self.source()), "-e", "--client-settings", self.path("login"))
+        self.ok(*run)
+        self.assertEqual(self.owner(), "source shop")
+        self.ok("topic", "owner", "shop.t", "--clear")
+        self.sql("INSERT INTO t VALUES (3, 3)")
+        self.assertIn(b"stays open to other writers", self.ok(*run).err)  # it may not read what the topic has
+        self.assertEqual((self.ids(), self.owner()), ([1, 2, 3], ""))
 
     def test_file_sources_share_a_topic_that_becomes_committed_only(self):
         self.ok("topic", "create", "logs")

@@ -133,6 +133,7 @@ struct source_runner::session {
   std::map<std::string, std::string> written_ids;                                        // by name
   std::map<std::string, int32_t> key_ids;
   bool had_positions = false;
+  bool had_no_ids = false; // beside its positions: release 0.3 stored none
   std::set<std::string> compacted_topics;
   std::set<std::string> wider_topics; // they have more partitions than the source has asked for
   std::optional<client::partition_reader> own_positions; // for requests
@@ -252,6 +253,7 @@ routine<positions> source_runner::read_positions(session& at, int64_t end) {
   const client::record_visitor apply = [&stored](const auto& record) { return stored.apply(record); };
   PESSOA_AWAIT_CHECK(read_up_to(context_.cluster, context_.state_topic, number_, end, apply));
   at.had_positions = !stored.positions.empty();
+  at.had_no_ids = at.had_positions && stored.written_ids.empty();
   if (has_restored_ids(stored, context_.state_topic.info))
     for (const auto& written : stored.written_ids)
       PESSOA_AWAIT_CHECK(check_unchanged_topic(at, written.first, written.second));
@@ -455,8 +457,8 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   if (info.mirror && info.restoring)
     co_return blocked("topic " + name + " is a mirror, and takes no records",
                       "choose another topic, or make it writable with 'pessoa mirror promote'");
-  const bool was_written =
-      at.written_ids[name] == info.id || (info.restore_source != 0 && !at.written_ids[name].empty());
+  const bool was_written = at.had_no_ids || at.written_ids[name] == info.id
+                           || (info.restore_source != 0 && !at.written_ids[name].empty());
   PESSOA_AWAIT_TRY(const bool is_owner, at.claims.settle(found.topic, at.tables.has_value(), was_written));
   if (at.tables && !found.created && at.written_ids[name] != info.id) {
     std::set<std::string> writers;
