@@ -48,7 +48,7 @@ result<void> permit_dead_letters(const front& node, const peer::configure_queue&
       change.replace || changes.contains(dead_letter_topic_setting) ? changes : before.settings;
   const auto target = deciding.find(dead_letter_topic_setting);
   if (target == deciding.end() || target->second.empty()) return {};
-  PESSOA_CHECK(permit(node, rights::dead_letter_target, resource_kind::topic, target->second));
+  PESSOA_CHECK(permit_letter_topic(node, target->second));
   for (const auto& topic : before.topics)
     PESSOA_CHECK(permit(node, rights::dead_letter_source, resource_kind::topic, topic));
   return {};

@@ -54,4 +54,12 @@ share_settings first_queue_settings(const front& node, const protocol::share_req
   return letter_defaults(node, queue, given, topics);
 }
 
+result<void> permit_letter_topic(const front& node, const std::string& name) {
+  PESSOA_CHECK(permit(node, rights::dead_letter_target, resource_kind::topic, name));
+  const auto routes = node.routes();
+  const auto* topic = routes->find(name);
+  if (topic == nullptr || topic->config.ownership.owner.empty()) return {};
+  return error{ec::invalid_config, owned_by(name, topic->config.ownership.owner).message};
+}
+
 } // namespace pessoa::api

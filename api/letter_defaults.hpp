@@ -12,4 +12,7 @@ share_settings letter_defaults(const front& node, const std::string& queue, cons
 // The same for a request, which may create its queue.
 share_settings first_queue_settings(const front& node, const protocol::share_request& request);
 
+// For a dead-letter topic that the caller names. Errors: topic_denied; invalid_config, if it has an owner.
+result<void> permit_letter_topic(const front& node, const std::string& name);
+
 } // namespace pessoa::api

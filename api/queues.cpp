@@ -1,5 +1,6 @@
 #include "api/queues.hpp"
 
+#include "api/letter_defaults.hpp"
 #include "api/rights.hpp"
 #include "protocol/queue/queue_config.hpp"
 #include "schema/base/joined.hpp"
@@ -128,8 +129,7 @@ kj::Promise<result<bool>> create_queue(front& node, const std::string& queue,
   const bool has_letters = target != settings.end() && !target->second.empty();
   const auto request = [&]() -> result<protocol::open_queue> {
     PESSOA_CHECK(permit(node, rights::change_settings, resource_kind::group, queue));
-    if (has_letters)
-      PESSOA_CHECK(permit(node, rights::dead_letter_target, resource_kind::topic, target->second));
+    if (has_letters) PESSOA_CHECK(permit_letter_topic(node, target->second));
     PESSOA_CHECK(protocol::check_queue_changes(settings));
     PESSOA_TRY(auto ids, find_queue_topics(node, topics, rights::work_in_queue));
     return protocol::open_queue{std::move(ids), std::move(settings), validate_only};

@@ -155,6 +155,12 @@ class Strangers(Clients, StreamWorld):
         self.ok("produce", "orders", "-k", "1", stdin=b"anybody\n")
         self.assertEqual(self.read("orders", 1), [("1", "anybody")])
 
+    def test_a_queue_sends_no_dead_letters_there(self):
+        self.produce("jobs", ["job"], "--create")
+        refused = self.run_command("queue", "create", "mail", "--from", "jobs", "-c", "errors.deadletterqueue.topic.name=orders")
+        self.assertNotEqual(refused.status, 0, refused)
+        self.assertIn(b"belongs to source shop", refused.err)
+
     def test_settings_neither_show_nor_drop_the_owner_and_a_copy_has_none(self):
         admin = AdminClient({"bootstrap.servers": self.node.kafka})
         [settings] = admin.describe_configs([ConfigResource("topic", "orders")]).values()
