@@ -1,4 +1,4 @@
-"""Mirrors and racks in the HTTP API and in Chromium."""
+"""Mirrors, owners and racks in the HTTP API and in Chromium."""
 import unittest
 
 from browser import Browser
@@ -34,6 +34,15 @@ class Mirrors(ConsoleWorld):
         api.call("POST", "topics/orders/records", {"value": "late"})
         self.assertEqual([record["value"] for record in api.get("topics/orders/records")["records"]], ["late"])
         self.assertEqual([each["topic"] for each in api.get("mirrors")["partitions"]], ["clicks"])
+
+    def test_an_owned_topic_shows_its_owner_and_takes_no_records(self):
+        self.start()
+        api = self.start_console()
+        api.call("POST", "topics", {"name": "orders"})
+        self.assertTrue(api.get("topics/orders")["committedOnly"])
+        self.ok("topic", "owner", "orders", "--source", "shop")
+        self.assertEqual(api.get("topics/orders")["owner"], "source shop")
+        self.refused(api.request("POST", "topics/orders/records", {"value": "stranger"}), 409, "belongs to source shop")
 
     def test_an_operator_finds_a_stopped_mirror_and_its_texts_stay_text(self):
         node = self.start(None, "--rack", MARKUP)

@@ -30,6 +30,18 @@ def test_a_topic_is_created_changed_and_deleted(cluster, name):
         admin.describe_topic(name)
 
 
+def test_a_topic_is_handed_over_and_keeps_its_isolation(cluster, name):
+    admin = cluster.admin()
+    assert not admin.create_topic(name, 1).committed_only
+    admin.set_owner(name, "source shop")
+    topic = admin.describe_topic(name).topic
+    assert (topic.owner, topic.committed_only) == ("source shop", True)
+    admin.set_owner(name, "")
+    admin.set_committed_only(name, False)
+    topic = admin.describe_topic(name).topic
+    assert (topic.owner, topic.committed_only) == ("", False)
+
+
 def test_columns_are_published_replaced_and_removed(cluster, name):
     admin, first, second = cluster.admin(), '{"columns":[]}', '{"columns":[],"open":true}'
     assert (admin.create_topic(name, 1).columns_digest, admin.columns(name)) == (0, None)
