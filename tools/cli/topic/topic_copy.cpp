@@ -83,7 +83,7 @@ public:
     PESSOA_CHECK(find_start());
     PESSOA_TRY(target_.topic,
                copy_settings(cluster_, request_, source_, target_, copy_stage::before_records));
-    PESSOA_CHECK(study_keys());
+    PESSOA_CHECK(with_way_on(study_keys()));
     PESSOA_CHECK(with_way_on(copy_records()));
     tell_of_records();
     PESSOA_CHECK(with_way_on(check_source_has_not_grown()));
@@ -270,7 +270,7 @@ private:
     PESSOA_TRY(const bool has_grown, has_records_from(cluster_, now, read_, client::on_deleted::fail));
     if (!has_grown) return {};
     return client::with_remedy(
-        ec::condition_failed,
+        ec::invalid_argument,
         joined("topic ", pessoa::quoted(request_.from), " has got further records during the copy"),
         "stop its producers");
   }
