@@ -35,6 +35,7 @@ auto until_cut_off(engine& core, Ask ask) {
       auto why = answer.error();
       core.leave_if_isolated(why);
       if (core.now() - began < patience) return why;
+      why.code = ec::timed_out;
       why.category = error_category::environment;
       why.hint = "start the nodes that are down; 'pessoa status' names them";
       return why;

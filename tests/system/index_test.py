@@ -94,7 +94,7 @@ class Keys(CommandWorld):
             self.ok("produce", "mixed", "-k", "ana", "-p", str(index), stdin=b"x\n")
         for topic in "accounts", "mixed":
             self.ok("topic", "alter", topic, *KEYED)
-        self.until(lambda: re.search(rb"index of mixed\[.\] cannot be used.*key of another partition", self.run_command("status").out))
+        self.until(lambda: re.search(rb"index of mixed\[.\] cannot be used: its record at offset 0", self.run_command("status").out))
         self.assertEqual(self.ok("get", "accounts", "ana").out, b"old\n")
         self.assertNotIn("index.keys.unchecked", self.ok("topic", "describe", "accounts", "--output", "json").json()["config"])
         unchecked = self.ok("topic", "describe", "mixed", "--output", "json").json()["config"]["index.keys.unchecked"]
