@@ -26,22 +26,23 @@ TEST_CASE("consume: values that are not JSON, or would be misread, are not embed
   CHECK(out.empty());
 }
 
-TEST_CASE("consume: the newest record of a key is found by offset, and across partitions by time",
+TEST_CASE("consume: the newest record of a key is found by offset, and never across partitions",
           "[cli][consume]") {
   latest_records latest;
-  latest.add({"t", 0, 0, 500, "late clock", "old", {}});
-  latest.add({"t", 0, 1, 100, "late clock", "new", {}});
-  latest.add({"t", 0, 2, 300, "moved", "new", {}});
-  latest.add({"t", 1, 7, 200, "moved", "old", {}});
-  latest.add({"t", 0, 3, 100, "moved and deleted", "old", {}});
-  latest.add({"t", 1, 8, 200, "moved and deleted", std::nullopt, {}});
-  latest.add({"u", 0, 0, 0, "moved", "other topic", {}});
+  REQUIRE(latest.add({"t", 0, 0, 500, "late clock", "old", {}}));
+  REQUIRE(latest.add({"t", 0, 1, 100, "late clock", "new", {}}));
+  REQUIRE(latest.add({"t", 0, 2, 300, "moved", "new", {}}));
+  REQUIRE(latest.add({"t", 1, 7, 100, "deleted", "old", {}}));
+  REQUIRE(latest.add({"t", 1, 8, 200, "deleted", std::nullopt, {}}));
+  REQUIRE(latest.add({"u", 1, 0, 0, "moved", "other topic", {}}));
   std::string seen;
   latest.for_each([&](const client::received& record) {
     seen.append(*record.key).append("=").append(*record.value).append(";");
     return true;
   });
   CHECK(seen == "late clock=new;moved=new;moved=other topic;");
+  CHECK_THAT(latest.add({"t", 1, 9, 200, "moved", "old", {}}).error().message,
+             Catch::Contains("is in partitions 0 and 1"));
 }
 
 TEST_CASE("consume: a member without partitions names those that have some", "[cli][consume]") {

@@ -10,8 +10,9 @@ pessoa_test(testkit
     reported_cases.cpp
     tables_test.cpp
     ${listener}
-    reading_test.cpp
   LINK pessoa_testkit_shared)
+# It also uses the workers' own reader.
+pessoa_test(testkit_reading SOURCES reading_test.cpp LINK pessoa_testkit pessoa_client_worker)
 pessoa_compile_alone(${listener})
 set_source_files_properties(${listener} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
 foreach(folder client services/streams testkit)
