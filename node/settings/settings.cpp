@@ -75,7 +75,7 @@ constexpr int64_t second_ms = 1000, minute_ms = 60 * second_ms, day_ms = 24 * 60
 result<void> set_default_retention(node_settings& s, std::string_view text) {
   s.default_retention_ms = -1;
   if (text == "unlimited") return {};
-  PESSOA_TRY(const auto kept, parse_duration(text, std::chrono::seconds{1}, std::chrono::days{36500}));
+  PESSOA_TRY(const auto kept, parse_duration(text, std::chrono::seconds{1}, std::chrono::days{3650}));
   s.default_retention_ms = kept / std::chrono::milliseconds{1};
   return {};
 }
@@ -270,8 +270,8 @@ const std::vector<row>& rows() {
       {{"default-partitions", "count", "1 to 10000", "1", "Partitions of a new topic, if none are given.",
         "1", "7"},
        set_count<&s::default_partitions, 1, 10'000>},
-      {{"default-retention", "duration", "1s to 36500d, or unlimited", "unlimited",
-        "The retention.ms of a new topic, if none is given. Set it alike on all nodes.", "7d", "36500d"},
+      {{"default-retention", "duration", "1s to 3650d, or unlimited", "unlimited",
+        "The retention.ms of a new topic, if none is given. Set it alike on all nodes.", "7d", "3650d"},
        set_default_retention},
       {{"log.retention.ms", "count", "or -1", "", "Kafka's name for default-retention, in milliseconds."},
        set_kafka_retention<1>},
