@@ -16,8 +16,8 @@ constexpr size_t quarters = 4;
 
 double in_seconds(duration span) { return std::chrono::duration<double>(span).count(); }
 
-// How far growth is continued. What has lasted for hours is less likely to be a single load.
-double reach_of(duration span) { return in_seconds(span) * (span < std::chrono::hours{6} ? 3 : 15); }
+// How far growth is continued. What has lasted for a day is less likely to be a single load.
+double reach_of(duration span) { return in_seconds(span) * (span < std::chrono::days{1} ? 3 : 15); }
 
 // The bytes that a topic can still gain at this rate before its retention, which removes whole segments, keeps pace.
 double growth_max(const topic_usage& topic, double rate) {
