@@ -21,7 +21,7 @@ key_placement::key_placement(int32_t partitions)
   PESSOA_ASSERT(partitions > 0, partitions);
 }
 
-// A round serves at least one record, or a slow caller would never get a verdict.
+// Samples serve at least one record, or a slow caller would never get a verdict.
 bool key_placement::is_stale(instant now) const { return was_used_ && now - sampled_at_ > sample_life; }
 
 key_placement::verdict key_placement::give(verdict told) {
@@ -38,12 +38,12 @@ key_placement::verdict key_placement::place(byte_view key, instant now) {
   const auto chosen = partition_of_key(fitting_.preferred(), key, partitions());
   const auto agreeing = fitting_.has_several() ? fitting_.fitting(key, chosen, partitions()) : fitting_;
   if (agreeing == fitting_) return give(chosen);
-  if (!std::ranges::all_of(cursors_, &cursor::is_at_end)) return needs_samples{};
   if (is_stale(now)) {
     for (auto& each : cursors_)
       each.is_at_end = false;
-    return needs_samples{};
+    was_used_ = false;
   }
+  if (!std::ranges::all_of(cursors_, &cursor::is_at_end)) return needs_samples{};
   // The table lacks this key, so any of them is right. The record then tells later writers which it was.
   fitting_ = agreeing;
   return give(chosen);
@@ -60,6 +60,11 @@ std::vector<key_placement::question> key_placement::ask() {
 }
 
 void key_placement::take(const std::vector<answer>& round, instant now) {
+  // The oldest end that is known decides how old the samples are.
+  if (std::ranges::none_of(cursors_, &cursor::is_at_end)) {
+    sampled_at_ = now;
+    was_used_ = false;
+  }
   for (const auto& [partition, sample] : round) {
     auto& at = cursors_.at(static_cast<size_t>(partition.value()));
     if (!std::exchange(at.was_asked, true)) --unasked_;
@@ -70,8 +75,6 @@ void key_placement::take(const std::vector<answer>& round, instant now) {
     fitting_ = fitting_ & sample->fitting;
     keys_ += sample->keys;
   }
-  sampled_at_ = now;
-  was_used_ = false;
 }
 
 } // namespace pessoa::client

@@ -20,7 +20,7 @@ class LastRelease(KeysWorld):
         self.fails(2, "pessoa topic copy t NEW", "produce", "t", *ROWS, stdin=rows(KEYS, "NULL"))
         self.ok("topic", "copy", "t", "new")
         self.ok("produce", "new", *ROWS, stdin=rows(KEYS[1:], "NULL"))
-        self.assertEqual(self.ok("consume", "new", "--latest").out, b"third\n")
+        self.assertEqual(self.ok("consume", "new", "--latest").out, b"k0\tthird\n")
 
 
 if __name__ == "__main__":

@@ -71,7 +71,7 @@ class Following(KeysWorld):
                    stdin=rows(KEYS, "NULL"))
         self.assertEqual(len(self.exported("t")), 40)
         self.ok("topic", "copy", "t", "new")
-        self.assertEqual(self.ok("consume", "new", "--latest").out, b"theirs\n" * 20)
+        self.assertEqual(self.ok("consume", "new", "--latest", "-f", "%v\\n").out, b"theirs\n" * 20)
         self.ok("produce", "new", *ROWS, stdin=rows(KEYS, "NULL"))
         self.assertEqual(self.ok("consume", "new", "--latest").out, b"")
         self.ok("produce", "t", "-k", "mine", "-p", "3", stdin=b"v\n")
@@ -188,7 +188,7 @@ class Rights(SecuredWorld):
         self.ok("topic", "create", "t", "-p", "4", *TABLE)
         self.ok("produce", "t", *ROWS, "--partitioner", "fnv1a", stdin=rows(KEYS, "v"))
         writer = {"PESSOA_SECRET_FILE": "", "PESSOA_CLIENT_SETTINGS": self.user("writer", "--produce", "t")}
-        self.fails(1, "may not read", "consume", "t", "-e", env=writer)
+        self.fails(5, "lacks the right 'read'", "consume", "t", "-e", env=writer)
         self.ok("produce", "t", *ROWS, stdin=rows(KEYS, "NULL"), env=writer)
         self.assertEqual(self.ok("consume", "t", "--latest").out, b"")
 
