@@ -115,7 +115,7 @@ class BehindAnOpenTransaction(World):
 
     def test_commands_that_do_not_wait_name_it(self):
         self.assertRegex(self.ok("group", "seek", "g", "--topic", "t", "--to", "end").err, self.NAMED)
-        self.assertRegex(self.ok("group", "describe", "g").err, self.NAMED)
+        self.node.until(lambda: re.search(self.NAMED, self.ok("group", "describe", "g").err))  # once it has lasted
         self.fails(1, self.NAMED.decode(), "consume", "t", "-p", "0", "-o", "4")
 
     @long_test
