@@ -13,6 +13,9 @@ namespace {
 constexpr uint64_t piece_bytes = 1u << 20;
 // Another partition of this node is being compacted.
 constexpr duration busy_pause = std::chrono::seconds{1};
+// A reader may stay away for months, and each question costs every coordinator a record.
+constexpr int held_upkeeps = 4;
+constexpr duration held_pause_max = std::chrono::minutes{2};
 constexpr duration failure_pause = std::chrono::minutes{10};
 
 } // namespace
@@ -163,6 +166,7 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
   auto there = log.backlog(last_stable, wall - config.min_compaction_lag_ms);
   if (!is_due(config, there, cleaned_by_all, read_by_all)) {
     PESSOA_PROBE("compaction_waited_for_reader");
+    not_before_ = env.time->now() + std::min(held_upkeeps * env.upkeep_interval, held_pause_max);
     return wait_for_upkeep();
   }
   if (env.compacting.exchange(true)) return rest(busy_pause);

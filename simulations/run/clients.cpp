@@ -446,6 +446,8 @@ void clients::end() {
   backups_.reset();
   mirrors_.reset();
   if (queue_) own_records_ += queue_->acknowledged_records();
+  for (const auto& one : compacted_)
+    own_records_ += one->awaited_records();
   if (timers_) own_records_ += timers_->accepted();
   if (accounts_) own_records_ += accounts_->acknowledged();
   if (leases_) own_records_ += leases_->acknowledged();

@@ -124,6 +124,7 @@ void compacted_topic::send(const std::string& name, const std::optional<std::str
     --open_;
     if (outcome.ok()) {
       key.known[outcome->offset] = value;
+      if (options_.awaits != awaited_reader::none) ++awaited_records_;
       if (worker_) worker_->note_written(outcome->partition, outcome->offset);
     } else if (!value) {
       key.deleted_perhaps = key.deleted_perhaps || outcome.error().in_doubt();

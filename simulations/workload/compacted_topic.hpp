@@ -51,7 +51,9 @@ public:
     return worker_ ? worker_->open() : std::nullopt;
   }
   [[nodiscard]] size_t open() const { return open_; } // changes without an answer
-  void end();                                         // before the writer's process goes
+  // Acknowledged changes, if it has an awaited reader.
+  [[nodiscard]] uint64_t awaited_records() const { return awaited_records_; }
+  void end(); // before the writer's process goes
 
   // Reads the topic from its start and compares; `done` once. Inside the loop of `in`, which outlives it.
   void look(client_process& in, std::function<void()> done);
@@ -93,7 +95,7 @@ private:
   std::map<std::string, key> keys_;
   std::optional<table_reader> copy_;
   std::optional<slow_worker> worker_;
-  uint64_t next_ = 1, changes_ = 0, rows_ = 0;
+  uint64_t next_ = 1, changes_ = 0, rows_ = 0, awaited_records_ = 0;
   size_t open_ = 0;
   bool stopped_ = false;
 };
