@@ -191,9 +191,10 @@ TEST_CASE("queue: a record that has died again after a seek is not dead after a 
   w.kill_records("a");
   w.close("a");
   w.pass(3s);
-  REQUIRE(w.coordinator.ask<p::group_acknowledged>(p::share_request{"q", p::seek_queue{{{at(0), offset{0}}}}})
-              .error
-          == group_error::none);
+  // It finds no letter, as in a dead-letter topic that the queue had earlier.
+  const p::seek_queue seek{.positions = {{at(0), offset{0}}},
+                           .letters = {{at(0), {w.stored_progress().letters}}}};
+  REQUIRE(w.coordinator.ask<p::group_acknowledged>(p::share_request{"q", seek}).error == group_error::none);
   w.restart();
   w.allow_stores();
   CHECK(w.fetch("a") == offsets{0});
