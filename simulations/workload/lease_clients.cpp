@@ -7,7 +7,6 @@ namespace pessoa::sim {
 
 namespace {
 
-constexpr uint64_t lease_keys = 4;
 constexpr int64_t lease_ms = 700;
 // Each copy from replica to replica makes a record up to 50 ms younger.
 constexpr int64_t lease_slack_ms = 300;
@@ -75,7 +74,7 @@ void lease_clients::change_retention(client_process& in, bool raises) {
 void lease_clients::go_on(holder& who) {
   who.in->after(around(random(), lease_pause), [this, &who] {
     if (who.is_done) return;
-    const auto key = joined("lease", random().below(lease_keys));
+    const auto key = joined("lease", random().below(1 + holders_.size() / 2));
     if (who.calls != nullptr) return chance(random(), 10) ? read_history(who, key) : get(who, key);
     who.in->run(client::key_calls::open(*who.in->core(), topic)
                     .then([this, &who](const client::result<std::shared_ptr<client::key_calls>>& opened) {
