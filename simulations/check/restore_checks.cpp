@@ -108,6 +108,9 @@ void restore_checks::judge() {
   for (auto& one : must_stay_)
     if (!anywhere.contains(one) && !may_be_removed(one))
       return world_.fail(last_disk, name(one) + " was on a disk after the restore, and is on none now");
+  for (const auto& one : must_stay_)
+    if (must_stay_or_be_named_.contains(one) && !in_logs.contains(one) && !may_be_removed(one))
+      return world_.fail(best_log, name(one) + " has left the log for that of a stale replica");
   auto named_if_lost = must_stay_or_be_named_;
   for (const auto& one : on_disks(where::anywhere))
     if (must_stay_.contains(one)) named_if_lost.insert(one);

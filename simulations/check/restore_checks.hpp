@@ -22,6 +22,9 @@ public:
   static constexpr const char* loss_named = "loss_is_named";
   static constexpr const char* loss_named_about =
       "health names committed records that are only set aside, or went with directories of earlier starts";
+  static constexpr const char* best_log = "known_older_logs_yield";
+  static constexpr const char* best_log_about =
+      "a committed record stays in the log if only directories of earlier starts lack it";
   static constexpr const char* new_ids = "producer_ids_are_new";
   static constexpr const char* new_ids_about =
       "a single node that has lost its journal gives no producer id again";

@@ -132,6 +132,7 @@ const named_list& checkers() {
         {loss_check::name, loss_check::about},
         {restore_checks::last_disk, restore_checks::last_disk_about},
         {restore_checks::own_history, restore_checks::own_history_about},
+        {restore_checks::best_log, restore_checks::best_log_about},
         {restore_checks::loss_named, restore_checks::loss_named_about},
         {restore_checks::new_ids, restore_checks::new_ids_about},
         {survival::memory, "a node's memory stays within its budget plus the allowance for new connections"},

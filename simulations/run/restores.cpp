@@ -134,7 +134,8 @@ void restores::majority_goes_back() {
   auto cluster_ends = [this, how, is_late, stale, intact] {
     end(all_, false, [this, how, is_late, stale, intact] {
       majority_went_back_ = true;
-      world_.check_only({restore_checks::last_disk, restore_checks::own_history, restore_checks::loss_named});
+      world_.check_only({restore_checks::last_disk, restore_checks::own_history, restore_checks::loss_named,
+                         restore_checks::best_log});
       restore(stale, how == earlier_starts);
       if (is_late) end_waits(world_.now() + 20 * second);
       finish(intact, is_late ? 20 * second : 0);
