@@ -123,10 +123,13 @@ void resources::judge_rest(world_time span) {
   auto files = node_.disk().open_files();
   const auto logs = node_.settings().data + "/topics/";
   std::erase_if(files, [&](auto& path) { return !path.starts_with(logs); });
-  // The groups' offsets are read once in each bucket interval, which may be too short to close their logs.
+  // The groups' offsets are read once in each bucket interval, which may be too short to close their logs. And a compacted
+  // partition asks their coordinators every few upkeeps, for as long as a reader holds it up.
   const auto routes = node_.environment()->routes->load();
-  if (const auto* offsets = routes->find(offsets_topic);
-      offsets != nullptr && !node_.settings().bucket.empty())
+  bool reads_offsets = !node_.settings().bucket.empty();
+  for (const auto& [id, topic] : routes->topics)
+    reads_offsets = reads_offsets || topic->config.compacts();
+  if (const auto* offsets = routes->find(offsets_topic); offsets != nullptr && reads_offsets)
     std::erase_if(files, [&](auto& path) { return path.starts_with(logs + to_string(offsets->id)); });
   if (!files.empty()) world_.fail(rest, "a node without clients holds files of logs open: " + named(files));
 }
