@@ -38,7 +38,7 @@ ROWS = {
                                "listArchives", "readCatalog", "readArchivedPartitions", "readArchivedGroups", "adoptArchive",
                                "rehearseArchive", "readSignsOfLife", "checkArchivedChains", "electFromBucket", "acceptLoss",
                                "readArchivedColumns", "listGroupOffsets"), "alter C"), "cutPartition": "describe T",
-              "columns": "read T", "publishColumns": "write T", "deleteTopic": "delete T"},
+              "columns": "read T", "publishColumns": "write T", "changeOwnership": "write T", "deleteTopic": "delete T"},
 }
 
 
@@ -68,6 +68,7 @@ def parameters(method, topic):
         **dict.fromkeys(("describeTopic", "deleteTopic"), {"name": "orders"}),
         **dict.fromkeys(("deleteRecords", "verifyPartition", "movePartition", "electLeader", "electFromBucket", "acceptLoss"), named),
         **dict.fromkeys(("verifyReplica", "restoreBatches", "cutPartition", "columns", "publishColumns"), {"topic": topic}),
+        "changeOwnership": {"topic": topic, "action": "share"},
         "changeHold": {"action": "renew"},
         "purgeBucket": {"folder": "B" * 21 + "A"},
     }.get(method, {})
@@ -179,6 +180,21 @@ class RpcRights(SecuredWorld):
                             self.assertEqual(await denied(targets, method), [True] * 3, missing)
                         await self.grant(rights)
                         self.assertEqual(await denied(targets, method), [False] * 3)
+
+        self.run_async(check)
+
+    def test_a_claim_needs_a_transactional_id_of_the_owner(self):
+        node = self.node()
+        self.ok("topic", "create", "orders")
+        self.user("app", "--produce", "orders", "--transactional-id", "connect.mine.0")
+
+        async def check():
+            session = await self.session(node, "app")
+            topic = (await session.metadata({"topics": ["orders"]})).metadata.topics[0].id.to_dict()
+            admin = (await session.admin()).admin
+            for owner, shown, error in (("source shop", "connect.shop.0", "transactional_id_denied"),
+                                        ("source shop", "connect.mine.0", "invalid_argument"), ("source mine", "connect.mine.0", "")):
+                self.assertEqual((await admin.changeOwnership(topic, "claim", owner, shown)).error.name, error)
 
         self.run_async(check)
 
