@@ -62,7 +62,7 @@ class Records(World):
         self.assertEqual(len(first.splitlines()), len(wild))
         self.assertEqual(sorted(first.splitlines()), sorted(second.replace(b'"topic":"to"', b'"topic":"from"').splitlines()))
         seen = [json.loads(line) for line in first.splitlines()]
-        self.assertEqual(set(seen[0]), {"topic", "partition", "offset", "timestamp", "key", "value", "headers"})
+        self.assertEqual(set(seen[0]), {"topic", "partition", "partitions", "offset", "timestamp", "key", "value", "headers"})
 
         def strip(record):
             return json.dumps([record["key"], record["value"], record.get("headers", [])], sort_keys=True)
