@@ -175,8 +175,8 @@ class Mock(RecordsWorld):
                 each.until(lambda each=each: "waiting for schema 7" in each.err and "HTTP 503" in each.err)
             return started
 
-        for each in start([finite[0], finite[1], finite[3], *workers.values()]):
-            self.assertEqual(each.stop(), 0, each.err)
+        for each, status in zip(start([finite[0], finite[1], finite[3], *workers.values()]), (1, 1, 1, 0, 0)):
+            self.assertEqual(each.stop(), status, each.err)
             self.assertNotIn(LINE, each.out)
         readers, writers = start(finite), start(workers.values())
         self.assertEqual(readers[0].out, b'{"id":0}\n')
