@@ -89,6 +89,7 @@ class Files(KilledSinks, SinkHistory):
         epoch = self.epoch("shop.t")
         self.change_leader()
         self.produce("shop.t", [{"id": 1}, {"id": 2}])
+        self.ok("topic", "alter", "shop.t", "-c", "flush.messages=1000")  # where no records can be lost, the coordinator mends the epoch
         self.set_position("connect.copy", "shop.t", 3, epoch)
         checked = self.run_command("connect", "check", self.config(self.sink()))
         self.assertEqual(checked.status, 1, checked)
