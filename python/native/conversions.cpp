@@ -150,7 +150,8 @@ nb::object to_python(const client::node_info& node) {
 }
 
 nb::object to_python(const client::cluster_info& cluster) {
-  return construct("ClusterInfo", cluster.cluster_id, cluster.controller, cluster.nodes);
+  return construct("ClusterInfo", cluster.cluster_id, cluster.controller, cluster.nodes,
+                   cluster.default_retention_ms);
 }
 
 nb::object to_python(const client::cluster_health& health) {

@@ -139,6 +139,7 @@ class ClusterInfo:
     id: str
     controller: int
     nodes: list[Node]
+    default_retention_ms: int = -1  # that a new topic gets if it is given no retention.ms; -1: none
 
 
 @dataclass(frozen=True)
