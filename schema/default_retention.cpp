@@ -6,9 +6,18 @@
 
 namespace pessoa {
 
+namespace {
+
+// Whatever its policy: release 0.6 shows the week for a compacted topic too, and applies it when the policy changes.
+bool is_retention_unset(std::string_view topic, const std::map<std::string, std::string>& config) {
+  return !is_internal_topic(topic) && topic != schemas_topic
+         && !config.contains(std::string{retention_setting});
+}
+
+} // namespace
+
 bool lacks_retention(std::string_view topic, const std::map<std::string, std::string>& config) {
-  if (is_internal_topic(topic) || topic == schemas_topic || config.contains(std::string{retention_setting}))
-    return false;
+  if (!is_retention_unset(topic, config)) return false;
   const auto policy = config.find("cleanup.policy");
   topic_config settings;
   return policy == config.end()
@@ -17,14 +26,16 @@ bool lacks_retention(std::string_view topic, const std::map<std::string, std::st
 
 std::map<std::string, std::string>
 with_implied_retention(std::string_view topic, std::map<std::string, std::string> stored, int32_t level) {
-  if (level < level_with_safe_defaults && lacks_retention(topic, stored))
+  if (level < level_with_safe_defaults && is_retention_unset(topic, stored))
     stored.emplace(retention_setting, std::to_string(former_retention_ms));
   return stored;
 }
 
 void add_default_retention(create_topic_request& request, int64_t default_ms, int32_t level) {
-  const auto wanted_ms = request.restore_source == 0 ? default_ms : -1;
-  if ((wanted_ms >= 0 || level < level_with_safe_defaults) && lacks_retention(request.name, request.config))
+  const auto wanted_ms =
+      request.restore_source == 0 && lacks_retention(request.name, request.config) ? default_ms : -1;
+  if ((wanted_ms >= 0 || level < level_with_safe_defaults)
+      && is_retention_unset(request.name, request.config))
     request.config.emplace(retention_setting, std::to_string(wanted_ms));
 }
 
@@ -35,7 +46,7 @@ void prevent_implied_retention(alter_topic_request& request, std::map<std::strin
   for (const auto& [key, value] : request.config)
     chosen[key] = value;
   std::erase_if(chosen, [](const auto& setting) { return setting.second.empty(); });
-  if (lacks_retention(request.name, chosen)) request.config[std::string{retention_setting}] = "-1";
+  if (is_retention_unset(request.name, chosen)) request.config[std::string{retention_setting}] = "-1";
 }
 
 } // namespace pessoa

@@ -44,7 +44,7 @@ std::vector<std::string> describe_written_retentions(const metadata_records& pro
   if (image.feature_level() >= level_with_safe_defaults || std::ranges::none_of(proposed, ends_the_week))
     return out;
   for (const auto& [id, topic] : image.topics()) {
-    if (!lacks_retention(topic.name, topic.config)) continue;
+    if (with_implied_retention(topic.name, topic.config, image.feature_level()) == topic.config) continue;
     if (out.empty() || out.back().size() > line_bytes_max)
       out.push_back("the upgrade writes retention.ms=7d into these topics, which had it by default: "
                     + topic.name);

@@ -60,7 +60,8 @@ def upgrade(run: Run) -> None:
         run.wait(lambda: committed() > before, "the old release's group member commits")
 
     run.must("topic", "create", "daily", "-c", "retention.ms=1d")
-    retentions = {LOAD: WEEK, "daily": "86400000"}
+    run.must("topic", "create", "table", "-c", "cleanup.policy=compact")
+    retentions = {LOAD: WEEK, "table": WEEK, "daily": "86400000"}
     await_progress()
     for node in run.nodes:
         run.say(f"node {node.id} is upgraded")

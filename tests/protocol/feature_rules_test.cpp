@@ -151,6 +151,7 @@ TEST_CASE_METHOD(upgrade_fixture, "feature level: the upgrade writes the week in
   create("plain");
   must(create_topic({"own", 1, 1, own}, image, random));
   must(create_topic({"table", 1, 1, table}, image, random));
+  CHECK(image.find("table")->settings.retention_ms == former_retention_ms);
   start(1, level_with_safe_defaults);
   CHECK(image.find("plain")->config.empty()); // as on the older node, whose digest must be the same
   const auto before = image.find("plain")->settings;
@@ -158,14 +159,14 @@ TEST_CASE_METHOD(upgrade_fixture, "feature level: the upgrade writes the week in
   check_snapshot();
 
   const auto last = register_node(at_level(2, level_with_safe_defaults), image);
-  CHECK(describe_written_retentions(last.value(), image)
-        == std::vector<std::string>{
-            "the upgrade writes retention.ms=7d into these topics, which had it by default: plain"});
+  const auto lines = describe_written_retentions(last.value(), image);
+  REQUIRE(lines.size() == 1);
+  CHECK_THAT(lines.front(), Catch::EndsWith(": plain, table") || Catch::EndsWith(": table, plain"));
   must(last);
   CHECK(image.find("plain")->settings == before);
   CHECK(image.find("plain")->config == week);
   CHECK(image.find("own")->config == own);
-  CHECK(image.find("table")->config == table);
+  CHECK(image.find("table")->config.at("retention.ms") == "604800000");
 
   CHECK(create("later").settings.retention_ms == -1);
   must(alter_topic({"plain", -1, {{"retention.ms", ""}}}, image));
@@ -198,6 +199,6 @@ TEST_CASE("feature level: until the upgrade ends, a newer node's requests imply 
   CHECK(after_change({{"retention.ms", "5"}}, {{"retention.ms", ""}}, false) == -1);
   CHECK(after_change({{"retention.ms", "5"}}, {{"segment.ms", "9"}}, true) == -1);
   CHECK(after_change({{"retention.ms", "5"}}, {{"segment.ms", "9"}}, false) == 5);
-  CHECK(after_change({{"cleanup.policy", "compact"}}, {{"cleanup.policy", "delete"}}, false) == -1);
+  CHECK(after_change({{"retention.ms", "5"}}, {{"cleanup.policy", "compact"}}, true) == -1);
   CHECK(after_change({}, {{"segment.ms", "9"}}, false) == retention_of({}));
 }

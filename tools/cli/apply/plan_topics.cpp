@@ -110,13 +110,16 @@ void compare_settings(const setting_map& chosen, const setting_map& wanted, clie
     next.risks.emplace_back("tombstones no longer wait for groups");
 }
 
-// A node writes its default into a new topic, and -1 during an upgrade. Neither differs from a file without retention.ms.
+// A node writes its default into a new topic, and -1 during an upgrade, which also writes a week without effect into
+// compacted topics. None of these differs from a file without retention.ms.
 setting_map with_written_retention(const planner& p, const std::string& name, setting_map wanted) {
   const auto& chosen = p.found.chosen_configs.at(name);
   const auto written = chosen.find(std::string{retention_setting});
-  if (written != chosen.end() && lacks_retention(name, wanted)
-      && (written->second == "-1" || written->second == std::to_string(p.found.default_retention_ms)))
-    wanted.insert(*written);
+  if (written == chosen.end()) return wanted;
+  const auto unremarkable =
+      lacks_retention(name, wanted) ? p.found.default_retention_ms : former_retention_ms;
+  if (written->second == "-1" || written->second == std::to_string(unremarkable))
+    wanted.insert(*written); // unless the file has its own
   return wanted;
 }
 
