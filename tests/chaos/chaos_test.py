@@ -84,9 +84,20 @@ def kill(run: Run) -> None:
             node.await_ready()
 
 
+def acknowledge_tails(run: Run) -> None:
+    """A node that was not awaited cannot know that its tail was never committed. The judge knows."""
+    def is_healthy() -> bool:
+        status, out, _ = run.cluster.ask("cluster", "health")
+        if "may have been committed" in out and "committed records" not in out:
+            run.cluster.ask("cluster", "acknowledge")
+        return status == 0
+
+    until(is_healthy, "the cluster is healthy with the late node")
+
+
 def power(run: Run) -> None:
     """All nodes die at once, and find on their return that their machines were started again: without their notes they must think so.
-    Every other time two of three have to go on alone."""
+    Every other time two of three are told to go on alone."""
     while run.goes_on():
         run.say("all machines lose their power")
         for node in run.cluster.nodes:
@@ -101,9 +112,14 @@ def power(run: Run) -> None:
             node.launch()
         for node in back:
             node.await_ready()
+        if late is not None:
+            status, _, err = run.cluster.ask("cluster", "stop-waiting", "--yes")
+            if status != 0:
+                raise Trouble(f"pessoa cluster stop-waiting ended with {status}: {err}")
         run.progress(f"after the power loss, with {names(back)}")
         if late is not None:
             late.start()
+            acknowledge_tails(run)
 
 
 def pause(run: Run) -> None:

@@ -98,6 +98,7 @@ class Dev(World):
         second = self.ok("dev", "start", "2", "--output", "json")
         self.assertNotIn(b"majority", second.err)
         self.assertEqual([node["state"] for node in second.json()["nodes"]], ["up", "up", "down"])
+        self.ok("cluster", "stop-waiting", "--yes")
         self.assertEqual(self.ok("consume", "t", "-n", "1").out, b"one\n")
 
     def test_records_lie_below_home_and_only_their_owner_reads_them(self):
