@@ -182,7 +182,7 @@ nb::object to_python(const client::published_columns& columns) {
 nb::object to_python(const client::partition_description& partition) {
   return construct("PartitionDescription", partition.partition, partition.log_start, partition.high_watermark,
                    partition.log_end, partition.bytes, partition.error, partition.local_start,
-                   partition.tombstones_end);
+                   partition.tombstones_end, partition.owner);
 }
 
 nb::object to_python(const client::topic_description& topic) {

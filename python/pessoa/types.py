@@ -210,6 +210,7 @@ class PartitionDescription:
     error: Error | None  # the leader could not be asked, and the offsets are -1
     local_start: int = -1  # the first offset on the disks; records below it are in the bucket only
     tombstones_end: int = 0  # one past the last tombstone that compaction has removed
+    owner: str = ""  # behind log_end the leader takes only this writer's records
 
 
 @dataclass(frozen=True)
