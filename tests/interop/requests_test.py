@@ -2,7 +2,7 @@
 import time
 import unittest
 
-from broker import PATIENCE, Broker
+from broker import FOREIGN, PATIENCE, Broker
 from kafka_batch import TRANSACTIONAL, batch_of, records_in
 from kafka_wire import Connection, Request
 from queue_client import ACCEPT, Worker, verdicts
@@ -73,6 +73,8 @@ class UnusualValues(Requests):
         self.assertEqual(answer["end_offset"], [1])
 
     def test_a_fetch_session_outlasts_a_change_of_version_and_isolation(self):
+        if not FOREIGN:
+            self.ok("topic", "isolation", self.orders, "--as-asked")
         self.open_transaction()
         session, = self.served(self.fetch(session_epoch=0, isolation_level=1))["session_id"]
         for epoch in range(1, 6):  # the partition turns idle

@@ -89,7 +89,6 @@ class Transactions(World):
         self.begin(producer, "open")
         self.ok("produce", "t", "-p", "0", stdin=b"behind\n")
         self.eventually(lambda: self.kcat("read_committed"), ["a", "b", "c"])
-        self.assertEqual(self.kcat("read_uncommitted"), ["a", "b", "c"])
         self.ok("topic", "isolation", "t", "--as-asked")
         everything = ["a", "b", "behind", "c", "open", "x", "y"]
         self.assertEqual((self.read("--uncommitted"), self.kcat("read_uncommitted")), (everything, everything))

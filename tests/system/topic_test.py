@@ -17,7 +17,7 @@ class Topic(World):
         listed = self.ok("topic", "list", "--output", "json").json()
         self.assertEqual([(t["name"], t["partitions"], t["replicas"]) for t in listed], [("orders", 3, 1)])
         found = self.ok("topic", "describe", "orders", "--output", "json").json()
-        self.assertEqual(set(found), {"name", "id", "origins", "config", "wantedReplicas", "partitions"})
+        self.assertEqual(set(found), {"name", "id", "origins", "config", "wantedReplicas", "committedOnly", "partitions"})
         self.assertEqual(found["config"]["retention.ms"], "60000")
         self.assertEqual(found["id"], created.json()["id"])
         self.assertEqual([p["index"] for p in found["partitions"]], [0, 1, 2])
