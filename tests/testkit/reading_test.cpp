@@ -141,12 +141,13 @@ TEST_CASE_METHOD(filled_world,
     return std::distance(all.begin(), all.end());
   };
   SECTION("it commits") {
-    auto loader = begin_transaction();
-    w.spawn("commit", [&loader] {
+    w.spawn("loader", [this] {
+      auto loader = begin_transaction();
       sleep_for(5s);
       write(loader, count + 2, count + 3);
       loader.commit_transaction().value();
     });
+    w.run_for(2s);
     CHECK(count_records() == count + 3);
     CHECK_FALSE(reader.error().has_value());
   }
