@@ -26,7 +26,8 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
           "[schema][config]") {
   auto entries = topic_config{}.entries();
   CHECK(entries
-        == std::map<std::string, std::string>{{"cleanup.policy", "delete"},
+        == std::map<std::string, std::string>{{"allow.more.partitions", "false"},
+                                              {"cleanup.policy", "delete"},
                                               {"compression.type", "producer"},
                                               {"delete.retention.ms", "86400000"},
                                               {"flush.messages", "1"},
@@ -36,6 +37,7 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
                                               {"index.keys", "false"},
                                               {"index.keys.unchecked", "-1"},
                                               {"key.schema.ids", ""},
+                                              {"leader.acks.enable", "false"},
                                               {"leader.rack", ""},
                                               {"local.retention.bytes", "-2"},
                                               {"local.retention.ms", "21600000"},
@@ -62,8 +64,9 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
     CHECK_FALSE(key.type.empty());
     CHECK_FALSE(key.about.empty());
     CHECK(key.broker_name.empty()
-          == (key.name.ends_with(".schema.ids") || key.name == "leader.rack"
-              || key.name == remote_storage_setting || key.name.starts_with("index.")));
+          == (key.name.ends_with(".schema.ids") || key.name.starts_with("leader.")
+              || key.name == more_partitions_setting || key.name == remote_storage_setting
+              || key.name.starts_with("index.")));
   }
   CHECK(std::is_sorted(names.begin(), names.end()));
   CHECK(names.size() == entries.size());
