@@ -11,7 +11,7 @@
 namespace pessoa {
 
 inline constexpr std::string_view retention_setting = "retention.ms";
-// What nodes of release 0.6 apply to a topic without the setting.
+// Nodes of release 0.6 apply this to a topic without the setting.
 inline constexpr int64_t former_retention_ms = 7ll * 24 * 3600 * 1000;
 
 // Whether a default would apply: the topic's policy deletes, and it has no retention.ms.

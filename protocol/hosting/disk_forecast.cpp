@@ -16,7 +16,7 @@ constexpr size_t quarters = 4;
 
 double in_seconds(duration span) { return std::chrono::duration<double>(span).count(); }
 
-// How far growth is continued. What has lasted for a day is less likely to be a single load.
+// How far growth is continued. Growth that has lasted for a day is less likely to be a single load.
 double reach_of(duration span) { return in_seconds(span) * (span < std::chrono::days{1} ? 3 : 15); }
 
 // The bytes that a topic can still gain at this rate before its retention, which removes whole segments, keeps pace.

@@ -1,4 +1,4 @@
-// What an operator is told about a disk that fills: when, through which topics, and a command that helps.
+// The warning about a disk that fills: when, through which topics, and a command that helps.
 #pragma once
 
 #include "protocol/hosting/disk_forecast.hpp"

@@ -167,7 +167,9 @@ BUCKET_ACTOR_TEST(
   pass(1s);
   REQUIRE(catalogs().size() == 1);
   const auto written = protocol::decode_catalog(objects.objects.at(catalogs().front())).value();
-  CHECK(written.topics == std::vector<protocol::catalog_topic>{{topic, "t1", 1, 1}});
+  // At this feature level, a topic without a retention has a week.
+  CHECK(written.topics
+        == std::vector<protocol::catalog_topic>{{topic, "t1", 1, 1, {{"retention.ms", "604800000"}}}});
   CHECK(written.position.index == image.last());
   const auto sign = protocol::sign_key(archive(), env.self);
   const auto nonce = protocol::decode_sign(objects.objects.at(sign)).value().nonce;

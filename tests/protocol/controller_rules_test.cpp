@@ -1,4 +1,5 @@
 // The controller's decisions. Each is applied to the image, so that a promise broken there fails here.
+#include "schema/feature_level.hpp"
 #include "schema/limits.hpp"
 #include "tests/protocol/metadata_fixture.hpp"
 
@@ -130,6 +131,7 @@ RULES_TEST("the same seed decides the same") {
 
 RULES_TEST("altering merges settings, and an empty value goes back to the default") {
   form();
+  must(feature_level_raised{level_with_safe_defaults});
   must(create_topic({"log", 1, -1, {{"retention.ms", "50"}}}, image, random));
   must(alter_topic({"log", -1, {{"segment.bytes", "2000000"}}}, image));
   CHECK(image.find("log")->settings.retention_ms == 50);
@@ -144,6 +146,7 @@ RULES_TEST("altering merges settings, and an empty value goes back to the defaul
 
 RULES_TEST("settings that are replaced leave no other behind") {
   form();
+  must(feature_level_raised{level_with_safe_defaults});
   must(create_topic({"log", 1, -1, {{"retention.ms", "50"}, {"segment.ms", "7000"}}}, image, random));
   must(alter_topic({"log", -1, {{"segment.bytes", "2000000"}, {"segment.ms", "7000"}}, true}, image));
   CHECK(image.find("log")->config

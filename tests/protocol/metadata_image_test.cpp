@@ -1,5 +1,6 @@
 // The fold: what applies, what contradicts (failures C9, C11), and that state is a function of the log (C16,
 // C19).
+#include "schema/feature_level.hpp"
 #include "tests/protocol/metadata_fixture.hpp"
 
 #include <set>
@@ -108,6 +109,7 @@ IMAGE_TEST("what speaks of an unknown topic is refused") { // failures C11
 
 IMAGE_TEST("settings are replaced whole") {
   form();
+  must(feature_level_raised{level_with_safe_defaults});
   auto record = topic_record(1, "log", {{nodes_of({1})}});
   record.config = {{"retention.ms", "5000"}};
   must(record);
