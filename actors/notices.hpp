@@ -1,4 +1,4 @@
-// What only this node knows, and its operator has to hear of. A notice is logged when it begins, and is a note of the node's
+// Findings that only this node has, for its operator. A notice is logged when it begins, and is a note of the node's
 // health until it ends. Thread-safe.
 #pragma once
 

@@ -8,7 +8,7 @@ namespace pessoa {
 
 namespace {
 
-// Whatever its policy: release 0.6 shows the week for a compacted topic too, and applies it when the policy changes.
+// In any policy: release 0.6 shows the week for a compacted topic too, and applies it when the policy changes.
 bool is_retention_unset(std::string_view topic, const std::map<std::string, std::string>& config) {
   return !is_internal_topic(topic) && topic != schemas_topic
          && !config.contains(std::string{retention_setting});

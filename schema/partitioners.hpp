@@ -52,7 +52,7 @@ private:
   unsigned bits_ = 0;
 };
 
-// What some records of one partition show.
+// The evidence of some records of one partition.
 struct sampled_keys {
   partitioner_set fitting = partitioner_set::all();
   uint32_t keys = 0; // records with a key

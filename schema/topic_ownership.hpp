@@ -1,4 +1,4 @@
-// Who may write a topic, and whether its readers can see uncommitted records. Both are metadata, and not settings.
+// A topic's owner, and whether its readers can see uncommitted records. Both are metadata, and not settings.
 // docs/internals/protocols/owners.md
 #pragma once
 

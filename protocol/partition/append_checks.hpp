@@ -27,7 +27,7 @@ struct stamping {
 };
 stamping stamping_for(const batch_facts& facts, const topic_config& config);
 
-// What a write waits for.
+// The level that a write waits for.
 [[nodiscard]] acks effective_acks(acks asked, const topic_config& config);
 
 } // namespace pessoa::protocol

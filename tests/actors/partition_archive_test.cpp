@@ -82,6 +82,8 @@ struct archived_partition {
   archived_partition() {
     env.time = &time;
     env.log = &sink;
+    env.counters = &counters;
+    env.scrub_interval = 365 * 24h; // its requests are counted apart
     env.bucket = std::make_shared<node_bucket>(std::make_unique<store_in_memory>(bucket), time,
                                                bucket_settings{interval});
     env.bucket->set_access({archive_id{}, true, true});
@@ -196,6 +198,7 @@ struct archived_partition {
   test::virtual_clock time;
   silent_sink sink;
   bucket_in_memory bucket;
+  actor_counters counters;
   environment env;
   log_changed log;
   std::vector<bytes> batches;
@@ -221,6 +224,22 @@ TEST_CASE_METHOD(archived_partition, "archive: an object costs five requests, an
   for (int i = 0; i < 1000; ++i)
     pass(interval);
   CHECK(requests() == before + 5);
+}
+
+TEST_CASE_METHOD(archived_partition, "archive: the scrub reads each object once in thirty intervals",
+                 "[bucket]") {
+  env.scrub_interval = 1h;
+  elect();
+  for (int i = 0; i < 5; ++i)
+    upload({1, 2});
+  const auto read_in_a_pass = [this] {
+    const auto before = counters.verified_bytes.load();
+    for (int i = 0; i < 30 * 6; ++i)
+      pass(interval);
+    return counters.verified_bytes.load() - before;
+  };
+  read_in_a_pass();
+  CHECK(read_in_a_pass() == report().bucket_bytes);
 }
 
 TEST_CASE_METHOD(archived_partition,

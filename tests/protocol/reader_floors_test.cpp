@@ -1,4 +1,4 @@
-// What a coordinator tells a replica that is about to compact.
+// The answer of a coordinator to a replica that is about to compact.
 #include "schema/mirror_report.hpp"
 #include "tests/protocol/group_fixture.hpp"
 

@@ -141,7 +141,8 @@ TEST_CASE("producer table: unused producers expire, then the longest unused unti
   for (int id : {1, 4, 7})
     CHECK(table.find(producer_id{id}) != nullptr);
   CHECK(table.expire(timestamp{200}, producer_expiry::after(INT32_MAX), 0) == 0);
-  CHECK(table.expire(timestamp{200}, producer_expiry::after(INT32_MAX, producer_table::recent_ms), 0) == 3);
+  CHECK(table.expire(timestamp{200}, producer_expiry::after(INT32_MAX, producer_table::recent_ms + 1), 0)
+        == 3);
   CHECK(table.size() == 0);
 }
 

@@ -95,7 +95,7 @@ struct retry_options {
   std::function<bool(const retry_report&)> on_progress = {};
 };
 
-// What becomes of the jobs that a seek forward passes before they are due.
+// The fate of the jobs that a seek forward passes before they are due.
 enum class scheduled_jobs : uint8_t { keep, drop };
 
 class queue_admin {

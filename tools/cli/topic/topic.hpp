@@ -33,7 +33,7 @@ void add_partitioner(program::command app, std::optional<key_partitioner>& targe
 // The table of settings, for --help.
 std::string settings_footer();
 
-// What Kafka's consumers get from a topic.
+// The records that Kafka's consumers get from a topic.
 std::string_view isolation_in_words(bool committed_only);
 // Says so when the topic's records are acknowledged before they are synced.
 void tell_of_late_syncs(program::console& term, const client::topic_info& topic);
