@@ -42,7 +42,7 @@ def stored(offset, value):
 
 
 class ExclusiveRestore(BackupWorld):
-    def restoring(self, steps, config=()):
+    def restoring(self, steps, config=(), mirror=False):
         """Creates the topic `orders` for a restore, awaits the steps, and finishes the restore."""
         async def restore():
             host, port = address(self.node.rpc)
@@ -50,7 +50,8 @@ class ExclusiveRestore(BackupWorld):
             session = (await client.bootstrap().cast_as(schema.Bootstrap).login({})).session
             self.admin = (await session.admin()).admin
             settings = [dict(zip(("key", "value"), each.split("="))) for each in config if each != "-c"]
-            begun = await self.admin.beginRestore({"name": "orders", "partitions": 1, "replicas": 1, "config": settings}, 7)
+            begun = await self.admin.beginRestore({"name": "orders", "partitions": 1, "replicas": 1, "config": settings}, 7,
+                                                  mirror=mirror)
             self.topic, self.index = begun.topic.to_dict(), begun.index
             try:
                 await steps()
@@ -129,8 +130,19 @@ class ExclusiveRestore(BackupWorld):
             self.until(lambda: self.node.metric("pessoa_compactions_total") > 0, "the topic is compacted")
             await self.store(*batches)
 
-        self.restoring(steps, BUSY_COMPACTION)
+        self.restoring(steps, BUSY_COMPACTION, mirror=True)
         self.assertEqual(self.lines("orders"), ["9"])
+
+    def test_compaction_waits_for_the_queues_that_a_restore_sets_last(self):
+        async def steps():
+            await self.store(*(stored(offset, b"%d" % offset) for offset in range(10)))
+            self.ok("topic", "create", "witness", "-p", "1", *BUSY_COMPACTION)
+            self.ok("produce", "witness", "-f", "%k=%v\\n", stdin=b"k=1\nk=2\n")
+            self.until(lambda: self.lines("witness") == ["2"], "a later topic is compacted")
+            self.assertEqual(self.node.metric("pessoa_compactions_total"), 1)
+
+        self.restoring(steps, BUSY_COMPACTION)
+        self.until(lambda: self.lines("orders") == ["9"], "the restored topic is compacted")
 
     def test_the_calls_of_a_connection_keep_their_order(self):
         slow = sealed(gzip.compress(record(b"key", bytes(20_000_000))), GZIP)

@@ -176,7 +176,7 @@ TEST_CASE("kafka: settings that lose nothing are taken, and what is in force is 
   CHECK(shown.at("compression.type") == std::pair<std::string, int>{"lz4", 1});
   CHECK(shown.at("unclean.leader.election.enable") == std::pair<std::string, int>{"true", 1});
   CHECK(shown.at("index.interval.bytes") == std::pair<std::string, int>{"4096", 1});
-  CHECK(c.route("t").config == topic_config{});
+  CHECK(c.route("t").config.entries() == topic_config{}.entries());
 }
 
 TEST_CASE("kafka: validate_only says what would be, and makes nothing", "[kafka]") {
