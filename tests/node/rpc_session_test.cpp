@@ -233,7 +233,7 @@ TEST_CASE("rpc: many who write at once make one topic", "[node][rpc]") {
     } else {
       FAIL("no answer");
     }
-  CHECK(n.node->service().env->routes->load()->index.value() == before + 1); // one record
+  CHECK(n.node->service().env->routes->load()->index.value() == before + 2); // the topic, and its isolation
 }
 
 TEST_CASE("rpc: a topic that cannot be created says why, and the others are there", "[node][rpc]") {

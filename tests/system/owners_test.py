@@ -15,7 +15,7 @@ from world import BINARY, PATIENCE
 
 
 class Clients:
-    def transactional(self, node, name="app"):
+    def transactor(self, node, name="app"):
         producer = confluent_kafka.Producer({"bootstrap.servers": node.kafka, "transactional.id": name, "log_level": 0, "linger.ms": 0})
         producer.init_transactions(PATIENCE)
         return producer
@@ -81,7 +81,7 @@ class Isolation(Clients, StreamWorld):
 
     def test_readers_pass_long_aborted_ranges_and_wait_for_open_transactions(self):
         self.ok("topic", "create", "orders")
-        producer = self.transactional(self.node)
+        producer = self.transactor(self.node)
         self.transact(producer, "orders", [b"first"], "commit")
         self.transact(producer, "orders", [b"x" * 300_000] * 40, "abort")  # more than eleven responses
         self.transact(producer, "orders", [b"second"], "commit")
@@ -98,7 +98,7 @@ class Isolation(Clients, StreamWorld):
         admin = AdminClient({"bootstrap.servers": self.node.kafka})
         admin.create_topics([NewTopic("theirs", 1, 1)])["theirs"].result(PATIENCE)
         self.ok("topic", "create", "ours")
-        producer = self.transactional(self.node)
+        producer = self.transactor(self.node)
         for topic in "theirs", "ours":
             self.transact(producer, topic, [b"aborted"], "abort")
             self.until(lambda topic=topic: self.end_of(topic) == 2, "the marker")
@@ -109,7 +109,7 @@ class Isolation(Clients, StreamWorld):
 
     def test_a_queue_runs_no_aborted_job_whatever_its_setting(self):
         self.ok("topic", "create", "jobs")
-        self.transact(self.transactional(self.node), "jobs", [b"aborted"], "abort")
+        self.transact(self.transactor(self.node), "jobs", [b"aborted"], "abort")
         self.produce("jobs", ["kept"])
         self.ok("queue", "create", "mail", "--from", "jobs", "-c", "share.isolation.level=read_uncommitted")
         self.assertEqual(self.ok("queue", "work", "mail", "-e", "--", "cat").out, b"kept")
@@ -143,7 +143,7 @@ class Strangers(Clients, StreamWorld):
         self.addCleanup(python.close)
         with self.assertRaises(kafka.errors.PolicyViolationError):
             python.send("orders", b"stranger", b"1").get(PATIENCE)
-        rival = self.transactional(self.node, "connect.shops.0")
+        rival = self.transactor(self.node, "connect.shops.0")
         with self.assertRaises(confluent_kafka.KafkaException):
             self.transact(rival, "orders", [b"stranger"], "commit")
         self.assertRegex(self.node.errors(), way_on)
@@ -179,7 +179,7 @@ class Followers(Clients, RackWorld):
     def test_a_follower_hides_aborted_records(self):
         self.start_racks()
         self.topic_led_by_east("orders")
-        producer = self.transactional(self.east)
+        producer = self.transactor(self.east)
         self.transact(producer, "orders", [b"x" * 100_000], "abort")
         self.transact(producer, "orders", [b"y" * 100_000], "commit")
         self.until(lambda: self.end_of("orders") == 4, "the marker")
@@ -192,7 +192,7 @@ class Evicted(Clients, EvictedWorld):
     def test_aborted_records_in_the_bucket_stay_hidden(self):
         self.start_with_bucket()
         self.create("orders")
-        producer = self.transactional(self.nodes[0])
+        producer = self.transactor(self.nodes[0])
         self.transact(producer, "orders", [b"aborted"], "abort")
         self.transact(producer, "orders", [b"kept"], "commit")
         self.until(lambda: self.end_of("orders") == 4, "the marker")
