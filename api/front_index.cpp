@@ -2,6 +2,7 @@
 #include "api/front.hpp"
 #include "api/rights.hpp"
 #include "schema/index_errors.hpp"
+#include "schema/kafka_topic_config.hpp"
 
 namespace pessoa::api {
 

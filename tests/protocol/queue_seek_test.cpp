@@ -21,7 +21,8 @@ struct seek_world : group_world {
     return ask<p::queue_described>(p::share_request{"q", p::describe_queue{}}).partitions.at(at(0)).progress;
   }
   queue_progress seek(p::seek_queue asked) {
-    REQUIRE(ask<p::group_acknowledged>(p::share_request{"q", std::move(asked)}).error == group_error::none);
+    const auto answer = ask<p::group_acknowledged>(p::share_request{"q", std::move(asked)});
+    REQUIRE(answer.error == group_error::none);
     return progress();
   }
 };
