@@ -146,7 +146,9 @@ void stream_application::write() {
       auto& to = inputs_[random.below(inputs_.size())];
       to.clock += between(random, 0, to.speed);
       const auto disorder = between(random, 0, to.topic == "tardy" ? 5 * stream_grace_ms : stream_grace_ms);
-      append(to, joined('k', random.below(5)), std::max<int64_t>(0, to.clock - disorder));
+      // Only `tardy` is not repartitioned, so each of its keys must stay in one partition.
+      const auto key = joined('k', random.below(5), to.topic == "tardy" ? joined('p', to.partition) : "");
+      append(to, key, std::max<int64_t>(0, to.clock - disorder));
     }
   } else if (unanswered_ == 0) {
     // Until each has been read: one may be refused.
@@ -154,8 +156,8 @@ void stream_application::write() {
     for (const auto& to : inputs_)
       if (const auto& read = input_[to.topic][to.partition];
           to.clock != last_stream_time
-          || (chance(random, 1) && (read.empty() || read.back().key != last_stream_key)))
-        if (append(to, last_stream_key, last_stream_time))
+          || (chance(random, 1) && (read.empty() || !read.back().key.starts_with(last_stream_key))))
+        if (append(to, joined(last_stream_key, to.partition), last_stream_time))
           inputs_[static_cast<size_t>(&to - inputs_.data())].clock = last_stream_time;
   }
   process_->after(60 * millisecond, [this] { write(); });
@@ -165,7 +167,7 @@ bool stream_application::has_all_input() const {
   return std::ranges::all_of(inputs_, [this](const auto& each) {
     if (!input_.contains(each.topic) || !input_.at(each.topic).contains(each.partition)) return false;
     const auto& read = input_.at(each.topic).at(each.partition);
-    return !read.empty() && read.back().key == last_stream_key;
+    return !read.empty() && read.back().key.starts_with(last_stream_key);
   });
 }
 
@@ -202,7 +204,7 @@ void stream_application::read() {
       const bool is_input = std::ranges::find(stream_inputs, topic) != stream_inputs.end();
       if (is_input) input_[topic][record.partition].push_back(read);
       if (is_input) expected_.reset();
-      if (!is_input && read.key != last_stream_key) results_[topic].insert(read);
+      if (!is_input && !read.key.starts_with(last_stream_key)) results_[topic].insert(read);
       results_read_ += is_input ? 0 : 1;
     }
   if (has_all_input() && !workers_)
@@ -224,7 +226,7 @@ std::optional<std::string> stream_application::compare() {
   if (!expected_) {
     expected_ = expected_stream_results(input_);
     for (auto& [topic, results] : *expected_)
-      std::erase_if(results, [](const auto& result) { return result.key == last_stream_key; });
+      std::erase_if(results, [](const auto& result) { return result.key.starts_with(last_stream_key); });
   }
   std::optional<std::string> missing;
   for (const auto& topic : stream_outputs) {

@@ -22,7 +22,7 @@ std::vector<stream_record> all_but_the_last(const stream_records& input, const s
   if (input.contains(topic))
     for (const auto& [partition, records] : input.at(topic))
       std::ranges::copy_if(records, std::back_inserter(out),
-                           [](const auto& record) { return record.key != last_stream_key; });
+                           [](const auto& record) { return !record.key.starts_with(last_stream_key); });
   std::ranges::sort(out, {}, &stream_record::time);
   return out;
 }
@@ -108,10 +108,10 @@ std::shared_ptr<const streams::plan> stream_plan() {
   windows.late().write("tardy-late");
   tardy.count("counts").updates().write("tardy-counts");
 
-  // The writer spreads each key over all partitions.
+  // The writer spreads each key of the other two over all partitions.
   auto by_key = [&](const std::string& topic) {
     return app.read<std::string, int64_t>(topic)
-        .filter([](const std::string& key, int64_t) { return key != last_stream_key; })
+        .filter([](const std::string& key, int64_t) { return !key.starts_with(last_stream_key); })
         .key_by(topic, [](const std::string& key, int64_t) { return key; });
   };
   const auto events = by_key("events");

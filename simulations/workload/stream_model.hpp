@@ -12,7 +12,7 @@ inline const std::vector<std::string> stream_outputs{"tardy-windows", "tardy-lat
 inline const std::vector<std::string> stream_changelogs{"app.windows.changelog",
                                                         "app.join.changelog"}; // compacted early
 inline constexpr int64_t stream_grace_ms = 2000;
-// The last record of a partition has this key and time, and closes all windows.
+// The last record of a partition has this key, followed by the partition's number, and this time. It closes all windows.
 inline constexpr std::string_view last_stream_key = "last";
 inline constexpr int64_t last_stream_time = 100'000'000;
 
