@@ -42,6 +42,20 @@ class Copy(KeysWorld):
         self.assertEqual((copy["config"], copy["description"], len(copy["partitions"])), (source["config"], source["description"], count))
         self.assertEqual(self.groups(), [])
 
+    def test_a_row_that_was_moved_to_another_partition_stays(self):
+        self.ok("topic", "create", "from", "-p", "3", *TABLE)
+        now = time.time_ns() // 1_000_000
+        for old, new in (2, 0), (0, 2):
+            self.put("from", [{"key": f"from{old}", "value": value, "timestamp": now + late, "partition": partition}
+                              for value, late, partition in (("old", 0, old), (None, 1, old), ("new", 1, new))])
+        self.ok("topic", "copy", "from", "to")
+        self.assertEqual({key: versions[-1][0] for key, versions in self.by_key("to").items()}, {"from0": "new", "from2": "new"})
+
+    def test_a_limit_for_each_partition_is_not_given_to_fewer(self):
+        self.ok("topic", "create", "from", "-p", "8", "-c", "retention.bytes=2000000")
+        self.fails(2, "(?s)for each partition.*-c retention.bytes=SIZE", "topic", "copy", "from", "to", "-p", "1")
+        self.ok("topic", "copy", "from", "to", "-p", "1", "-c", "retention.bytes=16000000")
+
     def test_the_sources_producers_can_go_on_with_the_copy(self):
         self.ok("topic", "create", "from", "-p", "3", *TABLE)
         self.librdkafka("from", KEYS)

@@ -64,7 +64,7 @@ void newest_versions::note(const client::received& record) {
   if (!record.key) return;
   auto& versions = last_[std::string{*record.key}];
   std::erase_if(versions, [&](const version& each) { return each.partition == record.partition; });
-  versions.push_back({record.timestamp_ms, record.partition, record.offset});
+  versions.push_back({record.timestamp_ms, record.value.has_value(), record.partition, record.offset});
 }
 
 size_t newest_versions::drop_whole_keys() {

@@ -66,6 +66,7 @@ public:
 private:
   struct version {
     int64_t time_ms = 0;
+    bool is_value = false; // a tombstone of the same time has only moved the row out of its partition
     int32_t partition = 0;
     int64_t offset = 0;
     friend auto operator<=>(const version&, const version&) = default;

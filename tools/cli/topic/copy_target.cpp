@@ -60,6 +60,14 @@ client::result<client::topic_description> open_copy_target(program::console& ter
                            static_cast<int32_t>(request.partitions.value_or(std::ssize(like.partitions))),
                            {},
                            wanted_settings(request, source, copy_stage::before_records)};
+  if (const auto limit = wanted.config.find("retention.bytes");
+      limit != wanted.config.end() && limit->second != "-1" && !request.config.contains(limit->first)
+      && wanted.partitions != std::ssize(like.partitions))
+    return client::with_remedy(
+        ec::invalid_config,
+        joined("retention.bytes of topic ", pessoa::quoted(like.name),
+               " is for each partition, so a copy with another number of them could lose records"),
+        "give the copy its own limit with -c retention.bytes=SIZE, or none with -c retention.bytes=-1");
   // A source that still waits for nodes has the default.
   if (like.wanted_replicas <= std::ssize(like.partitions.front().replicas))
     wanted.replicas = like.wanted_replicas;
