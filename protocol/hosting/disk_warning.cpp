@@ -71,35 +71,53 @@ disk_warning blame(std::string message, const char* heading, std::vector<suspect
   return {std::move(message), remedy_for(first, space)};
 }
 
+// Of all topics. Deleting the records of others would not help against a table that has the most.
+std::optional<disk_warning> blame_table(const std::string& message, const std::vector<suspect>& all) {
+  const auto most = std::ranges::max_element(all, {}, &suspect::bytes);
+  if (most == all.end() || !most->topic->settings.compacts() || is_unlimited(*most->topic)
+      || most->topic->settings.is_internal)
+    return std::nullopt;
+  return disk_warning{joined(message, "; the compacted topic ", most->topic->name, " takes the most"),
+                      "enlarge the disk; if a queue reads that topic, let a worker finish its jobs, for "
+                      "which compaction waits"};
+}
+
 } // namespace
 
 std::optional<disk_warning> warn_of_filling_disk(node_id node, const disk_usage& usage,
                                                  const disk_space& space,
                                                  const std::optional<disk_outlook>& outlook) {
   const auto room = room_on(space);
-  std::vector<suspect> suspects;
+  std::vector<suspect> suspects, all;
   if (outlook && outlook->full_in <= notice_period) {
     double rate = 0;
-    for (const auto& [id, share] : outlook->growth)
+    for (const auto& [id, share] : outlook->growth) {
       rate += share;
+      all.push_back({&usage.at(id), share});
+    }
+    const auto message =
+        joined("the disk of node ", node, " will be full in about ", about(outlook->full_in));
+    if (auto warning = blame_table(message, all)) return warning;
     // A retention for a topic with less than a hundredth of the growth would lose records, and gain nothing.
     for (const auto& [id, share] : outlook->growth)
       if (is_unlimited(usage.at(id)) && share >= rate / 100)
         suspects.push_back({&usage.at(id), share * seconds_per_day});
-    return blame(joined("the disk of node ", node, " will be full in about ", about(outlook->full_in)),
-                 "; topics that grow without a retention: ", std::move(suspects), " a day", space);
+    return blame(message, "; topics that grow without a retention: ", std::move(suspects), " a day", space);
   }
   if (space.total_bytes == 0 || room > space.total_bytes / 10) return std::nullopt;
   uint64_t held = 0;
   for (const auto& [id, topic] : usage) {
+    all.push_back({&topic, static_cast<double>(topic.bytes)});
     if (!is_unlimited(topic) || topic.bytes == 0) continue;
     suspects.push_back({&topic, static_cast<double>(topic.bytes)});
     held += topic.bytes;
   }
   if (held <= std::max(room, space.total_bytes / 50)) return std::nullopt; // other files have filled it
-  return blame(joined("the disk of node ", node, " has ",
-                      room == 0 ? "no room" : "room for only " + format_bytes(static_cast<double>(room))),
-               "; topics without a retention: ", std::move(suspects), "", space);
+  const auto message =
+      joined("the disk of node ", node, " has ",
+             room == 0 ? "no room" : "room for only " + format_bytes(static_cast<double>(room)));
+  if (auto warning = blame_table(message, all)) return warning;
+  return blame(message, "; topics without a retention: ", std::move(suspects), "", space);
 }
 
 } // namespace pessoa::protocol

@@ -134,6 +134,19 @@ TEST_CASE("disk forecast: a topic that replaces a deleted one is no growth", "[f
   CHECK_FALSE(disk.pass(1h, {{"g", 2 * gigabyte}}));
 }
 
+TEST_CASE("disk warning: no topic is to lose records for a table that fills the disk", "[forecast]") {
+  watched_disk disk;
+  disk.topic("prices").settings.cleanup = cleanup_policy::compact;
+  SECTION("by its growth") { disk.pass(4 * day, {{"prices", 400 * gigabyte}, {"orders", 20 * gigabyte}}); }
+  SECTION("by its size") {
+    disk.topic("prices").bytes = 950 * gigabyte;
+    disk.topic("orders").bytes = 50 * gigabyte;
+  }
+  const auto warning = disk.warning().value();
+  CHECK_THAT(warning.message, Catch::EndsWith("; the compacted topic prices takes the most"));
+  CHECK_THAT(warning.remedy, !Catch::Contains("orders"));
+}
+
 TEST_CASE("disk warning: without a history, a full disk gets the remedy that frees it", "[forecast]") {
   watched_disk disk;
   auto& logs = disk.topic("logs");
