@@ -17,7 +17,8 @@ def table(exposition):
     """The rows of docs/reference/metrics.md: each family of /metrics with its type, labels and meaning."""
     help_of = dict(re.findall(r"^# HELP (\S+) (.*)$", exposition, re.M))
     rows = []
-    for name, kind in re.findall(r"^# TYPE (\S+) (.*)$", exposition, re.M):
+    # The series of topics have a section of their own, and appear only after some seconds.
+    for name, kind in re.findall(r"^# TYPE (?!pessoa_topic_)(\S+) (.*)$", exposition, re.M):
         series = re.search(rf"^{name}(?:_bucket)?\{{(.*)\}} ", exposition, re.M)
         labels = [f"`{label}`" for label in re.findall(r'(\w+)="', series[1]) if label != "le"] if series else []
         rows.append(f"| `{name}` | {kind} | {', '.join(labels)} | {help_of[name]} |\n")
