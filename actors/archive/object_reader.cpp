@@ -118,6 +118,12 @@ void object_reader::read_again(const object_part& part, answer<void> done) {
   });
 }
 
+bool object_reader::has_damaged_blocks(object_number number) const {
+  return std::ranges::any_of(damaged_, [number](const auto& each) {
+    return each.first.first == number && each.second.part.what == object_part::kind::blocks;
+  });
+}
+
 bool object_reader::damage_is_near(object_number number) const {
   constexpr object_number distance_max = 12;
   const auto found = damaged_.lower_bound({number, offset{0}});

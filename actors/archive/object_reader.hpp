@@ -66,6 +66,8 @@ public:
   [[nodiscard]] const header_ptr& newest() const { return newest_; }
   // Of an object that is still wanted. It is read again at intervals, so the report ends when it has been put back.
   [[nodiscard]] std::optional<error> damage() const;
+  // Reading has shown it, which check() does not.
+  [[nodiscard]] bool has_damaged_blocks(protocol::object_number number) const;
   // In this object or one of the next few.
   [[nodiscard]] bool damage_is_near(protocol::object_number number) const;
 

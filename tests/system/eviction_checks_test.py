@@ -63,16 +63,19 @@ class Checks(BucketCommandWorld):
 
 
 class InADirectory(Checks):
-    def test_the_scrub_finds_a_damaged_object_that_nobody_reads(self):
+    def test_the_scrub_finds_a_damaged_object_and_its_records_stay_on_the_disk(self):
         self.start_numbered(1, *self.bucket_flags(), "--scrub-interval", "1s")
         self.create_on(1)
-        self.ok("topic", "alter", "t", "-c", "local.retention.ms=1")
         self.upload(0, 1, 2, 3, 4, 5)
-        self.await_first(localStart=6 * PART)
         for file in self.objects("t"):
             if (whole := file.read_bytes()).count(b"0" * 90):
                 file.write_bytes(whole.replace(b"0" * 90, b"1" * 90, 1))
         self.await_reason("the object .* is damaged")
+        first_damaged = int(re.search(r"offsets (\d+) to", self.first()["damage"])[1])
+        self.ok("topic", "alter", "t", "-c", "local.retention.ms=1")
+        for _ in range(2):
+            self.let_node_work(1)
+        self.assertLessEqual(self.first()["localStart"], first_damaged)
 
     def test_eviction_stops_before_an_object_that_is_cut_short(self):
         self.start_numbered(1, *self.bucket_flags())
