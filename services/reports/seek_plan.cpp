@@ -86,7 +86,8 @@ client::result<seek_plan> plan_seek(const client::cluster& cluster, const client
            + describe_blocked(client::admin{cluster}, logs.blocked));
     for (size_t i = 0; i < all.size(); ++i) {
       const auto& log = logs.ranges[i];
-      const auto to = offsets[i];
+      // A shift cannot count the records that have been deleted in front of the group.
+      const auto to = target.is_shift && committed.at(all[i]) < log.start ? committed.at(all[i]) : offsets[i];
       if (to < log.start || to > log.end)
         return client::error{ec::offset_out_of_range,
                              client::to_string(all[i]) + " holds " + std::to_string(log.start) + " to "

@@ -46,6 +46,17 @@ class Counts(World):
         everything = read_values(self, "t", 3, "--uncommitted")
         self.assertEqual(read_values(self, "t", 3, "--uncommitted", "-o", "-5"), [each[-5:] for each in everything])
 
+    def test_a_shift_does_not_count_from_a_deleted_offset(self):
+        self.start()
+        self.ok("produce", "t", "--create", stdin=b"a\nb\n")
+        self.ok("group", "seek", "g", "--topic", "t", "--to", "start")
+        self.ok("topic", "truncate", "t", "--yes")
+        self.ok("produce", "t", stdin=b"c\nd\n")
+        for count in "1", "-1":
+            refused = self.run_command("group", "seek", "g", "--shift-by", count)
+            self.assertIn(b"holds 2 to 4, not 0", refused.err)
+            self.assertNotEqual(refused.status, 0)
+
     def test_counts_leave_out_compacted_records(self):
         node = self.start(None, "--upkeep-interval", "100ms")
         self.ok("topic", "create", "t", "-p", "2")
