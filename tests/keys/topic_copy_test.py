@@ -53,7 +53,7 @@ class Copy(KeysWorld):
 
     def test_a_limit_for_each_partition_is_not_given_to_fewer(self):
         self.ok("topic", "create", "from", "-p", "8", "-c", "retention.bytes=2000000")
-        self.fails(2, "(?s)for each partition.*-c retention.bytes=SIZE", "topic", "copy", "from", "to", "-p", "1")
+        self.fails(1, "(?s)for each partition.*-c retention.bytes=SIZE", "topic", "copy", "from", "to", "-p", "1")
         self.ok("topic", "copy", "from", "to", "-p", "1", "-c", "retention.bytes=16000000")
 
     def test_the_sources_producers_can_go_on_with_the_copy(self):
