@@ -8,8 +8,6 @@ import threading
 import time
 import unittest
 
-from confluent_kafka import Producer
-
 from broker import FOREIGN, HERE, PATIENCE, Broker, native
 from tier import long_test
 from world import BINARY, World
@@ -117,6 +115,7 @@ class Sharing(Broker):
 
     def check_sees_only_committed(self, start_member):
         """A client with its default isolation level, on a topic that `pessoa topic create` has made."""
+        from confluent_kafka import Producer  # not above: modules that import this one choose a newer release afterwards
         topic = self.topic("committed")
         producer = Producer({"bootstrap.servers": self.kafka, "transactional.id": self.group, "log_level": 0})
         producer.init_transactions(PATIENCE)
