@@ -39,6 +39,7 @@ struct open_request {
   std::shared_ptr<fetch_session> session; // or null
   fetch_reads reads{x.to(), bounds, [this] { return after_reading(*this); }};
   int restarts_left = fetch_rounds_max; // for idle partitions that wake
+  bool withholds = false;               // a batch at offset 0, which the client cannot pass yet
 
   [[nodiscard]] bool is_incremental() const { return session != nullptr && asked.session_epoch != 0; }
 };
@@ -135,6 +136,23 @@ void leave_only_committed(const open_request& r, partition_read& read) {
   if (is_unaware) got.batches = without_markers(std::move(got.batches), read.from);
 }
 
+// Offset 0 had nothing for the client, which gets past it only together with a later batch.
+kj::Promise<void> read_behind_first_offset(open_request& r, partition_read& read) {
+  r.withholds = true;
+  if (read.end() <= offset{1}) return kj::READY_NOW;
+  auto command = read.command(read.bytes_max, r.x.to().time().now());
+  command->from = offset{1};
+  command->whole_batch = true;
+  read.got.charge.reset();
+  return r.x.to()
+      .fetch(read.topic, read.partition, std::move(command))
+      .then([&r, &read](result<actors::fetched> more) {
+        if (!more || more->batches.empty()) return; // the next request reports an error
+        read.got = std::move(*more);
+        leave_only_committed(r, read);
+      });
+}
+
 // Returns the work that is left, if there is any.
 std::optional<kj::Promise<void>> adapt_batches(open_request& r) {
   constexpr int reads_max = 64;
@@ -152,6 +170,9 @@ std::optional<kj::Promise<void>> adapt_batches(open_request& r) {
     if (offsets != nullptr && read.topic == offsets->id) {
       if (!all) all.emplace(kj::READY_NOW);
       all = all->then([&to = r.x.to(), &read] { return translate_offsets(to, read, read.from, reads_max); });
+    } else if (read.got.batches.empty() && read.from == offset{0}) {
+      if (!all) all.emplace(kj::READY_NOW);
+      all = all->then([&r, &read] { return read_behind_first_offset(r, read); });
     } else if (!read.got.all_have_records) {
       read.got.batches = without_empty_batches(std::move(read.got.batches));
     }
@@ -238,7 +259,7 @@ answer finish(open_request& r) {
   for (const auto& read : reads)
     bytes += read.got.batches.size();
   // The leader may name this follower again, and Java's client follows without a pause.
-  const bool pauses = r.reads.held_back() || (names_leader && bytes == 0);
+  const bool pauses = r.reads.held_back() || ((names_leader || r.withholds) && bytes == 0);
   made.mute = std::max<duration>(r.x.to().charge(quota_kind::consume_bytes, bytes),
                                  pauses ? held_back_pause : duration{0});
   out.throttle_time_ms = throttle_ms(made.mute);

@@ -166,8 +166,8 @@ bytes without_markers(bytes batches, offset from) {
   const auto last = first_batch(kept.last);
   if (!last) return std::move(kept.batches);
   // kafka-python does not move behind a batch that ends at offset 0, unless it gets a record from it.
-  const auto first = last->last_offset() == offset{0} ? from : from - 1;
-  return make_covering_marker(first, last->last_offset(), last->epoch);
+  if (last->last_offset() == offset{0}) return {};
+  return make_covering_marker(from - 1, last->last_offset(), last->epoch);
 }
 
 result<translated_offsets> translate_offset_records(byte_view batches, offset from,

@@ -16,7 +16,7 @@ namespace pessoa::kafka {
 
 // For a client that would hand markers to its application as records: leaves them out, and empty batches too. If nothing is
 // left, the result is a marker that covers them all, and whose record lies before `from`, so that the client skips it.
-// Copies nothing unless it leaves something out.
+// No such marker can end at offset 0, so the result is then empty. Copies nothing unless it leaves something out.
 [[nodiscard]] bytes without_markers(bytes batches, offset from);
 
 struct translated_offsets {

@@ -1,5 +1,6 @@
 """Owned topics refuse other writers, and committed-only topics hide uncommitted records from Kafka's clients."""
 import subprocess
+import threading
 import unittest
 
 import confluent_kafka
@@ -79,6 +80,24 @@ class Isolation(Clients, StreamWorld):
         self.assertEqual(self.read_with_kafka_python(self.node, "orders", 6), [b"kept"])
         self.assertEqual(self.ok("consume", "orders", "--uncommitted", "-o", "start", "-e").out.split(), [b"lost"] * 3 + [b"kept"])
 
+    def test_kafka_python_passes_an_aborted_batch_that_fills_its_first_fetch(self):
+        self.ok("topic", "create", "orders")
+        producer = self.transactor(self.node)
+        self.transact(producer, "orders", [b"x" * 600_000] * 2, "abort")
+        self.transact(producer, "orders", [b"kept"], "commit")
+        self.assertEqual(self.read_with_kafka_python(self.node, "orders", 5), [b"kept"])
+
+    def test_kafka_python_waits_behind_a_first_aborted_record_for_an_open_transaction(self):
+        self.ok("topic", "create", "orders")
+        failing, slow = self.transactor(self.node), self.transactor(self.node, "slow")
+        self.transact(failing, "orders", [b"aborted"])
+        self.transact(slow, "orders", [b"kept"])
+        failing.abort_transaction(PATIENCE)
+        commit = threading.Timer(1, slow.commit_transaction, [PATIENCE])  # a reader that begins later passes too
+        commit.start()
+        self.addCleanup(commit.join)
+        self.assertEqual(self.read_with_kafka_python(self.node, "orders", 4), [b"kept"])
+
     def test_readers_pass_long_aborted_ranges_and_wait_for_open_transactions(self):
         self.ok("topic", "create", "orders")
         producer = self.transactor(self.node)
@@ -143,9 +162,9 @@ class Strangers(Clients, StreamWorld):
         self.addCleanup(python.close)
         with self.assertRaises(kafka.errors.PolicyViolationError):
             python.send("orders", b"stranger", b"1").get(PATIENCE)
-        rival = self.transactor(self.node, "connect.shops.0")
-        with self.assertRaises(confluent_kafka.KafkaException):
-            self.transact(rival, "orders", [b"stranger"], "commit")
+        for rival in "connect.shops.0", "connect.shop.eu.0":
+            with self.assertRaises(confluent_kafka.KafkaException):
+                self.transact(self.transactor(self.node, rival), "orders", [b"stranger"], "commit")
         self.assertRegex(self.node.errors(), way_on)
         self.assertEqual(self.ok("consume", "orders", "--uncommitted", "-o", "start", "-e").out, b"")
 
