@@ -24,7 +24,15 @@ result<void> check_owner(std::string_view owner) {
 }
 
 bool is_transactional_id_of(std::string_view owner, std::string_view id) {
-  return id.starts_with(joined(is_source_owner(owner) ? "connect." : "", name_in_owner(owner), '.'));
+  const auto prefix = joined(is_source_owner(owner) ? "connect." : "", name_in_owner(owner), '.');
+  if (!id.starts_with(prefix)) return false;
+  // A source's id goes on with the task's number, and a query's with an input topic and its partition.
+  const auto task = id.substr(prefix.size());
+  const auto dot = task.rfind('.');
+  const bool names_topic = dot != std::string_view::npos;
+  const auto number = names_topic ? task.substr(dot + 1) : task;
+  return names_topic != is_source_owner(owner) && !number.empty()
+         && number.find_first_not_of("0123456789") == std::string_view::npos;
 }
 
 std::string hand_over_command(std::string_view topic, std::string_view owner) {

@@ -101,7 +101,14 @@ TEST_CASE("owners: a transactional id belongs to one owner", "[protocol]") {
   CHECK(is_transactional_id_of("source shop", "connect.shop.0"));
   CHECK_FALSE(is_transactional_id_of("source shop", "connect.shops.0"));
   CHECK_FALSE(is_transactional_id_of("source shop", "shop.orders.0"));
+  CHECK_FALSE(is_transactional_id_of("source shop", "connect.shop.eu.0"));
+  CHECK_FALSE(is_transactional_id_of("source shop", "connect.shop.1.0"));
+  CHECK_FALSE(is_transactional_id_of("source shop", "connect.shop."));
+  CHECK(is_transactional_id_of("source shop.eu", "connect.shop.eu.12"));
   CHECK(is_transactional_id_of("query shop", "shop.orders.0"));
+  CHECK(is_transactional_id_of("query shop", "shop.shop.orders.repartition.0"));
+  CHECK_FALSE(is_transactional_id_of("query shop", "shop.0"));
+  CHECK_FALSE(is_transactional_id_of("query shop", "shop.eu.loader"));
   CHECK_FALSE(is_transactional_id_of("query shop", "connect.shop.0"));
 }
 
