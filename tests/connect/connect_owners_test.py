@@ -71,7 +71,7 @@ class Claims(CaptureWorld):
         self.until(lambda: self.owner() == "source shop", "the claim of the new topic")
 
     @long_test
-    def test_a_worker_needs_no_right_beyond_writing(self):
+    def test_a_worker_that_may_only_write_claims_only_an_empty_topic(self):
         self.node = self.start(self.path("secured"), "--secret-file", self.path("secret"))
         self.env["PESSOA_SECRET_FILE"] = self.path("secret")
         self.ok("topic", "create", "shop.t", "-c", "cleanup.policy=compact")
@@ -84,8 +84,15 @@ class Claims(CaptureWorld):
         self.assertEqual(self.owner(), "source shop")
         self.ok("topic", "owner", "shop.t", "--clear")
         self.sql("INSERT INTO t VALUES (3, 3)")
-        self.assertIn(b"stays open to other writers", self.ok(*run).err)  # it may not read what the topic has
-        self.assertEqual((self.ids(), self.owner()), ([1, 2, 3], ""))
+        self.fails(1, "pessoa topic owner shop.t --source shop", *run)  # it may not read what the topic has
+        self.assertEqual((self.ids(), self.owner()), ([1, 2], ""))
+        self.ok("topic", "owner", "shop.t", "--source", "shop")
+        self.ok(*run)
+        self.ok("topic", "owner", "shop.t", "--clear")
+        self.ok("acl", "add", "worker", "read", "--topic", "shop.t")
+        self.sql("INSERT INTO t VALUES (4, 4)")
+        self.ok(*run)
+        self.assertEqual((self.ids(), self.owner()), ([1, 2, 3, 4], "source shop"))
 
     def test_file_sources_share_a_topic_that_becomes_committed_only(self):
         self.ok("topic", "create", "logs")

@@ -1,6 +1,5 @@
 #include "services/connect/runtime/output_claims.hpp"
 
-#include "schema/base/joined.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/row_headers.hpp"
 #include "schema/topic_ownership.hpp"
@@ -46,20 +45,11 @@ routine<output_claims::standing> output_claims::claim(client::known_topic topic,
   PESSOA_AWAIT(auto claimed, client::claim_topic(context_.cluster, topic, claimant_, is_own));
   if (claimed) co_return *claimed ? standing::owned : standing::awaits_upgrade;
   auto why = claimed.error();
-  const bool has_foreign_records = why.reason == error_reason::foreign_records;
-  const bool is_unreadable = why.code == ec::topic_denied;
-  const auto& name = topic.info.name;
-  const auto hand_over = hand_over_command(name, claimant_.owner);
-  // Nobody can tell whose the records are. A connector that has written the topic goes on without a claim.
-  if (was_written && (is_unreadable || (has_foreign_records && !is_own))) {
-    PESSOA_AWAIT_TRY(const auto is, share(topic.info, client::claimant()));
-    context_.options.log(joined("warning: topic ", name, " stays open to other writers: ", why.message,
-                                "; if only this source writes it, run: ", hand_over));
-    co_return is;
-  }
-  if (has_foreign_records) why.hint = "set shared = true to write beside them, or " + why.hint;
-  if (is_unreadable)
-    why.hint = "give this user that right; or, to take the topic as it is, run: " + hand_over;
+  if (why.reason == error_reason::foreign_records)
+    why.hint = "set shared = true to write beside them, or " + why.hint;
+  if (why.code == ec::topic_denied)
+    why.hint = "give this user that right; or, to take the topic as it is, run: "
+               + hand_over_command(topic.info.name, claimant_.owner);
   co_return why;
 }
 
