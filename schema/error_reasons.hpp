@@ -23,11 +23,13 @@
   REASON(described_by_another) \
   REASON(table_cannot_grow) \
   REASON(partitioner_unknown) \
+  REASON(too_many_producers) \
   /* reading */ \
   REASON(index_missing) \
   REASON(index_behind) \
   REASON(key_misplaced) \
   REASON(leader_cut_off) \
+  REASON(overtaken_by_compaction) \
   /* records and schemas */ \
   /* stream applications and connectors */ \
   REASON(record_not_decodable) \

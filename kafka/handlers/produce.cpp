@@ -61,7 +61,9 @@ void note_refusal(const caller& from, const std::string& topic, const error& why
       why.code == ec::denied || why.code == ec::topic_denied || why.code == ec::transactional_id_denied;
   const bool is_about_transaction =
       why.code == ec::invalid_transaction_state || why.code == ec::transaction_aborted;
-  if (why.category() != error_category::request || is_about_access || is_about_transaction) return;
+  const bool needs_a_change =
+      why.category() == error_category::request || why.reason == error_reason::too_many_producers;
+  if (!needs_a_change || is_about_access || is_about_transaction) return;
   const auto routes = from.to->routes();
   const auto* route = routes->find(topic);
   if (route == nullptr) return;

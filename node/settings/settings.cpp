@@ -439,7 +439,8 @@ const std::vector<row>& rows() {
        set_switch<&s::cut_metadata_log>},
       {{"producers-max", "count", "8 to 1000000", "10000",
         "Idempotent producers that a partition remembers; beyond that it forgets those that have been idle "
-        "for 15 minutes.",
+        "for 15 minutes. When 100,000 have written in that time, or an eighth more than this if that is "
+        "higher, new ones wait.",
         "8", "1000000"},
        set_count<&s::producers_max, 8, 1'000'000>},
       // Shorter than a client repeats, it would forget what it must still know.

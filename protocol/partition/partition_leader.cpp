@@ -3,6 +3,7 @@
 #include "protocol/partition/append_checks.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/batch/timestamps_checksum.hpp"
+#include "schema/error_reasons.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -111,8 +112,11 @@ result<void> partition_leader::check_room_for_producer(const batch_header& heade
   if (producers_.size() < producers_limit() || !header.idempotent()
       || producers_.find(header.producer) != nullptr)
     return {};
-  return {ec::overloaded, joined(producers_.size(), " idempotent producers have written to ", to_string(key_),
-                                 " within 15 minutes: reuse producers, or raise the nodes' --producers-max")};
+  return error{
+      ec::overloaded,
+      joined(producers_.size(), " idempotent producers have written to ", to_string(key_),
+             " within 15 minutes: reuse producers, or raise the nodes' --producers-max above that number"),
+      error_reason::too_many_producers};
 }
 
 effects partition_leader::produce(const produce_input& input, instant now, timestamp wall) {

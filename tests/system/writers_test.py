@@ -5,7 +5,10 @@ import unittest
 
 import confluent_kafka
 
+from kafka_batch import batch
+from kafka_wire import Connection, Request
 from rack_world import RackWorld
+from tier import long_test
 from world import PATIENCE, suspend
 
 
@@ -75,6 +78,19 @@ class Writers(RackWorld):
         self.assertRegex(self.ok("status", "--all").out.decode(), r"(?s)topic table.*partitioner=murmur2_random")
         self.ok("topic", "delete", "table", "--yes")
         self.until(lambda: b"murmur2" not in self.ok("status", "--all").out, "the end of the notice")
+
+    @long_test
+    def test_the_log_and_the_status_say_that_new_producers_have_to_wait(self):
+        node = self.start(None)
+        self.ok("topic", "create", "t")
+        self.ok("produce", "t", stdin=b"first\n")
+        with Connection(node.kafka) as connection:
+            for first in range(1_000_000, 1_100_000, 200):
+                answers = connection.ask_at_once(*(Request("produce", 9, name="t", index=0, acks=-1, timeout_ms=1000 * PATIENCE,
+                                                           records=batch(b"", producer, 0, 0)) for producer in range(first, first + 200)))
+        self.assertEqual([answer["error_code"] == [0] for answer in answers[-2:]], [True, False])
+        self.assertEqual(node.errors().count("100000 idempotent producers"), 1)
+        self.assertRegex(self.ok("status", "--all").out.decode(), r"(?s)topic t .*--producers-max")
 
 
 if __name__ == "__main__":
