@@ -68,6 +68,7 @@ pessoa_library(pessoa_client PLANTED
     transaction_wait.cpp
     core/scan_plan.cpp
     scan.cpp
+    table_completion.cpp
     group_survey.cpp
     rpc/parallel_questions.cpp
     letter_reader.cpp

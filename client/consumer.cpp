@@ -27,12 +27,6 @@ auto ending(std::shared_ptr<consumer_engine> core, std::shared_ptr<group_engine>
     of->remove(group.get());
   };
 }
-
-void collect_missed_deletions(consumer::state& own) {
-  if (!own.is_scan) return;
-  for (auto& each : own.core->take_missed_deletions())
-    if (each.is_certain) own.missed.push_back(std::move(each));
-}
 } // namespace
 
 std::string gap_message(const offset_gap& gap) {
@@ -131,7 +125,10 @@ result<void> consumer::assign(std::vector<topic_partition> partitions) {
   const std::lock_guard lock{state_->seeking};
   std::ranges::sort(partitions);
   for (const auto& [at, range] : state_->ends.ranges())
-    if (!std::ranges::binary_search(partitions, at)) state_->ends.finish(at);
+    if (!std::ranges::binary_search(partitions, at)) {
+      state_->ends.finish(at);
+      state_->completion.give_up(at);
+    }
   std::erase_if(state_->sought, [&](const auto& at) { return !std::ranges::binary_search(partitions, at); });
   return {};
 }
@@ -174,6 +171,7 @@ template <class Place>
 result<void> seek_and_release(consumer::state& state, const topic_partition& at, Place place) {
   PESSOA_CHECK(state.core->seek(at, place));
   state.ends.reopen(at);
+  state.completion.restart(state.ends, at);
   if (!state.group) {
     const std::lock_guard lock{state.seeking};
     state.sought.insert(at);
@@ -320,13 +318,17 @@ result<records> consumer::state::poll(duration timeout, bool is_bounded) {
 
 result<records> consumer::state::next_batch(duration timeout, bool is_bounded) {
   const auto deadline = home->time->now() + timeout;
-  while (!is_bounded || !ends.is_done()) {
+  while (!is_bounded || !is_at_ends()) {
+    // Not after take(), whose records an error would lose. Python polls without a timeout on its event loop.
+    if (is_bounded && !is_scan) PESSOA_CHECK(follow_compaction(timeout > duration::zero()));
+    if (is_bounded && ends.is_done()) break;
     const auto seen = core->changes();
     PESSOA_CHECK(tend());
     PESSOA_TRY(auto taken, take());
     const bool has_taken = !taken.empty();
     if (is_bounded) {
       taken = cut_at_ends(std::move(taken));
+      completion.count(taken);
       follow_positions();
     }
     if (!taken.empty()) return taken;
@@ -430,6 +432,8 @@ result<bool> consumer::state::note_ends(const cancel_check& is_cancelled) {
   release_overrun();
   const auto assigned = core->assignment();
   ends = {};
+  completion = {};
+  missed.clear();
   const auto patience = std::chrono::ceil<std::chrono::milliseconds>(core->config().api_timeout);
   const auto logs = await_ends(consumer{shared_from_this()}, assigned,
                                {.is_cancelled = is_cancelled, .patience = patience});
@@ -438,7 +442,21 @@ result<bool> consumer::state::note_ends(const cancel_check& is_cancelled) {
   for (size_t i = 0; i < assigned.size(); ++i)
     ends.set(assigned[i], {scan::log_start, (*logs)[i].end});
   follow_positions();
+  completion = {ends, on_compaction::read_past};
   return true;
+}
+
+result<void> consumer::state::follow_compaction(bool may_block) {
+  PESSOA_CHECK(completion.check_tombstones(*this));
+  if (!may_block || !ends.is_done()) return {};
+  PESSOA_TRY(const auto extended, completion.read_on(*this, ends));
+  if (!extended.empty()) release_overrun();
+  return {};
+}
+
+void consumer::state::collect_missed_deletions() {
+  for (auto& each : core->take_missed_deletions())
+    if (each.is_certain) missed.push_back(std::move(each));
 }
 
 records consumer::state::cut_at_ends(records batch) {
@@ -446,7 +464,7 @@ records consumer::state::cut_at_ends(records batch) {
   for (const auto& [at, offset] : cut.beyond) {
     const auto watch = core->deletions(at);
     // The seek drops the findings that are not taken, and the watch does not repeat those that it has made.
-    collect_missed_deletions(*this);
+    collect_missed_deletions();
     // Both fail only for a partition that is not assigned.
     (void)core->pause(at, true);
     (void)core->seek(at, offset, -1, watch);
@@ -462,7 +480,7 @@ void consumer::state::follow_positions() {
       moved.emplace_back(at, **now);
   report_gaps(); // those that the positions have passed
   // Likewise: an answer without records can move a position to its end, and then no further poll asks.
-  collect_missed_deletions(*this);
+  collect_missed_deletions();
   for (const auto& [at, position] : moved)
     if (ends.advance(at, position) && is_scan) (void)core->pause(at, true);
 }
@@ -508,7 +526,7 @@ void consumer::iterator::fill() {
     state.failure = why;
     from_ = nullptr;
   };
-  while (!state.stopped && !(bounded_ && state.ends.is_done())) {
+  while (!state.stopped && !(bounded_ && state.is_at_ends())) {
     auto taken = state.next_batch(wait_step, bounded_);
     if (!taken.ok()) return end(taken.error());
     if (taken->empty()) continue;

@@ -6,6 +6,7 @@
 #include "client/rpc/consumer_engine.hpp"
 #include "client/rpc/transaction_calls.hpp"
 #include "client/scan.hpp"
+#include "client/table_completion.hpp"
 #include "pessoa/consumer.hpp"
 
 #include <atomic>
@@ -85,6 +86,11 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   // -- until_end() and scans ---
   // Sets `ends` to those of the assigned partitions, after open transactions have ended. False: that wait was cancelled.
   result<bool> note_ends(const cancel_check& is_cancelled);
+  // The loop of until_end() has returned all its records.
+  [[nodiscard]] bool is_at_ends() const { return ends.is_done() && completion.is_complete(); }
+  // Fails at a missed tombstone, and moves the ends that compaction has outdated if it `may_block`.
+  result<void> follow_compaction(bool may_block);
+  void collect_missed_deletions();
   // The records within `ends`. A partition with later records goes back to the first of them, and is paused until release_overrun().
   records cut_at_ends(records batch);
   // Tells `ends` the positions.
@@ -101,8 +107,9 @@ struct consumer::state : std::enable_shared_from_this<consumer::state> {
   hand_out* processing = nullptr;       // what process() hands out
   std::set<topic_partition> overrun;    // paused by until_end(), not by the program
   scan_plan ends;                       // of the last until_end(), or of the scan
+  table_completion completion;          // of the last until_end()
   bool is_scan = false;                 // a partition is paused at its end, until the scan resumes it
-  std::vector<missed_deletions> missed; // the certain ones, for the scan
+  std::vector<missed_deletions> missed; // the certain ones, for a reader that ends
   std::function<void(const offset_gap&)> gap_handler;
   bool logs_gaps = true;
   std::mutex seeking;

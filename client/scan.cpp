@@ -2,7 +2,6 @@
 
 #include "client/consumer_state.hpp"
 #include "client/rpc/place_questions.hpp"
-#include "client/rpc/table_passes.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 
@@ -51,9 +50,7 @@ struct scan::state {
   std::map<std::string, known_topic> topics =
       {}; // as first seen, so that no topic of the same name is taken for one
   std::vector<topic_partition> starting = {}; // paused until the next poll
-  // For reading past compaction: the ranges that the caller has asked for, and the present pass.
-  partition_ranges asked = {};
-  std::map<topic_partition, table_pass> pass = {};
+  table_completion completion = {};
 
   result<void> find_partition(const topic_partition& at) {
     const auto known = topics.find(at.topic);
@@ -92,48 +89,11 @@ struct scan::state {
     starting.push_back(at);
   }
 
-  void begin_pass() {
-    if (options.compaction == on_compaction::ignore) return;
-    pass.clear();
-    for (const auto& [at, position] : plan.unread())
-      pass[at] = {.at = at,
-                  .range = {position, plan.ranges().at(at).end},
-                  .has_fixed_end = options.compaction == on_compaction::fail};
-    asked = plan.ranges();
-  }
-
-  void count_records(const records& batch) {
-    if (pass.empty()) return;
-    auto current = pass.begin();
-    for (const auto& record : batch) {
-      if (current == pass.end() || current->first.partition != record.partition
-          || current->first.topic != record.topic)
-        current = pass.find({std::string{record.topic}, record.partition});
-      if (current != pass.end()) ++current->second.records;
-    }
-  }
+  void begin_pass() { completion = {plan, options.compaction}; }
 
   result<void> read_past_compaction() {
-    std::map<topic_partition, table_pass> next;
-    for (const auto& entry : pass) {
-      if (!entry.second.has_holes()) continue;
-      PESSOA_TRY(auto further, own.home->wait<std::optional<table_pass>>(
-                                   [done = entry.second](engine& core) { return next_pass(core, done); }));
-      if (further) next[entry.first] = std::move(*further);
-    }
-    pass = std::move(next);
-    for (const auto& [at, further] : pass)
-      extend(at, further.range.end);
-    return {};
-  }
-
-  // A tombstone beyond the ends that were asked for deletes a key that was still there when the caller asked.
-  result<void> check_tombstones() {
-    if (options.compaction == on_compaction::ignore) own.missed.clear();
-    for (const auto& each : own.missed)
-      if (const auto range = asked.find(each.at); range != asked.end() && each.from < range->second.end)
-        return with_remedy(ec::offset_out_of_range, to_string(each) + ", so deleted keys could be shown",
-                           "start again; if this recurs, raise the topic's delete.retention.ms");
+    PESSOA_TRY(const auto extended, completion.read_on(own, plan));
+    starting.insert(starting.end(), extended.begin(), extended.end());
     return {};
   }
 };
@@ -173,6 +133,7 @@ result<void> scan::add_to_end(const std::vector<topic_partition>& partitions, on
 
 void scan::finish(const topic_partition& at) {
   state_->plan.finish(at);
+  state_->completion.give_up(at);
   pause(at, true);
 }
 
@@ -183,12 +144,13 @@ void scan::pause(const topic_partition& at, bool paused) {
 
 result<records> scan::poll(std::chrono::milliseconds wait) {
   // Not at the end of the last poll, whose records an error would lose.
-  if (state_->plan.is_done() && !state_->pass.empty()) PESSOA_CHECK(state_->read_past_compaction());
+  if (state_->plan.is_done() && !state_->completion.is_complete())
+    PESSOA_CHECK(state_->read_past_compaction());
   for (const auto& at : std::exchange(state_->starting, {}))
     pause(at, false);
   PESSOA_TRY(auto batch, state_->own.poll(wait, true));
-  state_->count_records(batch);
-  PESSOA_CHECK(state_->check_tombstones());
+  state_->completion.count(batch);
+  PESSOA_CHECK(state_->completion.check_tombstones(state_->own));
   if (const auto at = std::exchange(state_->plan.went_back, std::nullopt))
     return with_remedy(ec::offset_out_of_range, to_string(*at) + " has lost records that were already read",
                        "start again");
@@ -242,7 +204,7 @@ result<void> scan::for_each(const std::function<result<void>(const received&)>& 
 }
 
 void scan::stop() { state_->reader.stop(); }
-bool scan::is_done() const { return state_->plan.is_done() && state_->pass.empty(); }
+bool scan::is_done() const { return state_->plan.is_done() && state_->completion.is_complete(); }
 bool scan::is_done(const topic_partition& at) const { return !state_->plan.unread().contains(at); }
 int64_t scan::position(const topic_partition& at) const { return state_->plan.position(at); }
 const partition_ranges& scan::ranges() const { return state_->plan.ranges(); }

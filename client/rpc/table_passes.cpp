@@ -6,6 +6,7 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/batch/stored_batches.hpp"
+#include "schema/error_reasons.hpp"
 #include "schema/limits.hpp"
 
 #include <algorithm>
@@ -46,13 +47,15 @@ pass_outcome read_on(const table_pass& done, int64_t stable_end, instant now) {
     return with_remedy(ec::offset_out_of_range,
                        joined("compaction has removed records below offset ", end, " of ", to_string(done.at),
                               ", and later ones may have replaced them, so keys would be missing"),
-                       "read without an end offset; min.compaction.lag.ms keeps replaced records for a time");
+                       "read without an end offset; min.compaction.lag.ms keeps replaced records for a time",
+                       error_reason::overtaken_by_compaction);
   const auto first_ended = done.first_ended.value_or(now);
   if (now - first_ended > catch_up_time_max && stable_end - end >= end - start)
     return with_remedy(ec::timed_out,
                        to_string(done.at)
                            + " is written and compacted faster than it is read, so keys would be missing",
-                       "raise the topic's min.compaction.lag.ms, or pause its producers");
+                       "raise the topic's min.compaction.lag.ms, or pause its producers",
+                       error_reason::overtaken_by_compaction);
   return std::optional{table_pass{.at = done.at, .range = {end, stable_end}, .first_ended = first_ended}};
 }
 

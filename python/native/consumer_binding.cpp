@@ -183,7 +183,7 @@ bool consumer_binding::fill(bool is_bounded) {
 bool consumer_binding::is_at_ends() const {
   const auto& own = *state_;
   return worker_.idle() && own.handle && !own.failure && own.cursor.next == own.cursor.entries.size()
-         && own.handle->internals()->ends.is_done();
+         && own.handle->internals()->is_at_ends();
 }
 
 future consumer_binding::wait(double timeout, bool is_bounded) {

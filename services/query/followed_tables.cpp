@@ -91,8 +91,8 @@ followed_tables::followed_tables(client::cluster cluster, planned_query query, c
 }
 
 client::result<topic_reader> followed_tables::open_reader(size_t source) {
-  return topic_reader::open(cluster_, query_.topics[source], client::on_compaction::read_past,
-                            fetch_bytes_beside(memory_), [this](const std::string& text) {
+  return topic_reader::open(cluster_, query_.topics[source], fetch_bytes_beside(memory_),
+                            [this](const std::string& text) {
                               const auto held = lock();
                               warnings_.push_back(wait_reason_ = text);
                             });

@@ -62,10 +62,7 @@ public:
 
 private:
   [[nodiscard]] client::result<topic_reader> open_reader(size_t source) const {
-    const auto compaction =
-        plan_.sources[source].is_table ? client::on_compaction::read_past : client::on_compaction::ignore;
-    return topic_reader::open(cluster_, planned_.topics[source], compaction, fetch_bytes_beside(memory_),
-                              hooks_.say);
+    return topic_reader::open(cluster_, planned_.topics[source], fetch_bytes_beside(memory_), hooks_.say);
   }
 
   look_ahead& ahead(size_t source) {

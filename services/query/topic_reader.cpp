@@ -15,12 +15,12 @@ constexpr std::chrono::milliseconds check_interval{50}, silent_wait_max{1000};
 } // namespace
 
 client::result<topic_reader> topic_reader::open(const client::cluster& cluster, client::topic_info topic,
-                                                client::on_compaction compaction, size_t fetch_bytes,
+                                                size_t fetch_bytes,
                                                 std::function<void(const std::string&)> say) {
   PESSOA_TRY(auto scan,
              client::scan::open(
                  cluster, {.deleted = client::on_deleted::fail,
-                           .compaction = compaction,
+                           .compaction = client::on_compaction::read_past,
                            .settings = {{"isolation.level", "read_committed"},
                                         {"fetch.max.bytes", std::to_string(fetch_bytes)},
                                         {"max.partition.fetch.bytes", std::to_string(fetch_bytes / 8)}}}));

@@ -12,8 +12,7 @@ class topic_reader {
 public:
   // It fetches about `fetch_bytes` ahead. `say` gets the reasons for which it waits. A reader of a table reads past compaction.
   static client::result<topic_reader> open(const client::cluster& cluster, client::topic_info topic,
-                                           client::on_compaction compaction, size_t fetch_bytes,
-                                           std::function<void(const std::string&)> say);
+                                           size_t fetch_bytes, std::function<void(const std::string&)> say);
 
   // Moves the ends to the present high watermarks, also of new partitions. Error also: unknown_topic_id.
   client::result<void> note_ends();

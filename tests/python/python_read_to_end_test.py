@@ -10,6 +10,7 @@ import time
 import urllib.error
 import urllib.request
 from http.client import IncompleteRead
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import NamedTuple
 
@@ -346,9 +347,50 @@ def test_compaction_that_replaces_unread_records(scene, reader, topic, until):
         scene.write(topic, range(1300, 1350))
         compact(scene, topic, until, 349)
     outcome = read_around(scene, reader, topic, replace)
-    # A log has lost those records, and a table has their successors. A later page reads on to the end of its own time.
-    has_successors = reader.is_table or (reader.read is console_page and outcome.count == COUNT)
+    has_successors = reader not in (READERS["bench"], READERS["queue_retry"])  # they read no tables
     check_whole(outcome, [*range(300), *range(350, COUNT), *(range(1300, 1350) if has_successors else [])])
+
+
+@pytest.mark.parametrize("name_of_reader", ["consume", "consume_group", "preview", "until_end"])
+def test_a_reader_ends_although_its_table_is_written_all_the_time(scene, name_of_reader, topic):
+    scene.cluster.admin().alter_topic(topic, config={"cleanup.policy": "compact", "max.compaction.lag.ms": 50})
+    has_ended = threading.Event()
+
+    def rewrite():
+        for number in range(1000, 100_000):
+            if has_ended.wait(0.005):
+                return
+            scene.write(topic, [1000 + number % COUNT])
+    writer = threading.Thread(target=rewrite)
+    writer.start()
+    try:
+        outcome = READERS[name_of_reader].read(scene, topic)
+    finally:
+        has_ended.set()
+        writer.join(PATIENCE)
+    assert outcome.succeeded and {number % 1000 for number in outcome.numbers} == set(range(COUNT)), outcome.said
+
+
+def test_a_sink_that_ends_reads_on_past_replaced_records(scene, topic, until):
+    bodies = []
+
+    class Receiver(BaseHTTPRequestHandler):
+        def do_POST(self):
+            bodies.append(self.rfile.read(int(self.headers["Content-Length"])).decode())
+            self.send_response(204)
+            self.end_headers()
+
+    def replace():
+        scene.write(topic, range(COUNT, 1000))  # more than the sink reads while it ends
+        scene.write(topic, range(1300, 1350))
+        compact(scene, topic, until, 349)
+    with HTTPServer(("127.0.0.1", 0), Receiver) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        url = f"http://127.0.0.1:{server.server_port}/"
+        file = connector_file(scene, f'[sink.{topic}]\ntype = "http"\ntopics = ["{topic}"]\nurl = "{url}"\n')
+        outcome = read_around(scene, Reader(command("connect", "run", file, "-e"), "", ""), topic, replace)
+        server.shutdown()
+    assert outcome.succeeded and {number % 1000 for number in numbers_in("".join(bodies))} == set(range(1000)), outcome.said
 
 
 @some_readers
@@ -366,6 +408,19 @@ def test_a_table_up_to_an_offset_is_not_shown_if_compaction_has_replaced_one_of_
     compact(scene, topic, until, 349)
     outcome = reader(scene, topic)
     assert not outcome.succeeded and not outcome.numbers and "keys would be missing" in outcome.said, outcome.said
+
+
+def test_a_range_fails_if_compaction_has_replaced_one_of_its_records(scene, topic, until):
+    scene.write(topic, [1349])
+    compact(scene, topic, until, 349)
+    outcome = command("consume", "{topic}", "-o", f"300:{COUNT}")(scene, topic)
+    assert not outcome.succeeded and "keys would be missing" in outcome.said, outcome.said
+    check_whole(command("consume", "{topic}", "-o", "300", "-e")(scene, topic), [*range(300, 349), *range(350, COUNT), 1349])
+    with scene.get(f"topics/{topic}/records?offset=300:{COUNT}&format=jsonl") as response, pytest.raises(IncompleteRead) as cut:
+        response.read()
+    assert b"keys would be missing" in cut.value.partial
+    with scene.get(f"topics/{topic}/records?offset=300:{COUNT}&preview=64") as response:
+        assert len(json.load(response)["records"]) == 99
 
 
 def test_the_consoles_cursor_fails_at_a_gap(scene, topic):
@@ -396,7 +451,7 @@ def purge(scene, topic, until, offset):
     compact(scene, topic, until, offset)
 
 
-@each_table_reader
+@pytest.mark.parametrize("name_of_reader", ["consume", "consume_group", "consume_latest", "select_table", "preview", "until_end"])
 def test_a_table_whose_unread_tombstone_is_removed_is_not_shown(scene, name_of_reader, topic, until):
     scene.producer.send(topic, None, key="0").result()
     scene.write(topic, [COUNT])

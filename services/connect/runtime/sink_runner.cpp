@@ -157,6 +157,7 @@ struct sink_runner::session {
   bool has_foreign_offset =
       false; // the group's offset lacks the mark, so it does not tell what the sink has read
   bool at_end = false;
+  int64_t last_end = 0;            // with -e
   std::optional<bool> keeps_table; // none: the sink has not been asked yet
   int64_t from = 0, next = 0;      // the offsets that are gathered
   std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
@@ -214,6 +215,8 @@ routine<void> sink_runner::follow_staging(session& at) {
   const auto end = share_->ends.find(at_);
   const bool has_arrived =
       end != share_->ends.end() ? at.from >= end->second : at.at_end && at.from == at.next;
+  if (end != share_->ends.end() && std::exchange(at.last_end, end->second) != end->second)
+    staging_->catch_up_again();
   staging_->note_progress(at_.partition, std::max<int64_t>(0, at.reader->end() - at.from), has_arrived);
   if (staging_->is_commit_due()) PESSOA_AWAIT_CHECK(staging_->commit(at.generation));
   const auto durable = staging_->durable_offset(at_.partition);

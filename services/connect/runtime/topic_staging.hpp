@@ -33,6 +33,8 @@ public:
   void note_staged(int32_t partition, int64_t next, const record_counts& counts);
   // `remaining` counts offsets. `has_arrived`: it has staged all that it has to read for now.
   void note_progress(int32_t partition, int64_t remaining, bool has_arrived);
+  // An end has moved, so the next commit does not wait for the interval.
+  void catch_up_again() { has_caught_up_ = false; }
   // Requires: note_opened() in this generation.
   [[nodiscard]] int64_t durable_offset(int32_t partition) const { return progress_.at(partition).durable; }
 

@@ -1,4 +1,5 @@
 #include "services/connect/runtime/worker.hpp"
+#include "schema/error_reasons.hpp"
 
 #include "schema/base/joined.hpp"
 #include "services/connect/runtime/setup.hpp"
@@ -241,6 +242,8 @@ routine<void> worker::watch() {
   if (stored) PESSOA_CO_CHECK(check_same_settings(*stored, context_.of()));
   while (!context_.options.ends_when_caught_up)
     PESSOA_AWAIT_CHECK(cluster_.yield());
+  for (const auto& [at, end] : sink_->ends)
+    passes_.push_back({.at = at, .range = {0, end}});
   for (auto transactions = client::watch_open_transactions(cluster_, sink_->ends);;) {
     transactions.poll();
     for (const auto& [at, each] : tasks_)
@@ -250,11 +253,33 @@ routine<void> worker::watch() {
       }
     PESSOA_AWAIT(const auto done, all_caught_up());
     if (done && *done) {
-      PESSOA_AWAIT([[maybe_unused]] const auto told, publish());
-      co_return result<void>{};
+      PESSOA_AWAIT(const auto has_moved, move_outdated_ends());
+      if (!has_moved
+          && (has_moved.error().reason == error_reason::overtaken_by_compaction
+              || client::is_permanent(has_moved.error())))
+        co_return has_moved.error();
+      if (has_moved && !*has_moved) {
+        PESSOA_AWAIT([[maybe_unused]] const auto told, publish());
+        co_return result<void>{};
+      }
     }
     PESSOA_AWAIT_CHECK(cluster_.sleep(end_check_pause));
   }
+}
+
+// Compaction may have replaced unread records by some beyond the ends. Requires: the sink has reached them.
+routine<bool> worker::move_outdated_ends() {
+  std::vector<client::table_pass> next;
+  for (const auto& done : passes_) {
+    auto asking = cluster_.call<std::optional<client::table_pass>>(
+        [done](client::engine& core) { return client::next_pass(core, done); });
+    PESSOA_AWAIT_TRY(const auto further, std::move(asking));
+    if (further) next.push_back(*further);
+  }
+  passes_ = std::move(next);
+  for (const auto& each : passes_)
+    sink_->ends[each.at] = each.range.end;
+  co_return !passes_.empty();
 }
 
 // The group's offsets stay when the destination is emptied, until the owner notices that.

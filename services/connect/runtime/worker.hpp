@@ -4,6 +4,7 @@
 // unchanged.
 #pragma once
 
+#include "client/rpc/table_passes.hpp"
 #include "services/connect/runtime/sink_runner.hpp"
 
 namespace pessoa::connect {
@@ -43,6 +44,7 @@ private:
   void run_staged_tasks(const std::set<client::topic_partition>& wanted);
   routine<void> watch();
   routine<bool> all_caught_up();
+  routine<bool> move_outdated_ends();
   routine<bool> has_owner_committed();
   routine<void> keep_publishing();
   routine<void> publish();
@@ -52,6 +54,7 @@ private:
   context context_;
   attempts setup_;
   std::shared_ptr<sink_share> sink_ = std::make_shared<sink_share>();
+  std::vector<client::table_pass> passes_;   // with -e: over the inputs that may still lack keys
   std::deque<client::group_change> changes_; // the first waits for the tasks that it closes
   std::map<client::topic_partition, std::unique_ptr<task>> tasks_;
   std::map<std::string, published> published_;

@@ -214,9 +214,9 @@ int consume_alone(program::console& term, const consume_options& o) {
   const auto schemas = schemas::open_record_schemas(o.schemas, opened->cluster, term);
   if (!schemas) return program::fail(term, schemas.error());
   // Compaction may replace the only record of a key in the range by one beyond it.
-  const auto compaction = !o.latest    ? client::on_compaction::ignore
-                          : o.range.to ? client::on_compaction::fail
-                                       : client::on_compaction::read_past;
+  const auto compaction = o.range.to                  ? client::on_compaction::fail
+                          : o.stop_at_end || o.latest ? client::on_compaction::read_past
+                                                      : client::on_compaction::ignore;
   const auto reader = client::scan::open(opened->cluster, {.deleted = client::on_deleted::fail,
                                                            .compaction = compaction,
                                                            .settings = {{"max.poll.records", "10000"}}});

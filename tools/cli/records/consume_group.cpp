@@ -1,7 +1,7 @@
 // pessoa consume TOPIC... -g GROUP: prints the records of the partitions that the group gives to this member.
 //
 // An offset is committed only when the reader of stdout has taken its record (tools/cli/records/output_queue.hpp).
-#include "client/core/scan_plan.hpp"
+#include "client/table_completion.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/program/values.hpp"
 #include "services/reports/open_transactions.hpp"
@@ -45,6 +45,7 @@ public:
       PESSOA_TRY(const auto logs, await_ends(consumer_, all, announced_wait(term_, cluster_, signals_)));
       for (size_t i = 0; i < all.size(); ++i)
         plan_.set(all[i], {client::scan::log_start, logs[i].end});
+      completion_ = {plan_, client::on_compaction::read_past};
     } else if (!o_.uncommitted) {
       transactions_.emplace(term_, cluster_, o_.topics, o_.partitions);
     }
@@ -162,6 +163,8 @@ private:
 
   // With -e: records written after the start are left to the other members.
   client::records cut_at_ends(client::records batch) {
+    if (auto whole = completion_.check_tombstones(*consumer_.internals()); !whole)
+      outcome_ = std::move(whole);
     auto cut = plan_.cut(std::move(batch));
     for (const auto& [at, offset] : cut.beyond) {
       // Both fail only for a partition that is not assigned.
@@ -175,11 +178,15 @@ private:
     if (!consumer_.in_group()) return false;
     const auto mine = consumer_.assignment();
     if (mine.empty()) return unneeded_;
-    return std::ranges::all_of(mine, [this](const client::topic_partition& at) {
+    const bool has_read_all = std::ranges::all_of(mine, [this](const client::topic_partition& at) {
       plan_.reopen(at); // a partition can come back from another member
       if (const auto position = consumer_.position(at)) plan_.advance(at, *position);
       return !plan_.unread().contains(at);
     });
+    if (!has_read_all) return false;
+    const auto extended = completion_.read_on(*consumer_.internals(), plan_, mine);
+    outcome_ = extended ? consumer_.resume(*extended) : extended.error();
+    return !outcome_ || extended->empty();
   }
 
   // A member that follows its topics goes on when a deleted one is created again.
@@ -246,8 +253,9 @@ private:
   output_queue output_;
   assignment_wait wait_;
   client::scan_plan plan_;                        // with -e
+  client::table_completion completion_;           // likewise
   std::optional<transaction_watch> transactions_; // without -e
-  client::result<void> outcome_;                  // an error after a record that the format cannot show
+  client::result<void> outcome_;                  // an error that lets the printed records be committed
   int idle_seconds_ = 0, unread_timeouts_ = 0;
   bool unneeded_ = false; // the group has assigned all partitions to other members
   bool revoked_ = false;  // since the topics were checked

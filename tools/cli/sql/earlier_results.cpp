@@ -66,8 +66,7 @@ client::result<void> check_earlier_results(const client::cluster& cluster, const
   // A worker needs no right to read its target, and reports the other failures itself.
   auto topic = cluster.topic(target);
   if (!plan.grouping || !plan.writes_table() || !topic || !is_compacted(*topic)) return {};
-  auto reader = query::topic_reader::open(cluster, std::move(*topic), client::on_compaction::read_past,
-                                          earlier_results_fetch_bytes,
+  auto reader = query::topic_reader::open(cluster, std::move(*topic), earlier_results_fetch_bytes,
                                           [&term](const std::string& text) { term.say(text); });
   if (!reader || !reader->note_ends() || reader->is_at_ends()) return {};
   const auto deletion = command_for("topic delete", target, "--yes");

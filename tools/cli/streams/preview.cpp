@@ -4,6 +4,7 @@
 #include "client/worker/remedy.hpp"
 #include "pessoa/streams/test_driver.hpp"
 #include "pessoa/streams/topology.hpp"
+#include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
 #include "services/streams/core/plan.hpp"
 #include "tools/cli/records/consume.hpp"
@@ -58,7 +59,8 @@ public:
   client::result<void> run(streams::test_driver& driver) {
     for (auto advanced_to = steady_clock::now(); !signals_.raised() && !term_.reader_gone();) {
       auto polled = reader_.poll(milliseconds{100});
-      if (!polled && polled.error().code == ec::offset_out_of_range)
+      if (!polled && polled.error().code == ec::offset_out_of_range
+          && polled.error().reason != error_reason::overtaken_by_compaction)
         return client::with_remedy(ec::offset_out_of_range, polled.error().message,
                                    "records were deleted before they were read: start it again");
       PESSOA_TRY(const auto records, std::move(polled));
@@ -71,7 +73,7 @@ public:
       advanced_to += passed;
       driver.advance(passed);
       resume_processed(driver);
-      const bool done = options_.ends && behind_.empty();
+      const bool done = options_.ends && behind_.empty() && reader_.is_done();
       if (done) driver.finish();
       print(driver);
       if (options_.check) PESSOA_CHECK(options_.check(driver.metrics(), driver.stored_bytes()));
@@ -117,7 +119,12 @@ private:
       if (driver.waiting_records(at) > waiting_records_max && paused_.insert(at).second)
         reader_.pause(at, true);
     }
-    if (has_new_records && options_.from.size() > 1) PESSOA_CHECK(note_ends(reader_.source()));
+    if (options_.ends) {
+      for (const auto& [at, range] : reader_.ranges()) // compaction moves them
+        move_end(at, range.end);
+    } else if (has_new_records && options_.from.size() > 1) {
+      PESSOA_CHECK(note_ends(reader_.source()));
+    }
     if (uncommitted_ && steady_clock::now() >= probe_at_ && reader_.source().troubles().empty()) {
       std::ignore = note_ends(*uncommitted_); // the fetches report a leader that cannot be asked
       probe_at_ = steady_clock::now() + probe_interval;
@@ -135,11 +142,15 @@ private:
     const auto partitions = reader_.source().assignment();
     PESSOA_TRY(const auto ranges, by.offsets_of(partitions));
     for (size_t i = 0; i < partitions.size(); ++i)
-      if (auto& end = ends_[partitions[i]]; end < ranges[i].end) {
-        end = ranges[i].end;
-        behind_.insert(partitions[i]);
-      }
+      move_end(partitions[i], ranges[i].end);
     return {};
+  }
+
+  void move_end(const client::topic_partition& at, int64_t to) {
+    if (auto& end = ends_[at]; end < to) {
+      end = to;
+      behind_.insert(at);
+    }
   }
 
   void resume_processed(const streams::test_driver& driver) {
@@ -181,7 +192,10 @@ void report_skipped(const streams::metrics& counted, program::console& term) {
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
                              const preview_options& options, program::console& term,
                              const program::interrupts& signals) {
-  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::fail, .settings = {}}));
+  const auto compaction = options.ends ? client::on_compaction::read_past : client::on_compaction::ignore;
+  PESSOA_TRY(auto reader,
+             client::scan::open(
+                 cluster, {.deleted = client::on_deleted::fail, .compaction = compaction, .settings = {}}));
   previewer input{std::move(reader), options, term, signals};
   PESSOA_TRY(const auto partitions, input.assign(cluster));
   if (const auto plan = streams::plan::make(app.internals());

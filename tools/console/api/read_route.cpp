@@ -321,8 +321,9 @@ std::string warnings_as_header(std::vector<std::string> warnings) {
 constexpr std::chrono::seconds export_wait_max{8};
 
 reply read_records(const call& c) {
-  PESSOA_TRY(const auto wanted, parse_scan_request(c));
+  PESSOA_TRY(auto wanted, parse_scan_request(c));
   PESSOA_TRY(auto options, parse_read_options(c, wanted.follow));
+  wanted.is_export = options.format != "page";
   PESSOA_TRY(auto scan, record_scan::open(c.caller->cluster, wanted));
   if (options.format == "page") return read_page(scan, options, c);
   PESSOA_TRY(const auto topic, c.caller->cluster.topic(wanted.topic));

@@ -4,6 +4,7 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
 #include "services/reports/open_transactions.hpp"
 #include "services/reports/partition_choice.hpp"
@@ -19,11 +20,21 @@ namespace {
 // A caller that has gone is noticed between two waits.
 constexpr std::chrono::milliseconds scan_poll_wait{50};
 
+client::on_compaction compaction_for(const scan_request& wanted, const client::topic_info& topic) {
+  if (wanted.follow) return client::on_compaction::ignore;
+  const bool has_limit = wanted.cursor ? wanted.cursor->find('_', topic.id.size()) != std::string::npos
+                                       : wanted.range.to.has_value();
+  if (!has_limit) return client::on_compaction::read_past;
+  return wanted.is_export ? client::on_compaction::fail : client::on_compaction::ignore;
+}
+
 } // namespace
 
 client::result<record_scan> record_scan::open(const client::cluster& cluster, const scan_request& wanted) {
   PESSOA_TRY(const auto topic, cluster.topic(wanted.topic));
-  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = wanted.deleted, .settings = {}}));
+  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = wanted.deleted,
+                                                       .compaction = compaction_for(wanted, topic),
+                                                       .settings = {}}));
   record_scan scan{std::move(reader), topic};
   PESSOA_CHECK(wanted.cursor ? scan.parse_cursor(*wanted.cursor, topic.partitions.size())
                              : scan.locate_range(cluster, topic, wanted));
@@ -119,7 +130,8 @@ client::result<const client::received*> record_scan::next() {
     batch_ = {};
     index_ = 0;
     auto polled = reader_.poll(scan_poll_wait);
-    if (!polled && polled.error().code == ec::offset_out_of_range)
+    if (!polled && polled.error().code == ec::offset_out_of_range
+        && polled.error().reason != error_reason::overtaken_by_compaction)
       return client::with_remedy(ec::offset_out_of_range, polled.error().message,
                                  "begin again without a cursor, or pass deleted records with onDeleted=skip");
     PESSOA_TRY(batch_, std::move(polled));
