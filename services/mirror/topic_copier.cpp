@@ -183,7 +183,8 @@ private:
     client::topic_change change{topic.name, std::nullopt, settings};
     std::erase_if(change.config, [&](const auto& each) {
       const auto in_force = found.topic.config.find(each.first);
-      return in_force != found.topic.config.end() && in_force->second == each.second;
+      return in_force == found.topic.config.end() ? is_left_to_default(each.first, each.second)
+                                                  : in_force->second == each.second;
     });
     for (const auto& [name, value] : settings)
       if (is_left_to_default(name, value) && found.chosen_config && found.chosen_config->contains(name))

@@ -3,6 +3,7 @@
 #include "schema/apply_topic.hpp"
 #include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "services/backup/backup_directory.hpp"
@@ -150,7 +151,10 @@ std::vector<std::string> possible_repartition_owners(const std::string& name,
 }
 
 bool is_left_to_default(const std::string& name, const std::string& value) {
-  return name == "delete.retention.ms" && value == std::to_string(topic_config{}.delete_retention_ms);
+  const auto& keys = topic_config_keys();
+  const auto key = std::ranges::find(keys, name, &topic_config_key::name);
+  const bool may_be_unknown = key != keys.end() && key->level > oldest_feature_level;
+  return (name == "delete.retention.ms" || may_be_unknown) && topic_config{}.entries()[name] == value;
 }
 
 std::optional<int64_t> delete_retention_of(const std::map<std::string, std::string>& settings) {

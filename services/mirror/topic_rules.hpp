@@ -33,7 +33,8 @@ client::result<void> check_same_topic(const client::topic_info& copy, const std:
 // The settings that follow the source, in the destination's spelling. Error: invalid_config.
 client::result<std::map<std::string, std::string>>
 mirrored_settings(const std::map<std::string, std::string>& source);
-// Whether a copy leaves this setting out. With a delete.retention.ms of its own it would not wait for groups.
+// Whether a copy leaves this setting out. With a delete.retention.ms of its own it would not wait for groups,
+// and a destination of the last release refuses a setting that it does not know.
 [[nodiscard]] bool is_left_to_default(const std::string& name, const std::string& value);
 // Whether retention with these settings removes records of this age, after which a partition has `later_bytes`.
 [[nodiscard]] bool are_expired(const std::map<std::string, std::string>& settings, int64_t age_ms,

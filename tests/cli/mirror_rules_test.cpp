@@ -372,6 +372,14 @@ TEST_CASE("mirror: a group's offset is lowered, and moves back only after the so
   CHECK(written(25, 100) == -1);
 }
 
+TEST_CASE("mirror: a copy leaves out the defaults of settings that the last release lacks", "[cli][mirror]") {
+  for (const auto* name : {"allow.more.partitions", "leader.acks.enable"}) {
+    CHECK(is_left_to_default(name, "false"));
+    CHECK_FALSE(is_left_to_default(name, "true"));
+  }
+  CHECK_FALSE(is_left_to_default("retention.ms", "-1")); // the last release would keep a week
+}
+
 TEST_CASE("mirror: settings are those in force, but for the destination's own", "[cli][mirror]") {
   using settings = std::map<std::string, std::string>;
   CHECK(mirrored_settings({{"cleanup.policy", "delete, compact"},
