@@ -60,8 +60,9 @@ def upgrade(run: Run) -> None:
         run.wait(lambda: committed() > before, "the old release's group member commits")
 
     run.must("topic", "create", "daily", "-c", "retention.ms=1d")
+    run.must("topic", "create", "endless", "-c", "retention.ms=-1")
     run.must("topic", "create", "table", "-c", "cleanup.policy=compact")
-    retentions = {LOAD: WEEK, "table": WEEK, "daily": "86400000"}
+    retentions = {LOAD: WEEK, "table": WEEK, "daily": "86400000", "endless": "-1"}
     await_progress()
     for node in run.nodes:
         run.say(f"node {node.id} is upgraded")
@@ -79,6 +80,8 @@ def upgrade(run: Run) -> None:
     expect(listed and all((topic in listed[-1]) == (kept == WEEK) for topic, kept in retentions.items()), f"the log lists {listed}")
     run.must("topic", "alter", "made-1-by-3", "-c", "retention.ms=")
     retentions["made-1-by-3"] = "-1"
+    run.must("topic", "create", "later")
+    retentions["later"] = "-1"
     await_balance(run, 3)
     expect(member.poll() is None, "the old release's group member has ended")
     member.terminate()
