@@ -228,7 +228,8 @@ TEST_CASE_METHOD(archived_partition, "archive: an object costs five requests, an
 
 TEST_CASE_METHOD(archived_partition, "archive: the scrub reads each object once in thirty intervals",
                  "[bucket]") {
-  env.scrub_interval = 1h;
+  const bool is_raised = GENERATE(false, true);
+  env.scrub_interval = is_raised ? 100h : 1h;
   elect();
   for (int i = 0; i < 5; ++i)
     upload({1, 2});
@@ -239,7 +240,10 @@ TEST_CASE_METHOD(archived_partition, "archive: the scrub reads each object once 
     return counters.verified_bytes.load() - before;
   };
   read_in_a_pass();
-  CHECK(read_in_a_pass() == report().bucket_bytes);
+  if (is_raised)
+    CHECK(read_in_a_pass() < report().bucket_bytes / 2);
+  else
+    CHECK(read_in_a_pass() == report().bucket_bytes);
 }
 
 TEST_CASE_METHOD(archived_partition,

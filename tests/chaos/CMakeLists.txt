@@ -51,6 +51,10 @@ set_tests_properties("chaos: upgrade of a pipeline" PROPERTIES FIXTURES_REQUIRED
 add_test(NAME "chaos: keys on the last release" COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tests/keys/last_release_test.py)
 set_tests_properties("chaos: keys on the last release" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 120 LABELS "chaos;long"
   ENVIRONMENT "PESSOA_BIN=${command_alone}/pessoa;PESSOA_OLD_BIN=${old_command};PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/console")
+add_test(NAME "chaos: steps of the upgrade" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_steps_test.py)
+set(tests ${CMAKE_SOURCE_DIR}/tests)
+set_tests_properties("chaos: steps of the upgrade" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 300 LABELS "chaos;long"
+  ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${old_command};PYTHONPATH=${tests}/system:${tests}/security:${CMAKE_SOURCE_DIR}/kafka")
 add_test(NAME "chaos: forming" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/forming_test.py)
 set_tests_properties("chaos: forming" PROPERTIES
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos)

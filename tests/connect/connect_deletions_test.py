@@ -377,6 +377,11 @@ class OtherReaders(ForgetfulTopic):
         said = self.fails(1, "(?s)offsets in the table shop.t are gone.*pessoa streams reset copy", *arguments).err
         self.follow(said, r"pessoa group seek .* --to start")
         self.run_until([BINARY, *arguments], [2, 3, 4])
+        self.ok("group", "delete", "copy", "--yes")
+        self.fails(1, "are gone", *arguments)
+        self.ok("topic", "delete", "out", "--yes")
+        self.ok("streams", "reset", "copy", "--yes")
+        self.run_until([BINARY, *arguments], [3, 4])
 
     @long_test
     def test_a_stream_application_that_copies_a_table_stops(self):

@@ -1,9 +1,13 @@
 """Sources claim their tables, and share their other topics."""
+import os
+import subprocess
 import unittest
 from pathlib import Path
 
 from capture_world import CaptureWorld
+from connect_world import ConnectWorld
 from tier import long_test
+from world import PATIENCE
 
 
 class Claims(CaptureWorld):
@@ -103,6 +107,31 @@ class Claims(CaptureWorld):
         self.produce("logs", ["c"])
         self.assertCountEqual(self.values("logs"), "abc")
         self.assertEqual(self.ok("topic", "isolation", "logs").out, b"committed records only\n")
+
+
+class OwnSource(ConnectWorld):
+    def run_source(self, **settings):
+        file = self.config({"source.mine": {"type": "one-row", **settings}})
+        return subprocess.run([os.environ["PESSOA_OWN_TABLE"], "run", file, "-e"], env=self.env, capture_output=True, text=True,
+                              timeout=PATIENCE, check=False)
+
+    def check_step(self, command=(), **settings):
+        self.produce("rows", ["stranger"], "--create")
+        blocked = self.run_source()
+        self.assertEqual(blocked.returncode, 1, blocked.stderr)
+        self.assertRegex(blocked.stderr, "(?s)shared = true.*pessoa topic owner rows --source mine")
+        if command:
+            self.ok(*command)
+        ended = self.run_source(**settings)
+        self.assertEqual((ended.returncode, self.values("rows")), (0, ["stranger", "own"]), ended.stderr)
+
+    def test_it_shares_a_topic_with_a_strangers_record(self):
+        self.check_step(shared=True)
+        self.produce("rows", ["more"])
+
+    def test_it_is_handed_a_topic_with_a_strangers_record(self):
+        self.check_step(("topic", "owner", "rows", "--source", "mine"))
+        self.fails(1, "belongs to source mine", "produce", "rows", stdin=b"more\n")
 
 
 if __name__ == "__main__":

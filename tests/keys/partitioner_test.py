@@ -78,6 +78,9 @@ class Following(KeysWorld):
         self.ok("produce", "t", *ROWS, "--partitioner", "crc32", stdin=rows(["other"], "v"))
         self.librdkafka("t", ["other"])
         self.assertEqual((self.places("t")["mine"], len(self.places("t")["other"])), ({3}, 1))
+        self.ok("produce", "t", *ROWS, "--partitioner", "murmur2", stdin=rows(["last"], "v"))
+        self.librdkafka("t", ["last"], partitioner="murmur2_random")
+        self.assertEqual(len(self.places("t")["last"]), 1)
 
     def test_aborted_records_do_not_count(self):
         self.ok("topic", "create", "t", "-p", "4", *TABLE)

@@ -408,6 +408,7 @@ def test_a_table_up_to_an_offset_is_not_shown_if_compaction_has_replaced_one_of_
     compact(scene, topic, until, 349)
     outcome = reader(scene, topic)
     assert not outcome.succeeded and not outcome.numbers and "keys would be missing" in outcome.said, outcome.said
+    assert READERS["consume_latest"].read(scene, topic).count == COUNT + 1
 
 
 def test_a_range_fails_if_compaction_has_replaced_one_of_its_records(scene, topic, until):
@@ -430,6 +431,15 @@ def test_the_consoles_cursor_fails_at_a_gap(scene, topic):
     with pytest.raises(urllib.error.HTTPError) as refused:
         scene.get(f"topics/{topic}/records?cursor={cursor}")
     assert "onDeleted=skip" in refused.value.read().decode()
+
+
+def test_an_uncommitted_reader_does_not_wait_for_a_transaction(scene, topic):
+    with scene.cluster.producer(transactional_id=topic) as producer:
+        producer.begin_transaction()
+        scene.write(topic, [COUNT], producer)
+        with scene.cluster.consumer(topic, settings={"isolation.level": "read_uncommitted"}) as consumer:
+            assert len(list(consumer.until_end())) == COUNT + 1
+        producer.abort_transaction()
 
 
 def test_stop_ends_the_wait_for_a_transaction(scene, topic):
@@ -502,6 +512,7 @@ def test_a_query_that_follows_fails_at_a_gap(scene, topic):
             bound.cancel()
         return Outcome(process.returncode == 0, numbers, scene.log.read_text())
     test_retention_that_overtakes_the_reader(scene, Reader(follow, "waits", "fails"), topic)
+    assert follow(scene, topic).numbers == list(range(KEPT_FROM, COUNT))
 
 
 def test_the_consoles_tail_says_how_many_offsets_it_lost(scene, topic):

@@ -178,6 +178,7 @@ class Rolling(SecuredWorld):
         self.fails(1, "the change is made, but the audit log may lack it", "topic", "create", "second")
         node.until(lambda: "events are lost" in node.errors())
         folder.mkdir()
+        self.ok("topic", "create", "third")
         self.assertEqual(node.end(), 0)
         self.assertIn('"event":"lost"', (folder / "log").read_text())
 

@@ -109,6 +109,9 @@ class OpenCluster(ApplyWorld):
         self.refused(1, "older records are deleted", topic(month, partitions=2))
         self.refused(1, "sooner", topic(compact, "delete.retention.ms = '1m'", partitions=2), "--dry-run")
         self.refused(1, "no longer wait for groups", topic(compact, "delete.retention.ms = '2d'", partitions=2), "--dry-run")
+        daily = topic(compact, "delete.retention.ms = '1d'", partitions=2)
+        self.refused(1, "no longer wait for groups", daily)
+        self.assertEqual((self.apply(daily, "--allow-destructive"), self.apply(daily)), (["alter topic t"], []))
 
     def test_pruning_removes_only_what_this_file_has_created(self):
         self.ok("topic", "create", "earlier")
@@ -286,6 +289,8 @@ class SecuredCluster(ApplyWorld):
         self.assertEqual(self.apply(base + things("listed"), *PRUNE), ["delete schema own", "delete queue own", "delete user own"])
         self.assertEqual(self.notes.count("again is not known to be the one that this file has created"), 3)
         self.assertEqual(self.apply(base, *PRUNE), [])
+        for kind, *flags in ("user",), ("queue", "--yes"), ("schema", "--yes"):
+            self.ok(kind, "delete", "again", *flags)
 
     @long_test
     def test_pruning_spares_the_last_administrator_and_what_was_made_by_hand(self):

@@ -112,6 +112,7 @@ class InAGroup(OneNode):
             with open(self.path("settings"), "w") as file:
                 file.write(f"auto.offset.reset={reset}\n")
             self.assertEqual(self.ok("consume", "t", "-g", group, "-e", "--client-settings", file.name).out, expected)
+        self.assertEqual(self.ok("consume", "t", "-g", "early", "-e", "-o", "start", "--client-settings", file.name).out, b"next\n")
 
     def test_after_head_the_group_continues_at_the_next_record(self):
         self.fill("t", 1, numbers(0, 1000))

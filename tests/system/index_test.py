@@ -318,7 +318,8 @@ class DueTimes(CommandWorld):
         self.prepare()
         send = "produce", "jobs", "-H", f"pessoa-due={now_ms() + 60_000}"
         self.fails(1, "header pessoa-due.*topic alter jobs -c index.due=true", *send, stdin=b"x\n")
-        self.assertEqual(self.ok("consume", "jobs", "-e").out, b"")
+        self.ok("produce", "jobs", stdin=b"plain\n")
+        self.assertEqual(self.ok("consume", "jobs", "-e").out, b"plain\n")
         self.ok("topic", "alter", "jobs", *TIMED)
         self.ok(*send, stdin=b"x\n")
 

@@ -96,6 +96,10 @@ class CutOff(CommandWorld):
             if node is not leader:
                 node.end(signal.SIGKILL)
         self.fails(3, "(?s)^error: the leader of partition .* reaches neither a controller.*start the nodes", "get", "accounts", "ana")
+        for number, node in enumerate(self.nodes[:3], 1):
+            if node is not leader:
+                self.start(self.path(str(number)), "--listen", node.rpc, "--peer-listen", node.at["peer"], new=False)
+        self.until(lambda: self.run_command("get", "accounts", "ana").out == b"1\n")
 
 
 if __name__ == "__main__":

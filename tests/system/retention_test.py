@@ -99,8 +99,10 @@ class NodeDefault(RetentionWorld):
         self.ok("group", "seek", "billing", "--topic", "new", "--to", "start")
         self.restart("--log.retention.hours", "168")
         self.ok("topic", "create", "weekly")
+        self.restart("--default-retention", "7d")
+        self.ok("topic", "create", "as-before")
         wanted = {"earlier": "-1", "new": MONTH, "automatic": MONTH, "own": "-1", "table": "-1", "reset": "-1", "weekly": WEEK,
-                  "__consumer_offsets": "-1"}
+                  "as-before": WEEK, "__consumer_offsets": "-1"}
         self.assertEqual({topic: self.retention(topic) for topic in wanted}, wanted)
 
     def test_kafkas_clients_see_it(self):

@@ -1,0 +1,133 @@
+"""The changelog's breaks that need the last release, whose command PESSOA_OLD_BIN names. Each test meets one, and follows its step."""
+import json
+import os
+import shlex
+import subprocess
+import time
+import unittest
+
+from queue_command_test import CommandWorld
+from secured_world import SecuredWorld
+from world import PATIENCE, Ended
+
+OLD = os.environ["PESSOA_OLD_BIN"]
+TABLE = ("-c", "cleanup.policy=compact")
+
+
+class Steps(CommandWorld, SecuredWorld):
+    def start_old(self, name, *flags, new=True):
+        return self.start(self.path(name), "--peer-listen", "127.0.0.1:0", *flags, new=new,
+                          prefix=("sh", "-c", f'exec {shlex.quote(OLD)} "$@"'))
+
+    def upgrade(self, node, name, *flags):
+        self.assertEqual(node.end(), 0)
+        return self.start(self.path(name), "--listen", node.rpc, "--kafka-listen", node.kafka, "--peer-listen", node.at["peer"], *flags,
+                          new=False)
+
+    def old(self, *arguments, stdin=b"", status=0):
+        done = subprocess.run([OLD, *arguments], input=stdin, capture_output=True, timeout=PATIENCE, env=self.env, check=False)
+        ended = Ended(done.returncode, done.stdout, done.stderr)
+        self.assertEqual(ended.status, status, ended)
+        return ended
+
+    def topic(self, name):
+        return self.ok("topic", "describe", name, "--output", "json").json()
+
+    def test_a_restored_topic_is_given_its_week(self):
+        bucket = ("--bucket", self.path("bucket"), "--bucket-interval", "1s")
+        os.mkdir(self.path("bucket"))
+        node = self.start_old("old", *bucket)
+        self.old("topic", "create", "orders", "-c", "remote.storage.enable=true")
+        self.old("produce", "orders", stdin=b"a\n")
+        self.old("backup", self.path("backup"))
+        self.until(lambda: [each["uploadedEnd"] for each in self.old("bucket", "--output", "json").json()["partitions"]] == [1])
+        node.end()
+        for source, flags in ("backup", ()), ("bucket", bucket):
+            self.start(self.path("from-" + source), *flags)
+            self.ok("restore", self.path(source))
+            self.assertEqual((self.topic("orders")["config"]["retention.ms"], self.ok("consume", "orders", "-e").out), ("-1", b"a\n"))
+            self.ok("topic", "alter", "orders", "-c", "retention.ms=7d")
+            self.assertEqual(self.topic("orders")["config"]["retention.ms"], "604800000")
+
+    def test_a_key_outlives_the_upgrade_if_its_retention_was_raised(self):
+        node = self.start_old("data", "--upkeep-interval", "1d")
+        for topic in "left", "raised":
+            self.old("topic", "create", topic, "-c", "index.keys=true", "-c", "retention.ms=1s")
+            self.old("produce", topic, "-k", "ana", stdin=b"1\n")
+        time.sleep(1.1)  # beyond the retention
+        self.assertEqual(self.old("get", "left", "ana").out, b"1\n")
+        self.old("topic", "alter", "raised", "-c", "retention.ms=1h")
+        self.upgrade(node, "data", "--upkeep-interval", "1d")
+        self.assertEqual(self.ok("get", "raised", "ana").out, b"1\n")
+        self.fails(4, "'ana'", "get", "left", "ana")
+
+    def test_an_owner_reaches_a_destination_that_is_upgraded(self):
+        source = self.start(self.path("source"))
+        for topic in "restored", "mirrored":
+            self.ok("produce", topic, "--create", stdin=b"a\n")
+            self.ok("topic", "owner", topic, "--source", "shop")
+        self.ok("backup", self.path("backup"), "--topic", "restored")
+        node = self.start_old("data")
+        self.fails(1, "upgrade", "restore", self.path("backup"))
+        mirror = self.background("mirror", "run", "--from", source.kafka, "--topic", "mirrored")
+        self.says(mirror, "upgrade")
+        self.until(lambda: self.run_command("consume", "mirrored", "-e").out == b"a\n")
+        self.ok("topic", "alter", "mirrored", "-c", "retention.ms=1h", "-b", source.rpc)
+        self.until(lambda: self.topic("mirrored")["config"]["retention.ms"] == "3600000")
+        self.upgrade(node, "data")
+        self.ok("restore", self.path("backup"))
+        self.until(lambda: [self.topic(name).get("owner") for name in ("restored", "mirrored")] == ["source shop"] * 2)
+
+    def test_a_worker_that_reads_due_times_is_upgraded_before_the_nodes(self):
+        def send():
+            self.ok("produce", "timed", "--at", "1700000000000", stdin=b"{}\n")
+
+        node = self.start_old("data")
+        self.old("topic", "create", "timed", "-c", "index.due=true")
+        send()
+        self.background("streams", "run", "new", "--from", "timed", "--to", "by-new")
+        self.until(lambda: self.run_command("consume", "by-new", "-e").out == b"{}\n")
+        self.upgrade(node, "data")
+        send()
+        self.assertEqual(self.ok("consume", "by-new", "-o", "start", "-n", "2", "-f", "%h\\n").out.count(b"pessoa.due="), 2)
+        self.assertIn(b"pessoa-due", self.old("streams", "run", "old", "--from", "timed", "--to", "by-old", status=1).err)
+
+    def test_a_seek_back_passes_dead_jobs_that_are_discarded_or_after_the_upgrade(self):
+        first = self.start_old("1")
+        self.prepare("a")
+        self.drain("exit 65")
+        second = self.start_old("2", "--join", first.at["peer"], new=False)
+        self.ok("cluster", "health", "-e")
+        self.upgrade(first, "1")
+        self.ok("cluster", "health", "-e")
+        self.fails(1, "upgrade", "queue", "seek", "mail", "--to", "start")
+        self.ok("queue", "discard", "mail", "--all")
+        self.ok("queue", "seek", "mail", "--to", "start")
+        self.assertEqual(self.drain("cat; exit 65").out, b"a")
+        self.upgrade(second, "2", "--join", first.at["peer"])
+        self.until(lambda: self.run_command("queue", "seek", "mail", "--to", "start").status == 0)
+        self.assertEqual(self.drain("cat").out, b"a")
+
+    def test_a_writer_that_may_not_read_a_table_names_its_partitioner(self):
+        self.start_old("data", "--secret-file", self.path("secret"))
+        self.env["PESSOA_SECRET_FILE"] = self.path("secret")
+        self.old("topic", "create", "t", "-p", "4", *TABLE)
+        self.old("produce", "t", "-k", "ana", stdin=b"1\n")
+        writer = {"PESSOA_SECRET_FILE": "", "PESSOA_CLIENT_SETTINGS": self.user("writer", "--produce", "t")}
+        self.fails(5, "partitioner", "produce", "t", "-k", "ana", stdin=b"2\n", env=writer)
+        self.ok("produce", "t", "-k", "ana", "--partitioner", "murmur2", stdin=b"3\n", env=writer)
+        self.assertEqual(self.ok("consume", "t", "--latest").out, b"ana\t3\n")
+
+    def test_the_last_release_reads_an_export_without_its_number_of_partitions(self):
+        self.start()
+        self.ok("topic", "create", "t", "-p", "2")
+        self.ok("produce", "t", stdin=b"a\n")
+        line = self.ok("consume", "t", "-e", "-f", "json").json()
+        self.assertIn(b"partitions", self.old("produce", "t", "-f", "json", stdin=json.dumps(line).encode(), status=1).err)
+        del line["partitions"]
+        self.old("produce", "t", "-f", "json", stdin=json.dumps(line).encode())
+        self.assertEqual(self.ok("consume", "t", "-e").out, b"a\na\n")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
