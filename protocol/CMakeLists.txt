@@ -39,6 +39,7 @@ pessoa_library(pessoa_protocol PLANTED
     group/idle_groups.cpp
     group/moved_offsets.cpp
     group/partition_shares.cpp
+    group/partition_starts.cpp
     group/reconciled_classic.cpp
     group/reconciled_members.cpp
     group/share_group.cpp
@@ -150,4 +151,4 @@ pessoa_library(pessoa_protocol PLANTED
   LINK pessoa_schema
   PRIVATE_LINK pessoa_re2 pessoa_json)
 # tests/protocol links copies of these with planted bugs, and the linker takes whole objects.
-set_source_files_properties(group/epoch_doubts.cpp group/growth_watch.cpp queue/revived_letters.cpp PROPERTIES UNITY_GROUP planted)
+set_source_files_properties(group/epoch_doubts.cpp group/growth_watch.cpp group/partition_starts.cpp queue/revived_letters.cpp PROPERTIES UNITY_GROUP planted)

@@ -88,6 +88,7 @@ table_read group_coordinator_state::load_state() {
     return table_answer{[this, records = std::move(records)] {
       groups_.emplace(*ids_, env_->groups, topics_, protocol::participant{key_, epoch_, env_->round_trip},
                       env_->kafka_connections.load() + 1);
+      topics_.look(*env_->routes);
       groups_->begin(records, env_->time->now());
       if (env_->bucket == nullptr) return;
       env_->bucket->groups().note_change(key_.index,

@@ -103,11 +103,24 @@ result<protocol::fetch_offsets> read_stable_fetch(wire::Session::StableOffsetsPa
     return error{ec::message_too_large,
                  joined("one call takes at most ", stable_partitions_max, " partitions")};
   protocol::fetch_offsets out{text_of(in.getGroup()), std::vector<partition_key>{}};
-  out.stable = true;
   for (auto at : in.getPartitions()) {
     PESSOA_TRY(const auto* topic, routes.topic_named(text_of(at.getTopic())));
     out.partitions->push_back({topic->id, partition_id{at.getPartition()}});
   }
+  return out;
+}
+
+std::vector<protocol::fetched_offset> offsets_of(const std::vector<partition_key>& partitions,
+                                                 const protocol::offsets_fetched& all) {
+  std::map<partition_key, protocol::fetched_offset> found;
+  for (const auto& partition : partitions)
+    found[partition].partition = partition;
+  for (const auto& each : all.offsets)
+    if (found.contains(each.partition)) found[each.partition] = each;
+  std::vector<protocol::fetched_offset> out;
+  out.reserve(partitions.size());
+  for (const auto& partition : partitions)
+    out.push_back(found.at(partition));
   return out;
 }
 
@@ -253,11 +266,16 @@ kj::Promise<void> stable_offsets(
     rpc_caller& caller,
     capnp::CallContext<wire::Session::StableOffsetsParams, wire::Session::StableOffsetsResults> context) {
   allow_cancellation(context);
-  const auto request = read_stable_fetch(context.getParams(), *caller.to.routes());
+  auto request = read_stable_fetch(context.getParams(), *caller.to.routes());
   if (!request) return fail(context, request.error());
-  auto answer = [context](const result<protocol::group_answer>& done) mutable {
+  // A fetch that names partitions gives young ones an offset, which the caller would take for a commit.
+  auto partitions = *std::exchange(request->partitions, std::nullopt);
+  request->awaited.insert(partitions.begin(), partitions.end());
+  request->stable = !partitions.empty();
+  auto answer = [context,
+                 partitions = std::move(partitions)](const result<protocol::group_answer>& done) mutable {
     if (!done) return refuse(context, done.error());
-    const auto& offsets = std::get<protocol::offsets_fetched>(*done).offsets;
+    const auto offsets = offsets_of(partitions, std::get<protocol::offsets_fetched>(*done));
     if (std::ranges::any_of(offsets, &protocol::fetched_offset::unstable))
       return refuse(context, {ec::overloaded, "an open transaction has offsets of these partitions"});
     const auto asked = context.getParams().getPartitions();

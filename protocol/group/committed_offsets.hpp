@@ -31,6 +31,7 @@ public:
   [[nodiscard]] std::vector<fetched_offset>
   find(const std::optional<std::vector<partition_key>>& partitions) const;
   [[nodiscard]] bool empty() const { return offsets_.empty(); }
+  [[nodiscard]] size_t size() const { return offsets_.size(); }
   [[nodiscard]] timestamp oldest_commit() const; // -1: there is none
   [[nodiscard]] std::set<topic_id> topics() const;
 

@@ -3,6 +3,8 @@
 #include "protocol/group/epoch_doubts.hpp"
 #include "protocol/group/moved_offsets.hpp"
 #include "schema/base/assert.hpp"
+#include "schema/feature_level.hpp"
+#include "schema/records/consumer_assignment.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -51,6 +53,8 @@ void consumer_group::apply(const group_record& record) {
     offsets_.store(*r);
   } else if (auto* r = std::get_if<offset_pending>(&record)) {
     pending_.apply(*r);
+  } else if (const auto* r = std::get_if<group_topic_noted>(&record)) {
+    starts_.apply(*r);
   }
 }
 
@@ -69,6 +73,7 @@ std::vector<group_record> consumer_group::remove_all() {
   PESSOA_ASSERT(!has_members(), header_.group);
   std::vector<group_record> out{group_removed{header_.group}};
   append(out, offsets_.remove_if([](auto&, auto) { return true; }));
+  append(out, starts_.forget_if([](auto&, auto&) { return true; }));
   return out;
 }
 
@@ -88,6 +93,7 @@ void consumer_group::join(request_id id, const join_group& asked, const context&
     return refuse(group_error::inconsistent_group_protocol);
   if (!reconciled_.empty()) return join_reconciled(id, asked, at);
   classic_.join(id, asked, at);
+  if (now_in() == phase::stable) noted_at_.reset();
 }
 
 void consumer_group::sync(request_id id, const sync_group& asked, const context& at) {
@@ -130,6 +136,7 @@ void consumer_group::heartbeat(request_id id, const consumer_group_heartbeat& as
     ++changed.epoch;
   }
   auto heard = reconciled_.hear(asked, changed);
+  if (asked.topics || asked.pattern) noted_at_.reset();
   write_down(std::move(changed), at);
   answer(std::move(heard));
 }
@@ -139,6 +146,7 @@ void consumer_group::join_reconciled(request_id id, const join_group& asked, con
   bool is_new = asked.who.member.empty() || classic_.take_promised_id(asked.who.member);
   reconciled_members::call changed{at, header_.generation};
   auto joined = reconciled_.join(asked, is_new, changed);
+  noted_at_.reset();
   write_down(std::move(changed), at);
   tell(id, std::move(joined), at);
 }
@@ -265,6 +273,9 @@ void consumer_group::fetch(request_id id, const fetch_offsets& asked, const cont
   if (!reconciled_.empty() && !asked.member.empty())
     out.error = reconciled_.check({asked.member, {}}, asked.epoch);
   if (out.error == group_error::none) out.offsets = offsets_.find(asked.partitions);
+  for (auto& each : out.offsets)
+    if (asked.partitions && each.next == no_offset && starts_.is_younger(each.partition, at.topics))
+      each.next = offset{0};
   if (out.error == group_error::none && is_unstable(asked)) {
     auto unstable = pending_.partitions();
     for (auto& offset : out.offsets)
@@ -291,7 +302,7 @@ void consumer_group::remove(request_id id, const delete_offsets& asked, const co
     out.partitions.push_back(in_use ? group_error::group_subscribed_to_topic : group_error::none);
     if (!in_use) unused.insert(partition);
   }
-  decide_any(offsets_.remove_if([&](auto& partition, auto) { return unused.contains(partition); }), at);
+  remove_offsets([&](auto& partition, auto) { return unused.contains(partition); }, at);
   at.out.answer(id, std::move(out));
 }
 
@@ -319,10 +330,45 @@ void consumer_group::clean_up(timestamp cutoff, const std::set<topic_id>& delete
     return since != unsubscribed_since_.end()
            && at.now - since->second >= std::min(at.settings.unsubscribed_grace, *retention);
   };
-  decide_any(offsets_.remove_if([&](const partition_key& partition, timestamp committed) {
+  const auto has_ended = [&](const partition_key& partition, timestamp committed) {
     return (committed <= cutoff && is_unused(partition.topic)) || deleted.contains(partition.topic);
-  }),
-             at);
+  };
+  remove_offsets(has_ended, at);
+}
+
+void consumer_group::remove_offsets(const committed_offsets::predicate& matches, const context& at) {
+  auto records = offsets_.remove_if(matches);
+  if (records.empty()) return;
+  std::set<topic_id> emptied;
+  for (const auto& record : records)
+    emptied.insert(std::get<offset_removed>(record).partition.topic);
+  for (const auto& topic : offsets_.topics())
+    emptied.erase(topic);
+  append(records, starts_.forget_if([&](auto&, const topic_id& id) { return emptied.contains(id); }));
+  at.out.decide(std::move(records));
+}
+
+// -- topics ---
+
+void consumer_group::note_topics(const group_topics& topics, topic_arrivals& arrivals,
+                                 decision_queue& decisions) {
+  const std::tuple present{topics.version(), header_.generation, offsets_.size()};
+  if (topics.feature_level() < level_with_safe_defaults || std::exchange(noted_at_, present) == present)
+    return;
+  auto records = starts_.note(interest(topics), topics, arrivals);
+  if (!records.empty()) decisions.decide(std::move(records));
+}
+
+group_interest consumer_group::interest(const group_topics& topics) const {
+  group_interest out{{}, {}, offsets_.topics()};
+  if (header_.protocol_type != "consumer") return out;
+  for (const auto& record : classic_.records()) {
+    const auto& who = std::get<group_member_changed>(record);
+    out.subscriptions[who.member] =
+        read_consumer_subscription(who.metadata).value_or(consumer_subscription{}).topics;
+  }
+  reconciled_.add_interest(out, topics);
+  return out;
 }
 
 // -- time ---

@@ -4,6 +4,7 @@
 //   reconciled_members   the coordinator assigns: from the moment when the first member of Kafka's newer protocol joins
 //                        until the last one has left, for the classic members in the group as well
 //   committed_offsets    how far the group has read
+//   partition_starts     which partitions without an offset it begins at their start
 //   pending_offsets      how far it will have read when open transactions commit
 //
 // Pure: requests, now and state in; records and answers out, through the decision queue. Each durable change
@@ -14,6 +15,7 @@
 
 #include "protocol/group/classic_members.hpp"
 #include "protocol/group/committed_offsets.hpp"
+#include "protocol/group/partition_starts.hpp"
 #include "protocol/group/pending_offsets.hpp"
 #include "protocol/group/reconciled_members.hpp"
 
@@ -21,6 +23,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 namespace pessoa::protocol {
@@ -32,7 +35,7 @@ public:
 
   // Generations begin above `generation`.
   consumer_group(const std::string& id, int32_t generation)
-      : header_{{id, generation}}, classic_(header_), reconciled_(id), offsets_(id) {}
+      : header_{{id, generation}}, classic_(header_), reconciled_(id), offsets_(id), starts_(id) {}
   consumer_group(const consumer_group&) = delete;
   consumer_group& operator=(const consumer_group&) = delete;
 
@@ -69,6 +72,8 @@ public:
   offset_committed correct_epoch(const partition_key& partition, leader_epoch epoch) {
     return offsets_.correct_epoch(partition, epoch);
   }
+  // Before each request, and after each change of the group.
+  void note_topics(const group_topics& topics, topic_arrivals& arrivals, decision_queue& decisions);
   // Whether a stable fetch has to wait.
   [[nodiscard]] bool is_unstable(const fetch_offsets& asked) const;
   void fetch(request_id id, const fetch_offsets& asked, const context& at) const;
@@ -118,12 +123,18 @@ private:
   // nullopt: unknown, so it may be any.
   [[nodiscard]] std::optional<std::set<std::string>> subscribed_topics(const group_topics& topics) const;
   void note_unsubscribed_topics(const context& at);
+  [[nodiscard]] group_interest interest(const group_topics& topics) const;
+  // Also forgets the topics in which none is left.
+  void remove_offsets(const committed_offsets::predicate& matches, const context& at);
 
   group_header header_;
   classic_members classic_;
   reconciled_members reconciled_;
   committed_offsets offsets_;
   pending_offsets pending_;
+  partition_starts starts_;
+  // The version of the topics, the generation and the number of offsets. nullopt: members may have changed within a generation.
+  std::optional<std::tuple<int64_t, int32_t, size_t>> noted_at_;
   std::map<topic_id, instant>
       unsubscribed_since_; // topics with offsets; as this coordinator's clean-ups saw it
 };

@@ -51,6 +51,7 @@ void group_coordinator::begin(const std::vector<group_record>& records, instant 
 }
 
 void group_coordinator::schedule_eviction(entry which) {
+  which->second.note_topics(topics_, arrivals_, decisions_);
   if (!which->second.is_idle()) return;
   evictable_after_[which->first] = decisions_.decided();
   evictions_.emplace_back(decisions_.decided(), which->first);
@@ -272,6 +273,8 @@ void group_coordinator::dispatch(request_id id, const group_request& asked, uint
   auto at = context(now, wall, connection);
   auto* group = group_of(asked);
   if (group != nullptr && dispatch_to_queue(id, *group, asked, at)) return;
+  if (auto* known = group != nullptr ? find(*group) : nullptr)
+    known->note_topics(topics_, arrivals_, decisions_);
   std::visit([&](auto& request) { perform(id, request, at); }, asked);
   if (group == nullptr) return;
   auto changed = groups_.find(*group);

@@ -141,7 +141,7 @@ private:
   // Requires: its group is in memory, or the table has just said that it does not exist.
   void dispatch(request_id id, const group_request& asked, uint64_t connection, instant now, timestamp wall);
 
-  // After a change of the group: if it is idle, it leaves the memory when all decisions so far are committed.
+  // After a change of the group: it notes its topics. If it is idle, it leaves the memory when all decisions so far are committed.
   void schedule_eviction(entry which);
   void evict();
   void restore(const std::string& name, const std::vector<group_record>& records, instant now,
@@ -166,6 +166,7 @@ private:
   const group_topics& topics_;
   decision_queue decisions_;
   epoch_doubts doubts_;
+  topic_arrivals arrivals_;
   std::map<std::string, consumer_group> groups_;
   std::map<std::string, share_group> queues_;
   int32_t generations_passed_ = 0; // of groups that are forgotten

@@ -455,6 +455,21 @@ std::set<std::string> reconciled_members::subscribed_topics(const group_topics& 
   return out;
 }
 
+void reconciled_members::add_interest(group_interest& to, const group_topics& topics) const {
+  auto understood = understand(topics);
+  for (const auto& [name, who] : members_) {
+    auto& wanted = to.subscriptions[name] = who.known.topics;
+    const auto& matching = understood.matching[who.known.pattern];
+    wanted.insert(wanted.end(), matching.begin(), matching.end());
+    to.newly_matched.insert(matching.begin(), matching.end());
+  }
+  if (to.newly_matched.empty()) return;
+  // The target assignment has every topic that matched when it was made.
+  for (const auto& [name, who] : members_)
+    for (const auto& partition : who.known.target)
+      to.newly_matched.erase(topics.name_of(partition.topic));
+}
+
 // -- facts ---
 
 bool reconciled_members::is_settled(int32_t epoch) const {

@@ -19,6 +19,7 @@
 
 #include "protocol/group/group_context.hpp"
 #include "protocol/group/partition_shares.hpp"
+#include "protocol/group/partition_starts.hpp"
 
 #include <map>
 #include <set>
@@ -82,6 +83,7 @@ public:
   [[nodiscard]] bool belongs_to_another(const partition_key& partition, const std::string& member) const;
   // Of the existing topics, by name or by pattern.
   [[nodiscard]] std::set<std::string> subscribed_topics(const group_topics& topics) const;
+  void add_interest(group_interest& to, const group_topics& topics) const;
 
   // -- facts ---
   [[nodiscard]] bool empty() const { return members_.empty(); }

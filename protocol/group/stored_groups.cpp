@@ -36,6 +36,7 @@ result<void> collect(table_view& table, const std::string& prefix, std::vector<g
 // Without its members.
 result<void> collect_group(table_view& table, const std::string& name, std::vector<group_record>& into) {
   PESSOA_CHECK(collect(table, group_key_prefix(kind::group, name), into));
+  PESSOA_CHECK(collect(table, group_key_prefix(kind::noted_topic, name), into));
   return collect(table, group_key_prefix(kind::offset, name), into);
 }
 

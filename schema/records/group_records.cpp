@@ -32,6 +32,9 @@ constexpr auto fields_of(const offset_committed&) {
   using r = offset_committed;
   return std::tuple{&r::next, &r::epoch, &r::metadata, &r::at};
 }
+constexpr auto fields_of(const group_topic_noted&) {
+  return std::tuple{&group_topic_noted::topic, &group_topic_noted::partitions};
+}
 constexpr auto fields_of(const offset_pending&) {
   using r = offset_pending;
   return std::tuple{&r::next, &r::epoch, &r::metadata, &r::at, &r::transaction_epoch, &r::order};
@@ -86,6 +89,12 @@ encoded_group_record to_bytes(const offset_committed& r) {
 }
 encoded_group_record to_bytes(const offset_removed& r) {
   return {key_of(kind::offset, r.group, r.partition), std::nullopt};
+}
+encoded_group_record to_bytes(const group_topic_noted& r) {
+  return {key_of(kind::noted_topic, r.group, r.name), value_of(r)};
+}
+encoded_group_record to_bytes(const group_topic_forgotten& r) {
+  return {key_of(kind::noted_topic, r.group, r.name), std::nullopt};
 }
 encoded_group_record to_bytes(const offset_pending& r) {
   return {key_of(kind::pending_offset, r.group, r.partition, r.producer), value_of(r)};
@@ -150,13 +159,14 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
                ? damaged("key")
                : error{ec::unsupported_version, "a record of consumer groups is of a kind that a newer "
                                                 "release has written"};
-  std::string group, member;
+  std::string group, member, topic_name;
   partition_key partition;
   producer_id producer;
   if (what >= kind::group && what != kind::last_marker) k.get(group);
   if (what == kind::member || what == kind::reconciled_member) k.get(member);
   if (what == kind::offset || what == kind::pending_offset || what == kind::queue_progress) k.get(partition);
   if (what == kind::pending_offset || what == kind::last_marker) k.get(producer);
+  if (what == kind::noted_topic) k.get(topic_name);
   if (!k.ended()) return damaged("key");
 
   if (!value) {
@@ -182,6 +192,8 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
       return group_record{queue_removed{group}};
     case kind::queue_progress:
       return group_record{progress_removed{group, partition}};
+    case kind::noted_topic:
+      return group_record{group_topic_forgotten{group, topic_name}};
     }
   }
   field_reader v{*value};
@@ -211,6 +223,8 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
     return read_value(v, queue_changed{group}, 1);
   case kind::queue_progress:
     return read_value(v, progress_changed{group, partition});
+  case kind::noted_topic:
+    return read_value(v, group_topic_noted{group, topic_name});
   }
   return damaged("value");
 }

@@ -92,6 +92,18 @@ struct offset_removed {
   friend bool operator==(const offset_removed&, const offset_removed&) = default;
 };
 
+// A topic as it was when the group first subscribed to it or had an offset in it. From feature level 6 on.
+struct group_topic_noted {
+  std::string group, name;
+  topic_id topic = {};    // nil: it does not exist yet
+  int32_t partitions = 0; // the group begins all further ones at their start
+  friend bool operator==(const group_topic_noted&, const group_topic_noted&) = default;
+};
+struct group_topic_forgotten {
+  std::string group, name;
+  friend bool operator==(const group_topic_forgotten&, const group_topic_forgotten&) = default;
+};
+
 // An offset in an open transaction.
 struct offset_pending {
   std::string group;
@@ -158,7 +170,8 @@ using group_record =
     std::variant<group_barrier, generations_passed, group_changed, group_removed, group_member_changed,
                  group_member_removed, offset_committed, offset_removed, reconciled_member_changed,
                  reconciled_member_removed, offset_pending, pending_offset_removed, last_marker_changed,
-                 last_marker_removed, queue_changed, queue_removed, progress_changed, progress_removed>;
+                 last_marker_removed, queue_changed, queue_removed, progress_changed, progress_removed,
+                 group_topic_noted, group_topic_forgotten>;
 
 using encoded_group_record = keyed_record;
 encoded_group_record encode(const group_record& record);
@@ -177,7 +190,8 @@ enum class group_record_kind : uint8_t {
   last_marker = 7,
   queue = 8,
   queue_progress = 9,
-  first_unknown = 10,
+  noted_topic = 10,
+  first_unknown = 11,
 };
 // The bytes with which all keys of this kind begin; and those of one group, and of no other.
 std::string group_key_prefix(group_record_kind which);

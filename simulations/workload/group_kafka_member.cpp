@@ -372,6 +372,8 @@ kj::Promise<world_time> group_kafka_member::ask_where(kafka_session& to,
       auto known = parts_.find(at);
       auto found = told.find(at);
       if (found == told.end()) continue;
+      // A partition that is younger than the group stands at 0 without a commit.
+      if (found->second == 0 && floor < 0) found->second = -1;
       group_.told(program_.name(), place_of(at), found->second, floor);
       if (known == parts_.end() || known->second.next >= 0) continue;
       known->second.committed = found->second;

@@ -45,6 +45,8 @@ const std::vector<group_record> examples = {
                               10'000},
     reconciled_member_changed{"g", "m", std::nullopt, std::nullopt, "", "", 0, {}, "", "", -2, 0, {}, {}, {}},
     reconciled_member_removed{"g", "m"},
+    group_topic_noted{"g", "t", topic, 3},
+    group_topic_forgotten{"g", "t"},
 };
 
 } // namespace

@@ -40,6 +40,29 @@ class Rounds(QueueWorld):
         self.start(new=False)
         self.await_round(names)
 
+    def starts(self, partitions):
+        return [self.ask_coordinator("offset_fetch", 5, name="jobs", partition_indexes=index)["committed_offset"][0]
+                for index in range(partitions)]
+
+    def test_a_group_begins_a_topic_that_it_has_waited_for_at_its_start(self):
+        self.start()
+        self.join(KAFKA_GO_NO_ASSIGNMENT)
+        self.ok("topic", "create", "jobs", "-p", "2")
+        self.assertEqual(self.starts(2), [0, 0])
+
+    def test_an_idle_group_begins_added_partitions_at_their_start_until_it_is_moved(self):
+        self.start()
+        self.ok("topic", "create", "jobs", "-p", "1")
+        names = self.join(KAFKA_GO_NO_ASSIGNMENT)
+        self.assertEqual(self.ask_coordinator("leave_group", 0, member_id=names["member_id"])["error_code"], [0])
+        self.ok("topic", "alter", "jobs", "-p", "2")
+        self.ok("produce", "jobs", "-p", "1", stdin=b"first\n")
+        self.nodes[0].end(signal.SIGKILL)
+        self.start(new=False)
+        self.assertEqual(self.starts(2), [-1, 0])
+        self.ok("group", "seek", "mail", "--topic", "jobs", "--to", "end")
+        self.assertEqual(self.starts(2), [0, 1])
+
 
 class Epochs(QueueWorld):
     def commit(self, offset, epoch):
