@@ -305,9 +305,9 @@ result<queue_progress> share_group::progress_after_seek(const partition_key& key
       return error{ec::overloaded, "the queue has written dead letters meanwhile"};
     PESSOA_CHECK(revive_letters(before, position, letters->second));
   }
+  const bool is_timed = before.timing || at.topics.has_due_times(key.topic);
   // A cursor that is ahead of the clock would open later jobs before their time.
-  return before.moved_to(
-      position, at.topics.has_due_times(key.topic) ? std::min(asked.keeps_due_after, at.wall) : no_timestamp);
+  return before.moved_to(position, is_timed ? std::min(asked.keeps_due_after, at.wall) : no_timestamp);
 }
 
 void share_group::perform(request_id id, const seek_queue& asked, const group_context& at) {

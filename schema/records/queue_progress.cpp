@@ -198,7 +198,7 @@ queue_progress queue_progress::moved_to(offset position, timestamp keeps_due_aft
   if (!timing && !keeps) return out;
   auto [cursor, floor, waiting] = timing.value_or(due_progress{.floor = std::max(end, offset{0})});
   if (keeps && position >= end) cursor = std::max(cursor, due_position{keeps_due_after + 1, no_offset});
-  floor = position >= end && !keeps ? position : std::min(floor, position);
+  floor = keeps ? std::min(floor, position) : position;
   out.timing = {cursor, floor, floor == position ? 0 : due_progress::uncounted};
   return out;
 }

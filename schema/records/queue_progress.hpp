@@ -123,7 +123,8 @@ struct queue_progress {
   [[nodiscard]] queue_progress for_restore() const;
   // Whether a seek to this position may deliver records again that have dead letters.
   [[nodiscard]] bool may_revive_letters(offset position) const;
-  // After a seek. Waiting jobs below the position stay if it lies back, or if they are due after the given time.
+  // After a seek. Without a time, waiting jobs below the position are dropped. With one, they stay if the position lies back,
+  // or if they are due after it.
   [[nodiscard]] queue_progress moved_to(offset position, timestamp keeps_due_after = no_timestamp) const;
   friend bool operator==(const queue_progress&, const queue_progress&) = default;
 };

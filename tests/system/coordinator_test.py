@@ -175,6 +175,25 @@ class Seeks(CommandWorld):
         self.seek(2)
         self.assertEqual(self.described("lag", "scheduled"), (0, 1))
 
+    def test_a_seek_back_drops_the_scheduled_jobs_before_it_only_if_told_to(self):
+        self.prepare(topic_flags=("-p", "1", "-c", "index.due=true"))
+        self.ok("produce", "jobs", "--delay", "7d", stdin=b"later\n")
+        self.send("a", "b", "c")
+        self.drain("cat")
+        self.ok("queue", "seek", "mail", "--to", "3")
+        self.eventually(lambda: self.described("lag", "scheduled"), (1, 1))
+        said = self.ok("queue", "seek", "mail", "--to", "2", "--drop-scheduled").err
+        self.eventually(lambda: self.described("lag", "scheduled"), (2, 0))
+        self.assertIn(b"the seek drops", said)
+
+    def test_a_queue_is_shifted_and_not_moved_by_a_count_from_the_start(self):
+        self.prepare("a", "b", topic_flags=("-p", "1"))
+        self.drain("cat")
+        self.send("c", "d")
+        self.fails(2, "count from the start.*--shift-by 1", "queue", "seek", "mail", "--to", "+1")
+        self.ok("queue", "seek", "mail", "--shift-by", "1")
+        self.assertEqual(self.drain("cat").out, b"d")
+
     def test_kafkas_reset_revives_the_dead_jobs_that_it_delivers_again(self):
         self.prepare(*"abcd", topic_flags=("-p", "1"))
         self.drain("grep -q c || exit 65")

@@ -13,7 +13,8 @@ namespace {
 struct queue_seek_options {
   program::connection_options connection;
   std::string name;
-  reports::seek_target target;
+  std::optional<formats::place> to, shift;
+  reports::seek_target target; // without its place
   bool as_json = false, dry_run = false, keeps_scheduled = false, drops_scheduled = false;
 };
 
@@ -23,11 +24,14 @@ client::result<reports::seek_plan> plan_queue_seek(program::console& term, const
                                                    reports::seek_target target) {
   if (target.topics.empty()) target.topics = queue.topics();
   const auto warn = [&term](const std::string& text) { term.warn(text); };
-  PESSOA_TRY(auto plan, reports::plan_seek(cluster, {}, target, warn, [] { return false; }));
-  for (const auto& each : queue.partitions)
-    if (const auto change = plan.find(each.at); change != plan.end() && each.start >= 0)
-      change->second.before = each.counts.unfinished() > 0 ? each.start : each.end;
-  return plan;
+  client::group_description as_group;
+  for (const auto& each : queue.partitions) {
+    if (each.start < 0) continue;
+    auto& position = as_group.offsets.emplace_back();
+    position.at = each.at;
+    position.committed = each.counts.unfinished() > 0 ? each.start : each.end;
+  }
+  return reports::plan_seek(cluster, as_group, target, warn, [] { return false; });
 }
 
 void tell_of_dead_jobs(program::console& term, const client::queue_admin& admin,
@@ -50,13 +54,19 @@ std::string describe_passed_jobs(const client::queue_description& queue,
   bool may_be_more = false;
   for (const auto& each : queue.partitions) {
     const auto sought = offsets.find(each.at);
-    if (sought == offsets.end() || sought->second < each.end) continue;
+    if (sought == offsets.end()) continue;
+    if (sought->second < each.end) {
+      may_be_more = may_be_more
+                    || (sought->second > each.start
+                        && (!each.has_counted_jobs || each.counts.scheduled > each.scheduled_unread));
+      continue;
+    }
     const bool passes_all = sought->second >= each.high_watermark;
     passed += each.counts.scheduled - (passes_all ? 0 : each.scheduled_unread);
     may_be_more = may_be_more || !each.has_counted_jobs
                   || (!passes_all && sought->second > each.next && each.scheduled_unread > 0);
   }
-  if (passed == 0 && !may_be_more) return {};
+  if (passed == 0) return may_be_more ? "any scheduled jobs before the new offset" : "";
   return number_of(passed, "scheduled job") + (may_be_more ? ", and perhaps more that are not counted" : "");
 }
 
@@ -69,6 +79,12 @@ int seek_queue(program::console& term, const queue_seek_options& o) {
   if (o.keeps_scheduled && o.drops_scheduled)
     return term.refuse(program::exit_usage, "--keep-scheduled contradicts --drop-scheduled",
                        "leave out one of them");
+  if (o.to.has_value() == o.shift.has_value())
+    return term.usage(o.to ? "--to cannot be used with --shift-by" : "--to is required, or --shift-by",
+                      "pessoa queue seek");
+  auto target = o.target;
+  target.to = o.to.value_or(o.shift.value_or(formats::place{}));
+  target.is_shift = o.shift.has_value();
   auto cluster = program::connect(o.connection, term);
   if (!cluster) return program::fail(term, cluster.error());
   const client::queue_admin admin{*cluster};
@@ -81,8 +97,11 @@ int seek_queue(program::console& term, const queue_seek_options& o) {
   if (queue->hidden_topics > 0 && o.target.topics.empty())
     return term.refuse(program::exit_denied, "queue " + o.name + " has topics that you may not describe",
                        "name the others with --topic");
-  const auto plan = plan_queue_seek(term, *cluster, *queue, o.target);
+  const auto plan = plan_queue_seek(term, *cluster, *queue, target);
   if (!plan) return program::fail(term, plan.error());
+  if (plan->empty() && o.shift)
+    return term.refuse(program::exit_failed, "queue " + o.name + " has no offsets there",
+                       "give it some with --to");
   if (plan->empty())
     return term.refuse(program::exit_failed, "queue " + o.name + " has no topics", "name one with --topic");
   const auto offsets = new_offsets(*plan);
@@ -91,7 +110,7 @@ int seek_queue(program::console& term, const queue_seek_options& o) {
     program::announce(term, *cluster);
     const auto done = o.drops_scheduled
                           ? admin.seek(o.name, offsets, client::scheduled_jobs::drop)
-                          : admin.seek_keeping_jobs(o.name, offsets, keeping_time_of(o.target.to));
+                          : admin.seek_keeping_jobs(o.name, offsets, keeping_time_of(target.to));
     if (!done) return fail_for_queue(term, done.error());
     tell_of_dead_jobs(term, admin, *queue);
   }
@@ -109,9 +128,9 @@ void add_queue_seek(program::command queue, program::invocation& inv) {
       "Records before the new offset count as finished, and all from it on are delivered, also dead ones.\n"
       + std::string{formats::offset_help} + "Example: pessoa queue seek mail --to @-1h --dry-run");
   add_queue_name(app, o->name);
-  app.add_parsed("--to", o->target.to, reports::parse_place_now,
-                 "The new offset, for every selected partition")
-      .required();
+  app.add_parsed("--to", o->to, reports::parse_place_now, "The new offset, for every selected partition");
+  app.add_parsed("--shift-by", o->shift, reports::parse_shift,
+                 "Instead of --to: move by N or -N records from the first unfinished one");
   app.add_texts("--topic", o->target.topics, "Only this topic; may be repeated (all of the queue)");
   add_partitions(app, o->target.partitions);
   app.add_flag(
