@@ -220,6 +220,16 @@ class Seeks(CommandWorld):
             self.assertEqual(self.described("dead"), (position,))
 
 
+class LostJobs(CommandWorld):
+    def test_a_worker_that_counts_its_jobs_fails_for_the_deleted_ones_that_it_passes(self):
+        self.prepare("lost", "lost", topic_flags=("-p", "1"))
+        self.ok("topic", "truncate", "jobs", "--yes")
+        self.send("a", "b")
+        counted = ("queue", "work", "mail", "-n", "1", "--", "true")
+        self.fails(1, "queue mail has lost up to 2 jobs", *counted)
+        self.ok(*counted)
+
+
 class Limit(CommandWorld):
     def test_status_describe_and_the_worker_name_the_limit_that_delayed_jobs_fill(self):
         setting = "share.partition.max.record.locks"

@@ -1,4 +1,4 @@
-// For `queue work -e`: the jobs that were deleted before they had run, and of which no earlier worker has heard.
+// For `queue work -e` and `-n`: the jobs that were deleted before they had run, and of which no earlier worker has heard.
 #pragma once
 
 #include "pessoa/queue_admin.hpp"

@@ -20,6 +20,8 @@ struct queue_work_options {
   job_limits limits;
   schemas::schema_flags schemas;
   bool until_empty = false, keeps_stderr = false;
+
+  [[nodiscard]] bool is_to_end() const { return until_empty || limits.count; }
 };
 
 constexpr const char* queue_work_help =
@@ -40,7 +42,7 @@ result<std::chrono::milliseconds> parse_job_timeout(const std::string& text) {
 }
 
 int report_lost_jobs(program::console& term, const empty_watch& watch,
-                     const client::queue_description& before) {
+                     const client::queue_description& before, bool is_empty) {
   const auto after = watch.describe_own_topics();
   if (!after) return fail_for_queue(term, after.error());
   const auto lost = count_lost_jobs(before, *after);
@@ -49,11 +51,11 @@ int report_lost_jobs(program::console& term, const empty_watch& watch,
       program::exit_failed,
       joined("queue ", after->name, " has lost up to ", number_of(lost, "job"),
              ", which retention or a deletion has removed before they were finished"),
-      "send them again, and raise the topic's retention; all other jobs are done, and the next "
-      "run does not report these");
+      joined("send them again, and raise the topic's retention",
+             is_empty ? "; all other jobs are done, and the next run does not report these" : ""));
 }
 
-// `before`: with -e, the queue as it was before the worker began.
+// `before`: with -e or -n, the queue as it was before the worker began.
 int run_jobs(program::console& term, const queue_work_options& o, const client::cluster& cluster,
              client::queue_worker& worker, job_processes& processes, const schemas::decoding_setup& decoding,
              const client::queue_description& before) {
@@ -102,7 +104,7 @@ int run_jobs(program::console& term, const queue_work_options& o, const client::
     return term.refuse(program::exit_failed,
                        "the cluster has not confirmed " + number_of(static_cast<int64_t>(lost), "lost job"),
                        "run a worker again, which gets the jobs that are not finished");
-  return o.until_empty ? report_lost_jobs(term, watch, before) : program::exit_ok;
+  return o.is_to_end() ? report_lost_jobs(term, watch, before, cause.is == empty) : program::exit_ok;
 }
 
 int work_on_queue(program::console& term, const queue_work_options& o) {
@@ -118,7 +120,7 @@ int work_on_queue(program::console& term, const queue_work_options& o) {
   if (!cluster) return program::fail(term, cluster.error());
   const auto schemas = schemas::open_record_schemas(o.schemas, *cluster, term);
   if (!schemas) return program::fail(term, schemas.error());
-  auto before = o.until_empty ? client::queue_admin{*cluster}.describe(o.name) : client::queue_description{};
+  auto before = o.is_to_end() ? client::queue_admin{*cluster}.describe(o.name) : client::queue_description{};
   if (!before && before.error().code == ec::not_found) before = client::queue_description{};
   if (!before) return fail_for_queue(term, before.error());
   auto worker = client::queue_worker::create(*cluster, o.name, o.topics);
