@@ -11,6 +11,8 @@ constexpr const char *rival_owner = "source shop", *owners_id = "connect.shop.0"
 // It begins as the owner's does.
 constexpr const char* strangers_id = "connect.shops.0";
 constexpr int64_t rival_rounds_max = 40;
+// About as long as a claim takes, so that the stranger's record often arrives during one.
+constexpr int64_t race_ms = 20;
 
 // Begins its work again whenever that has ended, whatever the outcome.
 class repeating_worker final : public hosted_worker {
@@ -77,25 +79,27 @@ client::routine<void> topic_rivals::claim_next(client::cluster_access& cluster) 
   const auto name = joined("o", round_);
   const client::new_topic wanted{name, partitions_, {}, {}};
   PESSOA_AWAIT_TRY(const auto found, client::ensure_topic(cluster, wanted));
-  created_ = name;
-  PESSOA_AWAIT_CHECK(pause(cluster, 200));
+  target_ = name;
+  PESSOA_AWAIT_CHECK(pause(cluster, race_ms));
   const client::claimant writer{rival_owner, owners_id};
   const client::record_test is_own = [](const client::received& record) { return record.value == owners_id; };
   PESSOA_AWAIT(const auto claimed, client::claim_topic(cluster, found.topic, writer, is_own));
   if (!claimed && claimed.error().code != ec::topic_owned) co_return claimed.error();
   if (claimed && *claimed) {
     note(claimed_, name);
+    target_ = name;
     PESSOA_AWAIT(const auto written, commit_one_record(cluster, owners_id, name));
     if (!written && written.error().code == ec::topic_owned)
       world_.fail(check, "the owner was refused: " + written.error().message);
   }
   round_ = std::min(round_ + 1, rival_rounds_max);
+  PESSOA_AWAIT_CHECK(pause(cluster, 400));
   co_return client::result<void>{};
 }
 
 client::routine<void> topic_rivals::intrude(client::cluster_access& cluster) {
-  PESSOA_AWAIT_CHECK(pause(cluster, 600));
-  const auto name = created_;
+  PESSOA_AWAIT_CHECK(pause(cluster, race_ms));
+  const auto name = std::exchange(target_, {});
   if (name.empty()) co_return client::result<void>{};
   if (chance(world_.random().workload, 50)) {
     PESSOA_AWAIT_CHECK(commit_one_record(cluster, strangers_id, name));

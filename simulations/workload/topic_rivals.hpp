@@ -29,7 +29,7 @@ private:
   world& world_;
   int32_t partitions_;
   int64_t round_ = 0;
-  std::string created_; // the newest topic
+  std::string target_; // of the stranger's next record
   std::set<std::string> claimed_, written_;
   worker_hosts claimant_, stranger_; // their workers use all of the above
 };
