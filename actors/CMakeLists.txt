@@ -67,6 +67,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     leader/failed_read.cpp
     leader/leader.cpp
     leader/leader_bucket.cpp
+    leader/leader_expiry.cpp
     leader/leader_followers.cpp
     leader/leader_index.cpp
     leader/leader_index_notices.cpp

@@ -123,6 +123,11 @@ result<void> scan::add_to_end(const std::vector<topic_partition>& partitions, on
   for (size_t i = 0; i < partitions.size(); ++i)
     if (!ranges().contains(partitions[i])) added[partitions[i]] = logs.ranges[i];
   PESSOA_CHECK(state_->place(added));
+  // Keys may expire at any moment, and a reader that begins has missed nothing by that.
+  for (const auto& [at, range] : added)
+    if (const auto& config = state_->topics.at(at.topic).info.config;
+        config.contains("index.keys") && config.at("index.keys") == "true")
+      PESSOA_CHECK(state_->own.core->seek(at, at_start{}));
   for (size_t i = 0; i < partitions.size(); ++i)
     state_->extend(partitions[i], logs.ranges[i].end);
   auto& omissions = state_->plan.omissions;

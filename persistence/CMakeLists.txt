@@ -8,6 +8,7 @@ pessoa_library(pessoa_persistence PLANTED
     lost_journal.cpp
     snapshot_files.cpp
     vote_file.cpp
+    index/expired_part.cpp
     index/index_entries.cpp
     index/index_store.cpp
     index/partition_index.cpp

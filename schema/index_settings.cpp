@@ -3,7 +3,21 @@
 #include "schema/index_errors.hpp"
 #include "schema/internal_topics.hpp"
 
+#include <sstream>
+
 namespace pessoa {
+
+std::optional<ended_lifetime> ended_lifetime::in(const std::map<std::string, std::string>& stored) {
+  const auto found = stored.find(std::string{ended_lifetime_setting});
+  if (found == stored.end()) return std::nullopt;
+  int64_t age = 0, time = 0;
+  if (std::istringstream text{found->second}; !(text >> age >> time)) return std::nullopt;
+  return ended_lifetime{age, timestamp{time}};
+}
+
+void ended_lifetime::store(std::map<std::string, std::string>& stored) const {
+  stored[std::string{ended_lifetime_setting}] = joined(ms, ' ', replaced.value());
+}
 
 result<void> check_index_settings(std::string_view name, const std::map<std::string, std::string>& config,
                                   const topic_config& wanted) {
@@ -19,6 +33,17 @@ result<void> check_index_settings(std::string_view name, const std::map<std::str
       return refuse(local,
                     " cannot be combined with an index, which needs all records on the disks: leave it out");
   return {};
+}
+
+result<void> check_keys_can_expire(const topic_config& present, const topic_config& wanted) {
+  const auto is_held_up = [](const topic_config& config) {
+    return config.index_due && key_lifetime_ms(config) >= 0;
+  };
+  if (!is_held_up(wanted) || is_held_up(present)) return {};
+  return error{
+      ec::invalid_config,
+      "index.keys and index.due cannot be combined with a retention.ms, because a waiting job would "
+      "keep later keys from expiring: set retention.ms=-1, or keep the jobs in a topic of their own"};
 }
 
 result<void> check_index_change(std::string_view name, const topic_config& present,

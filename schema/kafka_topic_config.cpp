@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/index_settings.hpp"
 #include "schema/limits.hpp"
 
 #include <algorithm>
@@ -113,6 +114,7 @@ bool asks_for_bucket(std::string_view name, std::string_view value) {
 
 result<setting_kind> set_kafka_setting(topic_config& config, std::string_view name, std::string_view value) {
   value = trim_setting(value);
+  if (name == ended_lifetime_setting) return setting_kind::no_effect;
   if (const auto* ignored = find_ignored_config_key(name)) return check_ignored(*ignored, value);
   const auto native = config.set(name, value);
   const auto* key = find_native_key(name);

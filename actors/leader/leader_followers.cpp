@@ -147,7 +147,7 @@ offset leader_state::copied_end() const {
 
 void leader_state::send_to_follower(const protocol::read_for_follower& read, bool moves) {
   const auto cached = moves ? std::nullopt : tail_.read(read.fetch.from, read.limit, read.bytes_max);
-  if (cached && protocol::key_retention{config_}.is_one_age(cached->first_append_time, cached->append_time)) {
+  if (cached && retention_of_keys().is_one_age(cached->first_append_time, cached->append_time)) {
     if (auto room = env_->follower_reads.try_take_first(read.to, cached->data.size())) {
       env_->peers->send(read.to, answer_to(read, *cached, std::move(room)));
       return perform(leader_->follower_read(read.to, extent_of(*cached), env_->time->now()));
@@ -167,7 +167,7 @@ void leader_state::read_for_follower(follower_read_admitted admitted) {
   used_since_upkeep_ = files_open_ = true;
   env_->reads->post([log = log_, read = admitted.read, moves = admitted.moves,
                      room = std::move(admitted.room), env = env_, replica = replica_,
-                     retention = protocol::key_retention{config_}, me = leader_actor{self}]() mutable {
+                     retention = retention_of_keys(), me = leader_actor{self}]() mutable {
     auto data = read_of_one_age(*log, read, retention, env->time->wall());
     auto& asked = read.fetch;
     if (data) {

@@ -198,8 +198,7 @@ void leader_state::take(const protocol::key_steps& steps) {
     } else if (step.what == step_kind::refuse) {
       refuse(std::move(keyed_->open.extract(found).mapped().append), step.position);
     } else if (step.what == step_kind::expire) {
-      expiry_ = std::max(expiry_.value_or(offset{0}), step.position);
-      perform(leader_->remove_before(step.position, env_->time->now()));
+      expire_before(step.position);
     } else {
       if (step.what == step_kind::index_is_behind)
         env_->counters->index_timeouts.fetch_add(1, std::memory_order_relaxed);
@@ -241,7 +240,7 @@ void leader_state::look_up(const protocol::key_step& step, const key_request& re
   const auto wall = request.read != nullptr ? request.arrival : env_->time->wall();
   index_->ask(
       {std::move(what),
-       {leader_->undecided(), step.awaited_below, wall, protocol::key_retention{config_}.cutoff(wall)},
+       {leader_->undecided(), step.awaited_below, wall, retention_of_keys().cutoff(wall)},
        step.position,
        step.deadline,
        [me = leader_actor{self}, env = env_, id = step.id](result<index_answer> answer, offset position) {
@@ -270,6 +269,8 @@ void leader_state::answered(index_answered done) {
     upkeep_due_ = std::exchange(due_floor_, floor) < floor || upkeep_due_;
   } else if (done.id == placement_question_) {
     placement_answered(done.answer);
+  } else if (const auto searched = sweeps_.find(done.id); searched != sweeps_.end()) {
+    note_finding(searched->second);
   } else if (keyed_ == nullptr || !keyed_->open.contains(done.id)) {
     return;
   } else if (!done.answer) {

@@ -158,6 +158,10 @@ void leader_state::query(const ptr<offset_query>& query) {
     wait_for_offsets(query);
     return carry_out({});
   }
+  query->at == place::start&& begin_sweep(query) ? carry_out({}) : tell_start(query);
+}
+
+void leader_state::tell_start(const ptr<offset_query>& query) {
   follow_log_start();
   answer(query, {});
 }
@@ -234,10 +238,14 @@ std::vector<protocol::epoch_begin> leader_state::lineage() const {
 }
 
 void leader_state::status(const ptr<status_query>& query) {
-  follow_log_start();
-  if (!query->confirmed || !leader_->serves()) return answer(query, {});
-  wait_for_offsets(query);
+  if (!query->confirmed) return tell_start(query);
+  if (!begin_sweep(query)) tell_start(query);
   carry_out({});
+}
+
+void leader_state::tell_start(const ptr<status_query>& query) {
+  follow_log_start();
+  query->confirmed && leader_->serves() ? wait_for_offsets(query) : answer(query, {});
 }
 
 void leader_state::answer(const ptr<status_query>& query, const result<void>& confirmed) {
@@ -273,6 +281,7 @@ void leader_state::apply(const topic_config& config, std::shared_ptr<replica_ind
   const bool released = config_.held_for_backup && !config.held_for_backup;
   new_config_ = config_ = config;
   set_index(std::move(index));
+  begin_sweep(std::nullopt);
   if (synced_before) tell_of_late_syncs();
   if (archiver_ != nullptr) archiver_->tell();
   carry_out(released ? leader_->tick(env_->time->now(), env_->time->wall()) : protocol::effects{});
@@ -283,6 +292,7 @@ void leader_state::apply(const topic_config& config, std::shared_ptr<replica_ind
 
 void leader_state::carry_out(protocol::effects effects) {
   perform(std::move(effects));
+  if (!sweeps_.empty()) follow_sweeps();
   if (index_ != nullptr || keyed_ != nullptr) follow_index();
   announce_deletions();
   trim_tail();
@@ -560,6 +570,7 @@ void leader_state::upkeep() {
   upkeep_requested_ = false;
   has_tail_readers_ = false;
   examined_start_ = no_offset;
+  if (sweeps_.empty()) begin_sweep(std::nullopt);
   tail_.drop_below(leader_->high_watermark());
   if (archiver_ != nullptr) {
     archiver_->retry_eviction();
@@ -759,6 +770,8 @@ void leader_state::schedule_tick() {
     if (added.held && (!due || added.due < *due)) due = added.due;
   if (const auto keys = keyed_ != nullptr ? keyed_->rules.next_deadline() : std::nullopt)
     due = std::min(due.value_or(instant::max()), *keys);
+  for (const auto& [id, each] : sweeps_)
+    if (each.query) due = std::min(due.value_or(instant::max()), each.deadline);
   if (!paced_fetches_.empty()) due = std::min(due.value_or(instant::max()), paced_fetches_.begin()->first);
   // While a job runs, its end looks at them.
   if (!waiting_deletes_.empty() && !upkeep_running_ && commits_ == 0 && !log_->failed())

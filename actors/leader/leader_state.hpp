@@ -128,6 +128,8 @@ private:
   void wait_for_offsets(waiting_query query);
   void answer(const ptr<offset_query>& query, const result<void>& confirmed);
   void answer(const ptr<status_query>& query, const result<void>& confirmed);
+  void tell_start(const ptr<offset_query>& query);
+  void tell_start(const ptr<status_query>& query);
   void follow_log_start();
   void follow_both_starts();
   void publish_offsets();
@@ -200,6 +202,27 @@ private:
   offset limit_by_due_times(offset wanted);
   [[nodiscard]] offset compactable_end() const;
 
+  // -- leader_expiry.cpp ---
+  struct expiry_finding {
+    offset end{0};                        // of the expired records
+    timestamp holds_until = no_timestamp; // no cutoff up to this one finds more
+  };
+  using start_query = std::variant<ptr<offset_query>, ptr<status_query>>;
+  struct sweep {
+    std::optional<start_query> query;
+    instant deadline;                                      // of the query
+    std::shared_ptr<std::optional<expiry_finding>> search; // the pool fills it; null afterwards
+    offset end{0}, requested{0};
+  };
+  [[nodiscard]] protocol::key_retention retention_of_keys() const;
+  static result<expiry_finding> find_expiry(const persistence::partition_log& log, offset limit,
+                                            timestamp cutoff, timestamp now);
+  // False if there is nothing to remove. Otherwise the query goes to tell_start() after the removal.
+  bool begin_sweep(std::optional<start_query> query);
+  void note_finding(sweep& searched);
+  void follow_sweeps();
+  void expire_before(offset start);
+
   // -- leader_index_notices.cpp ---
   [[nodiscard]] std::string topic_name() const;
   // Does nothing while `examined_start_` is the log start. Requires: an index.
@@ -235,7 +258,7 @@ private:
   bool upkeep_running_ = false;
   std::deque<waiting_deletion> waiting_deletes_;
   std::optional<offset> retention_;        // removes what lies below, once the in-sync replicas have
-  std::optional<offset> expiry_;           // likewise, for a lookup that waits
+  std::optional<offset> expiry_;           // likewise, for keys that have expired
   std::optional<topic_config> new_config_; // for the log, which takes no settings beside a writer
   bool upkeep_due_ = false;
   topic_config config_;
@@ -251,6 +274,8 @@ private:
   offset due_floor_{0};                // no job below it is retained for its due time
   protocol::request_id retention_question_ = 0;
   instant retention_asked_at_{};
+  std::map<protocol::request_id, sweep> sweeps_;
+  expiry_finding expired_;
   protocol::request_id placement_question_ = 0;
   offset examined_start_ = no_offset;
   bool has_index_notice_ = false;

@@ -19,6 +19,7 @@
 #include "node/rpc/restore.hpp"
 #include "node/rpc/transactions.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/index_settings.hpp"
 #include "schema/wire/backup_codec.hpp"
 
 namespace pessoa::node {
@@ -152,8 +153,9 @@ public:
           if (!found) return refuse(context, found.error());
           auto out = context.getResults().initDescription();
           write_topic(*found->topic, has_bucket, out.initTopic());
-          write_settings(found->topic->chosen,
-                         out.initChosen(static_cast<unsigned>(found->topic->chosen.size())));
+          auto chosen = found->topic->chosen;
+          chosen.erase(std::string{ended_lifetime_setting});
+          write_settings(chosen, out.initChosen(static_cast<unsigned>(chosen.size())));
           auto partitions = out.initPartitions(static_cast<unsigned>(found->partitions.size()));
           for (unsigned i = 0; i < partitions.size(); ++i)
             describe(static_cast<int32_t>(i), found->topic->partitions[i], found->partitions[i],

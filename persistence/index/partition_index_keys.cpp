@@ -1,4 +1,5 @@
 // The part of a partition's index that goes by keys.
+#include "persistence/index/expired_part.hpp"
 #include "persistence/index/index_store.hpp"
 #include "persistence/index/partition_index.hpp"
 #include "schema/limits.hpp"
@@ -32,16 +33,11 @@ std::optional<transactional_record> if_undecided(const record_finder::found_reco
                                                                                : std::nullopt;
 }
 
-// Records expire in the order of the log, so a clock that was behind at one append removes no earlier record before its time.
-// But times in the future say nothing: those records are older than the expired one at `old` that follows them.
-result<offset> end_of_expired(const indexed_log& log, offset start, offset old, offset limit,
+result<offset> end_of_expired(const indexed_log& log, offset start, offset limit,
                               const lookup_context& context) {
   PESSOA_TRY(const auto held, hold_log(log));
-  const auto cutoff = context.expiry_cutoff;
-  PESSOA_TRY(const auto end, held->first_appended_within({cutoff}, start, limit));
-  if (end > old) return end;
-  PESSOA_TRY(const auto young, held->first_appended_within({cutoff, context.now}, end, old));
-  return young < old ? end : held->first_appended_within({cutoff}, old, limit);
+  PESSOA_TRY(const auto part, find_expired_part(*held, start, limit, context.expiry_cutoff, context.now));
+  return part.end;
 }
 
 } // namespace
@@ -51,8 +47,7 @@ result<offset> end_of_expired(const indexed_log& log, offset start, offset old, 
 result<bool> partition_index::admit(const visible_record& record, key_search& search) {
   const auto cutoff = search.context.expiry_cutoff;
   if (record.found.append_time < cutoff && !search.is_expiry_held) {
-    PESSOA_TRY(auto end,
-               end_of_expired(search.log, search.start, record.at, source_.position, search.context));
+    PESSOA_TRY(auto end, end_of_expired(search.log, search.start, source_.position, search.context));
     if (source_.kinds.due) {
       PESSOA_TRY(const auto retained, look_up(search.log, find_retained{cutoff, end}, search.context));
       end = std::get<offset>(retained);

@@ -11,11 +11,15 @@ constexpr int64_t answer_span_ms_min = 50;
 } // namespace
 
 timestamp key_retention::cutoff(timestamp wall) const {
-  return ms_ >= 0 && ms_ < wall.value() ? wall - ms_ : no_timestamp;
+  const auto present = ms_ >= 0 && ms_ < wall.value() ? wall - ms_ : no_timestamp;
+  return ended_ ? std::max(present, ended_->cutoff(wall)) : present;
 }
 
 timestamp key_retention::age_end(timestamp first) const {
-  return ms_ < 0 ? timestamp{INT64_MAX} : first + std::max(ms_ / answers_per_retention, answer_span_ms_min);
+  const auto end =
+      ms_ < 0 ? timestamp{INT64_MAX} : first + std::max(ms_ / answers_per_retention, answer_span_ms_min);
+  const auto ended = ended_ ? ended_->cutoff(ended_->replaced) : no_timestamp;
+  return first < ended ? std::min(end, ended) : end;
 }
 
 // One start is awaited at a time, so that a start that keeps moving does settle.

@@ -5,13 +5,14 @@
 #pragma once
 
 #include "protocol/partition/partition_leader.hpp"
+#include "schema/index_settings.hpp"
 
 namespace pessoa::protocol {
 
 class key_retention {
 public:
-  explicit key_retention(const topic_config& config)
-      : ms_(config.index_keys && config.removes() ? config.retention_ms : -1) {}
+  explicit key_retention(const topic_config& config, std::optional<ended_lifetime> ended = {})
+      : ms_(key_lifetime_ms(config)), ended_(ended) {}
 
   // Records that were appended before this time are beyond the retention; no_timestamp if none is.
   [[nodiscard]] timestamp cutoff(timestamp wall) const;
@@ -27,6 +28,7 @@ private:
   [[nodiscard]] timestamp age_end(timestamp first) const;
 
   int64_t ms_; // -1: keys do not expire
+  std::optional<ended_lifetime> ended_;
 };
 
 // A log start that no later leader can lack, and that no uncommitted append has overlooked.

@@ -98,7 +98,8 @@ struct decider {
     return out;
   }
   decision operator()(const alter_topic_request& request) const {
-    auto out = of(request.restore_source != 0 ? finish_restore(request, image) : alter_topic(request, image));
+    auto out = of(request.restore_source != 0 ? finish_restore(request, image)
+                                              : alter_topic(request, image, view.wall));
     if (auto* topic = image.find(request.name)) out.outcome.topic = topic->id;
     return out;
   }

@@ -14,8 +14,9 @@ result<void> prepare_index_settings(std::string_view name, topic_settings_text& 
                                     const metadata_image& image);
 
 // The same for a change. A request that has index.keys.unchecked with its present value says that the check has passed.
-// Error also: invalid_partitions.
+// A longer lifetime of keys notes the one that ends at `wall`. Error also: invalid_partitions.
 result<void> prepare_index_settings(const topic_state& topic, topic_settings_text& config,
-                                    const alter_topic_request& request, const metadata_image& image);
+                                    const alter_topic_request& request, const metadata_image& image,
+                                    timestamp wall);
 
 } // namespace pessoa::protocol

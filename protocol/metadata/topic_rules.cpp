@@ -213,7 +213,8 @@ result<metadata_records> create_topic(const create_topic_request& request, const
   return out;
 }
 
-result<metadata_records> alter_topic(const alter_topic_request& request, const metadata_image& image) {
+result<metadata_records> alter_topic(const alter_topic_request& request, const metadata_image& image,
+                                     timestamp wall) {
   PESSOA_TRY(auto* topic, existing(request.name, image));
   metadata_records out;
 
@@ -235,7 +236,7 @@ result<metadata_records> alter_topic(const alter_topic_request& request, const m
   PESSOA_CHECK(check_compaction_lags(settings, topic->settings));
   PESSOA_CHECK(check_always_synced(topic->name, config, topic->config));
   PESSOA_CHECK(check_schema_store(topic->name, request.partitions, config));
-  PESSOA_CHECK(prepare_index_settings(*topic, config, request, image));
+  PESSOA_CHECK(prepare_index_settings(*topic, config, request, image, wall));
   keep_newer_guards(config, settings, topic->settings);
   if (config != topic->config) out.push_back(topic_config_changed{topic->id, std::move(config)});
   const bool resizes = request.replicas != -1;

@@ -22,7 +22,8 @@ result<metadata_records> create_topic(const create_topic_request& request, const
                                       random_source& random);
 // Partitions are added, never removed; settings are merged with those set before. Errors: unknown_topic,
 // invalid_partitions, invalid_config, invalid_replication_factor, invalid_replica_assignment.
-result<metadata_records> alter_topic(const alter_topic_request& request, const metadata_image& image);
+result<metadata_records> alter_topic(const alter_topic_request& request, const metadata_image& image,
+                                     timestamp wall = no_timestamp);
 // Errors: unknown_topic, unknown_topic_id.
 result<metadata_records> delete_topic(std::string_view name, const metadata_image& image);
 result<metadata_records> delete_topic(const topic_id& id, const metadata_image& image);

@@ -121,7 +121,7 @@ int console::usage(std::string_view message, std::string_view command) {
 
 int console::refuse(int status, std::string_view what, std::string_view remedy) {
   flush();
-  report_error(printable(what) + "\n  try: " + printable(remedy));
+  report_error(printable(what) + (remedy.empty() ? "" : "\n  try: " + printable(remedy)));
   return status;
 }
 

@@ -1,4 +1,5 @@
 """Keys that expire, through the command."""
+import glob
 import json
 import pathlib
 import re
@@ -15,7 +16,7 @@ from world import BINARY, PATIENCE
 LEASE_MS = 1500
 
 
-class Leases(CommandWorld):
+class LeaseWorld(CommandWorld):
     def create(self, *flags):
         self.ok("topic", "create", "leases", "-p", "1", "-c", "index.keys=true", "-c", f"retention.ms={LEASE_MS}", *flags)
 
@@ -27,6 +28,8 @@ class Leases(CommandWorld):
         end = time.monotonic() + LEASE_MS / 1000 + 0.05
         self.until(lambda: self.ok("produce", "leases", "-k", "other", stdin=b"{}\n") and time.monotonic() > end)
 
+
+class Leases(LeaseWorld):
     def test_a_key_ends_at_its_retention_and_never_comes_back(self):
         node = self.start()
         self.create()
@@ -84,6 +87,76 @@ class Leases(CommandWorld):
         self.start(self.path("restored"))
         self.ok("restore", self.path("backup"))
         self.fails(4, "'nightly'", "get", "leases", "nightly")
+
+
+class Unseen(LeaseWorld):
+    """No lookup meets the expired record."""
+
+    def expire(self, upkeep="1h"):
+        self.node = self.start(None, "--upkeep-interval", upkeep)
+        self.create()
+        self.ok("produce", "leases", "-k", "nightly", stdin=b'{"n":1}\n')
+        self.outlive()
+
+    def test_a_raised_retention_brings_no_key_back(self):
+        self.expire()
+        self.ok("produce", "leases", "-k", "young", stdin=b"{}\n")
+        self.ok("topic", "alter", "leases", "-c", "retention.ms=1d")
+        self.fails(6, "it is absent", "produce", "leases", "-k", "nightly", "--if-offset", "0", stdin=b"late\n")
+        self.outlive()
+        self.ok("get", "leases", "young")
+        self.assertNotIn(b"index.keys.expired", self.ok("topic", "describe", "leases", "--output", "json").out)
+
+    @long_test
+    def test_a_leader_that_was_down_at_the_raise_brings_no_key_back(self):
+        self.start_three_nodes()
+        self.create("-r", "1")
+        self.assertEqual(self.take(b"host-1"), 0)
+        over = time.monotonic() + LEASE_MS / 1000 + 0.05
+        leader = self.leader("leases")
+        leader.end(signal.SIGKILL)
+        self.until(lambda: time.monotonic() > over and self.run_command("topic", "alter", "leases", "-c", "retention.ms=-1").status == 0)
+        self.start(self.path(str(self.nodes.index(leader) + 1)), "--listen", leader.rpc, "--peer-listen", leader.at["peer"], new=False)
+        self.fails(4, "'nightly'", "get", "leases", "nightly")
+
+    def test_a_clock_that_goes_back_brings_no_key_back(self):
+        libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        self.assertTrue(libraries, "libfaketime is not installed (scripts/setup installs it)")
+        self.expire("50ms")
+        self.outlive()  # many upkeeps
+        self.node.end(signal.SIGKILL)
+        self.start(new=False, prefix=("env", f"LD_PRELOAD={libraries[0]}", "FAKETIME=-1h", "FAKETIME_DONT_FAKE_MONOTONIC=1"))
+        self.fails(4, "'nightly'", "get", "leases", "nightly")
+
+    def test_readers_of_tables_agree_with_a_lookup(self):
+        self.expire()
+        self.assertNotIn(b"nightly", self.ok("sql", "SELECT _key FROM leases", "--output", "jsonl").out)
+        self.assertNotIn(b"nightly", self.ok("consume", "leases", "--latest", "-f", "%k\\n").out)
+
+    def test_a_copy_lacks_the_key(self):
+        self.expire()
+        self.ok("topic", "copy", "leases", "copied")
+        self.fails(4, "'nightly'", "get", "copied", "nightly")
+
+    def test_a_backup_lacks_the_key(self):
+        self.expire()
+        self.ok("backup", self.path("backup"))
+        self.ok("topic", "delete", "leases", "--yes")
+        self.ok("restore", self.path("backup"))
+        self.fails(4, "'nightly'", "get", "leases", "nightly")
+
+    def test_delayed_jobs_cannot_hold_keys_that_expire(self):
+        self.start()
+        both = ("topic", "create", "both", "-c", "index.keys=true", "-c", "index.due=true")
+        refused = self.run_command(*both, "-c", "retention.ms=1h")
+        self.assertIn(b"set retention.ms=-1", refused.err)
+        self.ok(*both, "-c", "retention.ms=-1")
+        self.assertIn(b"a waiting job", self.run_command("topic", "alter", "both", "-c", "retention.ms=1h").err)
+
+    def test_a_miss_in_an_empty_topic_has_no_empty_advice(self):
+        self.start()
+        self.create()
+        self.assertNotIn(b"try:", self.fails(4, "'nightly'", "get", "leases", "nightly").err)
 
 
 class CutOff(CommandWorld):

@@ -67,6 +67,7 @@ void check_index(planner& p, const std::string& name, const wanted_topic& topic,
   const auto wanted = parse_known_settings(topic.config);
   auto checked = check_index_change(name, parse_known_settings(present), wanted, adds_partitions);
   if (checked) checked = check_index_settings(name, topic.config, wanted);
+  if (checked) checked = check_keys_can_expire(parse_known_settings(present), wanted);
   if (!checked) p.refuse(topic.lines.first, checked.error().message);
 }
 
