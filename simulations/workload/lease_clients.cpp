@@ -2,6 +2,7 @@
 
 #include "client/rpc/admin_calls.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 
 namespace pessoa::sim {
 
@@ -31,7 +32,7 @@ void lease_clients::start(int32_t clients, const key_clients::process_maker& add
   for (int32_t i = 1; i <= clients; ++i) {
     auto& who = holders_.emplace_back(holder{&add_process(joined("lease client ", i), {})});
     who.in->connect([this, &who, i] {
-      if (i == 1 && changes_retention_) change_retention(*who.in, true);
+      if (i == 1 && changes_retention_) pause_and_raise(*who.in);
       go_on(who);
     });
   }
@@ -53,27 +54,39 @@ std::optional<std::string> lease_clients::open() const {
 void lease_clients::end() {
   if (keys_.empty()) return;
   const auto skew = lead_ms_max_ - lead_ms_min_;
-  const lease_operations::lifetime allowed{
-      lease_ms - skew - 1, changes_retention_ ? lease_operations::never : lease_ms + skew + lease_slack_ms};
+  // Later raises bound nothing, because a leader may not have heard that the retention was lowered before them.
+  const lease_operations::lifetime allowed{lease_ms - skew - 1, lease_ms + skew + lease_slack_ms, raised_ms_};
   for (auto& [key, operations] : std::exchange(keys_, {}))
     if (const auto broken = operations.judge(allowed))
       return world_.fail(broken->check, joined("lease ", key, ' ', broken->what));
 }
 
-void lease_clients::change_retention(client_process& in, bool raises) {
-  in.after(around(random(), raises ? 2 * second : second / 2), [this, &in, raises] {
-    if (stopped_) return;
-    const auto retention = std::to_string(raises ? -1 : lease_ms);
-    in.run(client::alter_topic(*in.core(), {topic, std::nullopt, {{"retention.ms", retention}}})
-               .then([this, &in, raises](const client::result<client::topic_info>& /*done*/) {
-                 change_retention(in, !raises);
-               }));
+void lease_clients::pause_and_raise(client_process& in) {
+  in.after(around(random(), 6 * second), [this, &in] {
+    is_paused_ = true;
+    in.after((lease_ms + 2 * lease_slack_ms) * millisecond, [this, &in] { change_retention(in, true); });
   });
+}
+
+void lease_clients::change_retention(client_process& in, bool raises) {
+  if (stopped_) return;
+  raised_ms_ = std::min(raised_ms_, next_moment().ms);
+  if (std::ranges::any_of(world_.nodes(),
+                          [](auto& node) { return node.feature_level() < level_with_safe_defaults; }))
+    raised_ms_ = 0; // the controller cannot note the former retention
+  const auto retention = std::to_string(raises ? -1 : lease_ms);
+  in.run(client::alter_topic(*in.core(), {topic, std::nullopt, {{"retention.ms", retention}}})
+             .then([this, &in, raises](const client::result<client::topic_info>& /*done*/) {
+               is_paused_ = false;
+               in.after(around(random(), raises ? second / 2 : 2 * second),
+                        [this, &in, raises] { change_retention(in, !raises); });
+             }));
 }
 
 void lease_clients::go_on(holder& who) {
   who.in->after(around(random(), lease_pause), [this, &who] {
     if (who.is_done) return;
+    if (is_paused_ && !stopped_) return go_on(who);
     const auto key = joined("lease", random().below(1 + holders_.size() / 2));
     if (who.calls != nullptr) return chance(random(), 10) ? read_history(who, key) : get(who, key);
     who.in->run(client::key_calls::open(*who.in->core(), topic)

@@ -1,5 +1,6 @@
 // Clients that take, renew and watch leases: a few keys of a topic with index.keys and a short retention. Their records have any
 // timestamp. Seeds draw whether the topic is also compacted, and whether its retention is raised and lowered again and again.
+// Before the first raise the clients pause, so that records expire which no lookup has met.
 #pragma once
 
 #include "simulations/workload/key_clients.hpp"
@@ -33,6 +34,7 @@ private:
   [[nodiscard]] random_source& random() const { return world_.random().workload; }
   lease_operations::moment next_moment() { return {++moment_, world_.now() / millisecond}; }
   void watch_clocks();
+  void pause_and_raise(client_process& in);
   void change_retention(client_process& in, bool raises);
   void go_on(holder& who);
   void get(holder& who, const std::string& key);
@@ -46,7 +48,8 @@ private:
   int64_t lead_ms_min_ = INT64_MAX, lead_ms_max_ = INT64_MIN; // of any node's clock over the world's, so far
   int64_t moment_ = 0;
   uint64_t acknowledged_ = 0;
-  bool stopped_ = false;
+  int64_t raised_ms_ = lease_operations::never; // when the first raise was sent
+  bool stopped_ = false, is_paused_ = false;
 };
 
 } // namespace pessoa::sim

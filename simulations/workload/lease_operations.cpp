@@ -66,7 +66,7 @@ lease_operations::verdict lease_operations::judge_presence(moment began, int64_t
   if (known == nullptr || offset > *known->offset) return std::nullopt;
   if (offset < *known->offset)
     return violation{linearizable, joined("was at offset ", offset, " after offset ", *known->offset)};
-  const auto age = began.ms - known->shows_from.ms;
+  const auto age = std::min(began.ms, allowed.raised_ms) - known->shows_from.ms;
   if (age <= allowed.ms_max) return std::nullopt;
   return violation{punctual, joined("still had its record at offset ", offset, " after ", age, " ms")};
 }

@@ -36,6 +36,7 @@ public:
   // The ages at which a record may expire.
   struct lifetime {
     int64_t ms_min = 0, ms_max = never;
+    int64_t raised_ms = never; // of the world's clock: `ms_max` bounds only the age that a record had by then
   };
 
   // The reference stays valid.

@@ -67,7 +67,7 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "lookup_without_confirmation", "lookup_before_the_index", "lookup_passes_a_transaction",
                   "condition_ignores_recent_keys", "aborted_record_is_found", "queue_end_passes_the_index",
                   "due_cursor_not_stored", "job_opened_by_the_second",
-                  "expiry_by_the_clock_alone", "keys_outlive_the_retention", "expiry_takes_younger_records",
+                  "expiry_by_the_clock_alone", "keys_outlive_the_retention", "expiry_takes_younger_records", "raise_revives_keys",
                   "sole_stale_replica_leads", "forgotten_producer_ids_reused", "voter_without_journal_votes", "lost_journal_not_stale"]
 
 
