@@ -14,6 +14,14 @@ bool is_retention_unset(std::string_view topic, const std::map<std::string, std:
          && !config.contains(std::string{retention_setting});
 }
 
+// Release 0.6 lets the policy of a topic with index.keys delete only together with a retention.ms, so its week never counts.
+bool implies_week(std::string_view topic, const std::map<std::string, std::string>& config) {
+  if (!is_retention_unset(topic, config)) return false;
+  if (!config.contains(std::string{index_keys_setting})) return true;
+  const auto settings = topic_config::from(config);
+  return !settings || !settings->index_keys || settings->removes();
+}
+
 } // namespace
 
 bool lacks_retention(std::string_view topic, const std::map<std::string, std::string>& config) {
@@ -26,7 +34,7 @@ bool lacks_retention(std::string_view topic, const std::map<std::string, std::st
 
 std::map<std::string, std::string>
 with_implied_retention(std::string_view topic, std::map<std::string, std::string> stored, int32_t level) {
-  if (level < level_with_safe_defaults && is_retention_unset(topic, stored))
+  if (level < level_with_safe_defaults && implies_week(topic, stored))
     stored.emplace(retention_setting, std::to_string(former_retention_ms));
   return stored;
 }

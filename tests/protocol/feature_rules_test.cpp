@@ -201,4 +201,7 @@ TEST_CASE("feature level: until the upgrade ends, a newer node's requests imply 
   CHECK(after_change({{"retention.ms", "5"}}, {{"segment.ms", "9"}}, false) == 5);
   CHECK(after_change({{"retention.ms", "5"}}, {{"cleanup.policy", "compact"}}, true) == -1);
   CHECK(after_change({}, {{"segment.ms", "9"}}, false) == retention_of({}));
+  const settings indexed_table{{"cleanup.policy", "compact"}, {"index.keys", "true"}};
+  CHECK(retention_of(indexed_table) == -1);
+  CHECK(after_change(indexed_table, {{"cleanup.policy", "compact,delete"}}, false) == -1);
 }
