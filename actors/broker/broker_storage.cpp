@@ -113,7 +113,7 @@ void broker_state::forecast_disk() {
   forecast_.note(usage, now);
   const auto outlook = forecast_.predict(usage, *space);
   env_->disk_full_in_seconds = outlook ? std::chrono::duration<double>(outlook->full_in).count() : -1;
-  const std::string subject = "filling-disk";
+  const std::string subject{protocol::filling_disk_subject};
   if (auto warning = protocol::warn_of_filling_disk(env_->self, usage, *space, outlook))
     env_->notices.note({subject, std::move(warning->message), std::move(warning->remedy)}, now,
                        3 * env_->upkeep_interval + std::chrono::minutes{1});

@@ -1,6 +1,7 @@
 #include "actors/compaction/compactor.hpp"
 
 #include "actors/verification_request.hpp"
+#include "protocol/hosting/disk_warning.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -17,6 +18,16 @@ constexpr duration busy_pause = std::chrono::seconds{1};
 constexpr int held_upkeeps = 4;
 constexpr duration held_pause_max = std::chrono::minutes{2};
 constexpr duration failure_pause = std::chrono::minutes{10};
+
+duration held_pause(const environment& env) {
+  return std::min(held_upkeeps * env.upkeep_interval, held_pause_max);
+}
+
+bool is_disk_filling(const environment& env) {
+  return std::ranges::count(env.notices.current(env.time->now()), protocol::filling_disk_subject,
+                            &notice::subject)
+         > 0;
+}
 
 } // namespace
 
@@ -101,14 +112,15 @@ private:
     return {};
   }
 
-  // New segments need space before the old ones are removed.
+  // New segments need space before the old ones are removed. A full disk has only the reserve, and coordinators keep half of it.
   [[nodiscard]] result<void> check_room(const persistence::partition_log& log) const {
     if (env_.disk_reserve_bytes == 0) return {};
     auto space = env_.disk->space(log.directory());
-    if (!space.ok() || space->free_bytes >= env_.disk_reserve_bytes + piece_bytes) return {};
-    return error{ec::disk_full, std::to_string(space->free_bytes >> 20) + " MiB are free, and "
+    if (!space.ok() || space->free_bytes >= env_.disk_reserve_bytes / 2 + piece_bytes) return {};
+    return error{ec::disk_full, std::to_string(space->free_bytes >> 20)
+                                    + " MiB are free, and compaction leaves half of the "
                                     + std::to_string(env_.disk_reserve_bytes >> 20)
-                                    + " MiB are kept in reserve (--disk-reserve)"};
+                                    + " MiB that are kept in reserve (--disk-reserve)"};
   }
 
   void follow(persistence::log_rewrite::next what) {
@@ -158,7 +170,7 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
     return wait_for_upkeep();
   const auto readers = floors_.look({last_stable, cleaned_by_all});
   if (!readers) return floors_.is_waiting() ? rest(floor_survey::pause(env)) : wait_for_upkeep();
-  if (options_.leads) name_holders(config, *readers);
+  name_holders(config, *readers);
   last_stable = std::min(readers->valid_below.last_stable, protocol::jobs_floor(readers->floors));
   cleaned_by_all = readers->valid_below.cleaned_by_all;
   const auto holder = protocol::tombstone_holder(readers->floors, config);
@@ -166,7 +178,7 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
   auto there = log.backlog(last_stable, wall - config.min_compaction_lag_ms);
   if (!is_due(config, there, cleaned_by_all, read_by_all)) {
     PESSOA_PROBE("compaction_waited_for_reader");
-    not_before_ = env.time->now() + std::min(held_upkeeps * env.upkeep_interval, held_pause_max);
+    not_before_ = env.time->now() + held_pause(env);
     return wait_for_upkeep();
   }
   if (env.compacting.exchange(true)) return rest(busy_pause);
@@ -188,6 +200,13 @@ bool compactor::is_due(const topic_config& config, const persistence::compaction
 
 void compactor::name_holders(const topic_config& config, const floor_watch::report& readers) {
   const auto wall = options_.env->time->wall();
+  if (const auto& queue = readers.floors.queue; queue && is_disk_filling(*options_.env)) {
+    const auto dirty_below = [&](offset end) { return options_.log->backlog(end, wall).dirty_bytes; };
+    const auto end = readers.valid_below.last_stable;
+    if (dirty_below(end) - dirty_below(std::min(end, queue->at)) > options_.log->size_bytes() / 2)
+      return floors_.name_holders({*queue}, floor_watch::harm::fills_disk);
+  }
+  if (!options_.leads) return floors_.name_holders({});
   const auto old = options_.log->backlog(
       readers.valid_below.last_stable, wall - std::max(config.min_compaction_lag_ms, protocol::long_hold_ms));
   floors_.name_holders(protocol::long_holders(readers.floors, *tombstones_,
@@ -225,11 +244,11 @@ void compactor::finished_alone(const result<void>& outcome) {
 
 void compactor::retry_later(const error& why) {
   auto& env = *options_.env;
-  env.log->warn("partition",
-                to_string(options_.log->key())
-                    + " cannot be compacted, and is tried again in ten minutes: " + to_string(why));
+  const bool lacks_room = why.code == ec::disk_full;
+  env.log->warn("partition", to_string(options_.log->key()) + " cannot be compacted, and is tried again "
+                                 + (lacks_room ? "soon: " : "in ten minutes: ") + to_string(why));
   if (why.code == ec::corrupt_data) request_verification(env, options_.replica);
-  not_before_ = env.time->now() + failure_pause;
+  not_before_ = env.time->now() + (lacks_room ? held_pause(env) : failure_pause);
   round_ = nullptr;
 }
 

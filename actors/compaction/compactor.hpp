@@ -23,7 +23,7 @@ struct compactor_options {
   std::function<void(ptr<compaction_done>)> tell; // any thread
   std::function<void(duration)> wake;             // then say woken() and go_on()
   replica_actor replica;                          // verifies the log when a round meets damage
-  bool leads = false; // only the leader names the readers that compaction waits for
+  bool leads = false; // only the leader names the readers that compaction has long waited for
 };
 
 class compactor {

@@ -13,15 +13,16 @@ namespace {
 // A replica may wait longer for its node's turn to compact, and then asks again.
 constexpr duration floors_lifetime = std::chrono::seconds{10};
 
-notice holder_notice(const reader_floor& holder, const std::string& topic) {
+notice holder_notice(const reader_floor& holder, const std::string& topic, floor_watch::harm why) {
   const auto subject = joined("holders/", topic, '/', holder.reader);
   const auto name = pessoa::quoted(holder.reader);
   if (holder.is_queue)
     return {subject,
             joined("queue ", name, " holds up the compaction of topic ", pessoa::quoted(topic),
-                   " with a job that is more than a week old"),
-            joined("let a worker finish its jobs, or run ",
-                   cited(command_for("queue delete", holder.reader, "--topic", topic, "--yes")))};
+                   why == floor_watch::harm::fills_disk ? " while the disk fills"
+                                                        : " with a job that is more than a week old"),
+            joined("let a worker finish its jobs, or delete it with them: ",
+                   command_for("queue delete", holder.reader, "--topic", topic, "--yes"))};
   return {subject,
           joined("group ", name, " has held tombstones in topic ", pessoa::quoted(topic),
                  " for more than a week, because it has not read them"),
@@ -54,13 +55,13 @@ std::optional<floor_watch::report> floor_watch::look(const bounds& present) {
                  std::min(present.cleaned_by_all, asked_with_.cleaned_by_all)}};
 }
 
-void floor_watch::name_holders(const std::vector<reader_floor>& holders) {
+void floor_watch::name_holders(const std::vector<reader_floor>& holders, harm why) {
   const auto before = std::exchange(subjects_, {});
   for (const auto& holder : holders) {
     const auto routes = env_.routes->load();
     const auto* topic = routes->find(partition_.topic);
     if (topic == nullptr) break;
-    auto what = holder_notice(holder, topic->name);
+    auto what = holder_notice(holder, topic->name, why);
     subjects_.push_back(what.subject);
     env_.notices.note(std::move(what), env_.time->now(), env_.upkeep_interval + std::chrono::hours{1});
   }

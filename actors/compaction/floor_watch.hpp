@@ -31,8 +31,9 @@ public:
   // The next look asks again.
   void forget() { question_ = nullptr; }
 
+  enum class harm : uint8_t { lasts_long, fills_disk };
   // Replaces this partition's notices.
-  void name_holders(const std::vector<reader_floor>& holders);
+  void name_holders(const std::vector<reader_floor>& holders, harm why = harm::lasts_long);
 
 private:
   environment& env_;

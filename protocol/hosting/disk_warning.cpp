@@ -78,8 +78,7 @@ std::optional<disk_warning> blame_table(const std::string& message, const std::v
       || most->topic->settings.is_internal)
     return std::nullopt;
   return disk_warning{joined(message, "; the compacted topic ", most->topic->name, " takes the most"),
-                      "enlarge the disk; if a queue reads that topic, let a worker finish its jobs, for "
-                      "which compaction waits"};
+                      "enlarge the disk; if a queue holds up its compaction, another warning names it"};
 }
 
 } // namespace
@@ -112,11 +111,14 @@ std::optional<disk_warning> warn_of_filling_disk(node_id node, const disk_usage&
     suspects.push_back({&topic, static_cast<double>(topic.bytes)});
     held += topic.bytes;
   }
-  if (held <= std::max(room, space.total_bytes / 50)) return std::nullopt; // other files have filled it
+  const auto least = std::max(room, space.total_bytes / 50); // otherwise other files have filled it
+  std::erase_if(all,
+                [least, held](const suspect& each) { return each.topic->bytes <= least && held <= least; });
   const auto message =
       joined("the disk of node ", node, " has ",
              room == 0 ? "no room" : "room for only " + format_bytes(static_cast<double>(room)));
   if (auto warning = blame_table(message, all)) return warning;
+  if (held <= least) return std::nullopt;
   return blame(message, "; topics without a retention: ", std::move(suspects), "", space);
 }
 

@@ -104,7 +104,7 @@ endif()
 set(producers abort_after_lost_answer abort_before_late_request retry_at_new_replica overtaken_first_batch coordinator_behind
   overtaken_at_new_leader topic_created_again end_at_marker replaced_at_same_address)
 set(consumers move_during_offset_fetch assignment_during_offset_fetch offset_beyond_an_unconfirmed_leader)
-set(full_disks filled_by_transaction last_byte group_reads evicted without_retention without_retention_in_one_segment)
+set(full_disks filled_by_transaction last_byte group_reads evicted without_retention without_retention_in_one_segment held_by_queue)
 set(path ${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/kafka:${CMAKE_SOURCE_DIR}/third_party/python)
 set(real_disks frozen_while_idle frozen_under_load greedy_neighbour)
 foreach(kind producers consumers full_disks real_disks)

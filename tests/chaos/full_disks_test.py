@@ -166,7 +166,31 @@ def without_retention_in_one_segment(run: Run) -> None:
     fill_without_retention(run, "truncate")
 
 
+def held_by_queue(run: Run) -> None:
+    """A queue without workers lets a table fill the disk. `pessoa status` names it, and its remedy frees the disk."""
+    run.create("table", 1, 1, "cleanup.policy=compact", "segment.bytes=1MiB")
+    run.must("queue", "create", "idle", "--from", "table")
+    fill(run.nodes[0], RESERVE + 24 * MIB)
+    producer = Producer({**settings(run), "message.timeout.ms": 2000})
+    failures: list[object] = []
+    for number in range(1000):
+        producer.produce("table", bytes(200_000), key=str(number % 5),
+                         on_delivery=lambda error, _: failures.append(error) if error else None)
+        producer.flush(PATIENCE)
+        if failures:
+            break
+    expect(failures, "the disk does not fill")
+    await_warning(run, "the compacted topic table takes the most")
+    command = await_warning(run, "queue 'idle' holds up the compaction of topic 'table'")
+    subprocess.run([BINARY, *shlex.split(command)[1:]], timeout=PATIENCE, check=True, env=environment())
+    run.wait(lambda: shutil.disk_usage(run.nodes[0].data).free > RESERVE + 8 * MIB, "the remedy frees the disk")
+    run.await_health()
+    expect(sorted(run.must("consume", "table", "--latest", "-f", "%k\\n").split()) == list("01234"), "the table has lost keys")
+    run.write(2)
+
+
 SCENARIOS = [Scenario(without_retention, own_disks=True), Scenario(without_retention_in_one_segment, nodes=1, own_disks=True),
+             Scenario(held_by_queue, nodes=1, own_disks=True),
              *(Scenario(act, own_disks=True) for act in (filled_by_transaction, last_byte, group_reads)),
              Scenario(evicted, own_disks=True, bucket=True)]
 
