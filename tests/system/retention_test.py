@@ -143,6 +143,18 @@ class Truncate(RetentionWorld):
         self.ok("produce", "logs", "-p", "1", stdin=b"c\n")
         self.assertEqual(self.ok("consume", "logs", "-e", "-f", "%o %v\\n").out, b"2 c\n")
 
+    def test_it_refuses_a_table_that_a_group_reads(self):
+        self.node = self.start()
+        created = self.ok("topic", "create", "prices", "-c", "cleanup.policy=compact,delete", "-c", "retention.ms=1h")
+        with self.subTest("the retention has a unit"):
+            self.assertIn(b"records are kept 1h", created.err)
+        self.ok("produce", "prices", "-k", "tea", stdin=b"3\n")
+        self.ok("consume", "prices", "-g", "cache", "-e")
+        self.assertIn(b"pessoa group delete cache --topic prices --yes", self.run_command("topic", "truncate", "prices", "--yes").err)
+        self.assertEqual(self.ok("consume", "prices", "-e").out, b"3\n")
+        self.ok("group", "delete", "cache", "--topic", "prices", "--yes")
+        self.ok("topic", "truncate", "prices", "--yes")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -1,4 +1,5 @@
 // pessoa topic create NAME
+#include "schema/setting_units.hpp"
 #include "services/program/json.hpp"
 #include "services/program/values.hpp"
 #include "tools/cli/topic/ignored_codec.hpp"
@@ -66,7 +67,7 @@ client::result<client::topic_info> create_topic(program::console& term, const cl
       && (!compacts || policy->second != "compact")) {
     auto ms = program::parse_integer(retention->second, 0, INT64_MAX, "retention.ms");
     auto kept = ms && *ms >= 86'400'000 ? fmt::format("{:.3g} days", static_cast<double>(*ms) / 86'400'000)
-                                        : retention->second + " ms";
+                                        : setting_with_unit(retention->first, retention->second);
     term.say("  records are kept " + kept + "; -c retention.ms=-1 keeps them for ever");
   }
   // With two replicas one may be down, and then a record is on one disk.

@@ -1,7 +1,11 @@
 // pessoa topic truncate NAME --yes
 #include "tools/cli/topic/topic.hpp"
 
+#include "schema/base/joined.hpp"
+#include "schema/base/shell_word.hpp"
 #include "tools/cli/command/confirmation.hpp"
+
+#include <algorithm>
 
 namespace pessoa::cli {
 
@@ -13,11 +17,35 @@ struct truncate_options {
   bool yes = false;
 };
 
+// No tombstones are written, so a group that keeps a copy of a table would read on, and keep every row.
+client::result<void> check_unread_table(const client::admin& admin, const client::topic_info& topic) {
+  const auto policy = topic.config.find("cleanup.policy");
+  if (policy == topic.config.end() || policy->second.find("compact") == std::string::npos) return {};
+  PESSOA_TRY(const auto groups, admin.list_groups());
+  for (const auto& group : groups) {
+    if (group.protocol_type == "share") continue; // a queue counts its lost jobs
+    const auto described = admin.describe_group(group.id);
+    if (!described && described.error().code == ec::not_found) continue;
+    PESSOA_CHECK(described);
+    if (std::ranges::none_of(described->offsets,
+                             [&](const auto& each) { return each.at.topic == topic.name; }))
+      continue;
+    client::error why{ec::invalid_argument,
+                      joined("group ", pessoa::quoted(group.id), " reads the compacted topic ",
+                             pessoa::quoted(topic.name), ", and would not learn that its keys are deleted")};
+    why.hint = joined("delete the keys with tombstones, or empty the group's copy and run ",
+                      cited(command_for("group delete", group.id, "--topic", topic.name, "--yes")));
+    return why;
+  }
+  return {};
+}
+
 // Up to the high watermark, so that an open transaction is an error, and does not leave records behind.
 client::result<void> delete_all_records(const client::admin& admin, const std::string& topic) {
   PESSOA_TRY(const auto described, admin.describe_topic(topic));
   for (const auto& each : described.partitions)
     if (each.error) return *each.error;
+  PESSOA_CHECK(check_unread_table(admin, described.topic));
   for (const auto& each : described.partitions)
     PESSOA_CHECK(admin.delete_records({topic, each.partition.index}, each.high_watermark));
   return {};
