@@ -151,4 +151,7 @@ pessoa_library(pessoa_protocol PLANTED
   LINK pessoa_schema
   PRIVATE_LINK pessoa_re2 pessoa_json)
 # tests/protocol links copies of these with planted bugs, and the linker takes whole objects.
-set_source_files_properties(group/epoch_doubts.cpp group/growth_watch.cpp group/partition_starts.cpp queue/revived_letters.cpp PROPERTIES UNITY_GROUP planted)
+set_source_files_properties(group/epoch_doubts.cpp group/growth_watch.cpp group/idle_groups.cpp group/partition_starts.cpp
+  queue/revived_letters.cpp PROPERTIES UNITY_GROUP planted)
+# The simulator has a copy of this one too.
+set_source_files_properties(group/consumer_group.cpp PROPERTIES UNITY_GROUP planted_twice)

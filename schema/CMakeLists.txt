@@ -126,3 +126,5 @@ pessoa_library(pessoa_wire
   LINK pessoa_schema CapnProto::capnp-rpc CapnProto::capnp CapnProto::kj-async CapnProto::kj
   PRIVATE_LINK PkgConfig::openssl)
 target_include_directories(pessoa_wire PUBLIC $<BUILD_INTERFACE:${CAPNPC_OUTPUT_DIR}>)
+# tests/protocol links a copy of it with a planted bug, and the linker takes whole objects.
+set_source_files_properties(default_retention.cpp PROPERTIES UNITY_GROUP planted)
