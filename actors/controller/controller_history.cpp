@@ -135,7 +135,7 @@ void controller_state::end_if_cluster_is_older() {
 
 void controller_state::end_diverged(node_id leader, const std::string& why) {
   PESSOA_PROBE("history_diverged");
-  const auto voters = voters_of(image_).voters;
+  const auto& voters = raft().voters().voters; // after a start, the image may lack them
   const bool is_voter = std::ranges::find(voters, env_->self, &voter::node) != voters.end();
   ending_ = {{ec::directory_foreign, protocol::explain_divergence(why, is_voter)}, now() + report_wait};
   env_->peers->send(leader, peer::ask_controller{++last_id_, mark_diverged_request{env_->self}});

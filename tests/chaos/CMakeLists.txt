@@ -18,7 +18,8 @@ foreach(scenario cut_link cut_link_all_needed cut_from_followers cut_from_contro
 endforeach()
 set(stale_disks one_stale one_stale_snapshot one_stale_under_load two_stale three_stale folder_removed offsets_removed
   metadata_removed deleted_keys copy_beside_original late_node_sets_aside late_node_refuses stale_and_absent_voter
-  rolled_back_in_place stop_after_commit older_partitions_wait rollback_is_outwaited wait_is_ended journal_without_folder)
+  rolled_back_in_place stop_after_commit older_partitions_wait rollback_is_outwaited wait_is_ended journal_without_folder
+  rolled_back_majority)
 set(damage leader_bit_flip leader_cut_short stopped_leader_cut_short follower_scrub follower_verify last_copy
   metadata_bit_flip sole_metadata_bit_flip)
 set(scaling grow_and_shrink interrupted_moves rolling_restart replaced_volumes unclean_election bad_requests)
@@ -129,6 +130,7 @@ pessoa_long_tests(
   "chaos: partial isolated_controller" "chaos: partial one_way_controller"
   "chaos: stale_disks one_stale_snapshot" "chaos: stale_disks stale_and_absent_voter" "chaos: damage stopped_leader_cut_short"
   "chaos: partial cut_from_controller" "chaos: stale_disks late_node_refuses" "chaos: stale_disks three_stale" "chaos: roll"
+  "chaos: stale_disks rolled_back_majority"
   "chaos: stale_disks offsets_removed" "chaos: fenced_disk" "chaos: scaling grow_and_shrink"
   "chaos: producers coordinator_behind" "chaos: full_disks filled_by_transaction" "chaos: full_disks last_byte"
   "chaos: full_disks group_reads" "chaos: producers abort_after_lost_answer" "chaos: producers abort_before_late_request"

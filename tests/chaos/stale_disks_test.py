@@ -428,8 +428,10 @@ def expect_refusal_and_recover(run: Run, intact: Node) -> None:
     expect(status == 1 and "assert" not in log.lower(), f"node {intact.id} ended with {status}: {log.splitlines()[-1:]}")
     expect_unchanged(topics, files)
     expect("pessoa recover" in log, f"the log of node {intact.id} does not name the remedy")
+    expect("not a voter" not in log, f"node {intact.id} is a voter, and says: {log.splitlines()[-1]}")
     reason = run.await_reason("history", "pessoa recover")
     expect(re.search(rf"\bnodes? {intact.id}\b", reason), f"health does not name node {intact.id}: {reason}")
+    expect("another history" in run.cluster.ask("status")[1], "status does not say why the node has ended")
     run.check_served()
 
     run.cluster.stop(run.cluster.others(intact))
@@ -444,6 +446,19 @@ def expect_refusal_and_recover(run: Run, intact: Node) -> None:
 def late_node_refuses(run: Run) -> None:
     """Two whole directories go back, and these nodes write a metadata log of their own."""
     expect_refusal_and_recover(run, restore_two(run))
+
+
+def rolled_back_majority(run: Run) -> None:
+    """The same after a rollback in place, and the intact node has not founded the cluster."""
+    *stale, intact = run.nodes
+    run.write()
+    copies = back_up_stopped(run, run.nodes, *stale)
+    run.write()
+    run.await_health()
+    run.cluster.stop([intact, *stale])
+    for node, copy in zip(stale, copies):
+        run.roll_back(node, copy)
+    expect_refusal_and_recover(run, intact)
 
 
 def stale_and_absent_voter(run: Run) -> None:
@@ -463,7 +478,7 @@ def stale_and_absent_voter(run: Run) -> None:
 SCENARIOS = [Scenario(act) for act in (
     one_stale, one_stale_snapshot, one_stale_under_load, two_stale, three_stale, folder_removed, offsets_removed, metadata_removed,
     deleted_keys, copy_beside_original, late_node_sets_aside, late_node_refuses, stale_and_absent_voter, stop_after_commit,
-    older_partitions_wait, rollback_is_outwaited, wait_is_ended, journal_without_folder)]
+    older_partitions_wait, rollback_is_outwaited, wait_is_ended, journal_without_folder, rolled_back_majority)]
 SCENARIOS.append(Scenario(rolled_back_in_place, nodes=4))
 
 if __name__ == "__main__":
