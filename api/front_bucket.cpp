@@ -23,8 +23,9 @@ kj::Promise<result<actors::bucket_outcome>> front::command_bucket(actors::bucket
   return change_logger(what == action::claim ? "asked to claim the bucket"
                                              : "asked to purge folder " + folder + " of the bucket")()
       .then([done = kj::mv(made.promise)](const result<void>& audited) mutable -> kj::Promise<outcome> {
-        if (!audited) return outcome{audited.error()};
-        return kj::mv(done);
+        // A refusal has changed nothing.
+        return done.then(
+            [audited](outcome ended) { return ended && !audited ? outcome{audited.error()} : ended; });
       });
 }
 

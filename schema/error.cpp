@@ -45,7 +45,7 @@ constexpr error_info table[] = {
   {ec::out_of_order_sequence, "out_of_order_sequence", 45, c::fatal, "an earlier batch of this producer is missing: create a new producer"},
   {ec::invalid_producer_epoch, "invalid_producer_epoch", 47, c::fatal, "a newer producer has taken over this id"},
   {ec::not_enough_replicas, "not_enough_replicas", 19, c::retriable, "retry; 'pessoa cluster health' names the missing replicas"},
-  {ec::unknown_result, "unknown_result", 20, c::unknown, "it may have been done: retry only with an idempotent producer"},
+  {ec::unknown_result, "unknown_result", 20, c::unknown, "check the outcome before you repeat the request"},
   {ec::timed_out, "timed_out", 7, c::unknown, "retry, or allow more time"},
   {ec::overloaded, "overloaded", 89, c::retriable, "wait a little and retry"},
   {ec::disk_full, "disk_full", 56, c::retriable, "free space on the disk, or enlarge it; reads continue, and writes resume automatically"},

@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <sys/stat.h>
 #include <thread>
+#include <tuple>
 #include <unistd.h>
 
 namespace pessoa::node {
@@ -63,6 +64,8 @@ public:
     open();
     if (struct stat status{}; has_room_ && ::lstat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode)
                               && status.st_size >= audit_file_bytes_max) {
+      // Frees the reserve for the new file, since the disk may have nothing else.
+      std::ignore = ::ftruncate(file_, status.st_size);
       for (int i = rotated_files; i > 0; --i)
         static_cast<void>(::rename((i > 1 ? path + '.' + std::to_string(i - 1) : path).c_str(),
                                    (path + '.' + std::to_string(i)).c_str()));

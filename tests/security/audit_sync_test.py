@@ -25,7 +25,8 @@ class AuditSync(SecuredWorld):
         node = self.start_below(["strace", "-D", "-f", "--seccomp-bpf", "-o", self.path("trace"), "-P", log, "-e", "trace=fdatasync",
                                  "-e", "inject=fdatasync:error=EIO:when=2..3"], log)
         self.ok("user", "create", "root", "--admin", "--password-file", self.save("password", "root-secret"))
-        self.fails(1, "the change is made, but the audit log may lack it.*Input/output error", "topic", "create", "first")
+        self.fails(1, "the change is made, but the audit log may lack it.*Input/output error.*\n  try: check the outcome",
+                   "topic", "create", "first")
         admin = AdminClient({"bootstrap.servers": node.kafka, "security.protocol": "sasl_ssl", "sasl.mechanism": "PLAIN",
                              "sasl.username": "root", "sasl.password": "root-secret", "ssl.ca.location": self.authority()})
         with self.assertRaisesRegex(KafkaException, "the audit log may lack it"):
@@ -33,15 +34,31 @@ class AuditSync(SecuredWorld):
         admin.create_topics([NewTopic("third", 1)])["third"].result(PATIENCE)
         self.assertEqual(self.ok("topic", "list", "--output", "json").out.count(b'"name"'), 3)
 
-    def test_a_deletion_on_a_full_disk_is_recorded_whatever_else_was_denied(self):
+    def start_on_small_disk(self, size):
+        """Returns the node, and the folder of its audit log."""
         Path(self.path("disk")).mkdir()
         node = self.start_below(["unshare", "--user", "--map-root-user", "--mount", "sh", "-c",
-                                 'mount -t tmpfs -o size=1m none "$0" && exec "$@"', self.path("disk")], self.path("disk", "log"))
-        disk = Path(f"/proc/{node.process.pid}/root" + self.path("disk"))
+                                 f'mount -t tmpfs -o size={size} none "$0" && exec "$@"', self.path("disk")], self.path("disk", "log"))
         self.ok("topic", "create", "bulk")
+        return node, Path(f"/proc/{node.process.pid}/root" + self.path("disk"))
+
+    def fill(self, disk):
         with contextlib.suppress(OSError):
             (disk / "filler").write_bytes(bytes(2 << 20))
         self.assertEqual(shutil.disk_usage(disk).free, 0)
+
+    def test_a_rotation_on_a_full_disk_keeps_the_reserve(self):
+        _, disk = self.start_on_small_disk("17m")
+        with open(disk / "log", "ab") as log:
+            log.write(b"\n" * (16 << 20))
+        subprocess.run(["fallocate", "--keep-size", "--length", str((16 << 20) + (300 << 10)), disk / "log"], check=True, timeout=PATIENCE)
+        self.fill(disk)
+        self.ok("topic", "delete", "bulk", "--yes")
+        self.assertIn("deleted topic 'bulk'", (disk / "log").read_text()[-1000:])
+
+    def test_a_deletion_on_a_full_disk_is_recorded_whatever_else_was_denied(self):
+        node, disk = self.start_on_small_disk("1m")
+        self.fill(disk)
         context = self.tls()
         for number in range(30):  # more than a block of lines
             with Connection(node.kafka, context) as connection:
