@@ -1,5 +1,5 @@
-// The value of --bucket: s3://BUCKET/PREFIX?endpoint=URL&region=R&addressing=host&ca=FILE&encryption=E&kms-key=ID, or a
-// directory.
+// The value of --bucket: s3://BUCKET/PREFIX?endpoint=URL&region=R&addressing=host&ca=FILE&encryption=E&kms-key=ID
+// &lifecycle=none, or a directory.
 #pragma once
 
 #include "schema/base/result.hpp"
@@ -18,6 +18,7 @@ struct bucket_address {
   std::string ca_file;
   bool by_host = false;
   std::string encryption, kms_key; // that uploads ask for; both may be empty
+  bool has_no_lifecycle = false;   // the operator vouches for it
 
   // The normal form, without options: "s3://events/prod", or the directory.
   [[nodiscard]] std::string name() const;

@@ -70,9 +70,12 @@ result<void> read_bucket_option(const std::string& name, const std::string& valu
   } else if (name == "kms-key") {
     if (value.empty()) return bad_bucket("kms-key must name a key");
     into.kms_key = value;
+  } else if (name == "lifecycle") {
+    if (value != "none") return bad_bucket("lifecycle must be none, or be left out");
+    into.has_no_lifecycle = true;
   } else {
     return bad_bucket("the address has an unknown option; there are endpoint, region, addressing, ca, "
-                      "encryption and kms-key");
+                      "encryption, kms-key and lifecycle");
   }
   return {};
 }

@@ -124,11 +124,8 @@ bucket_status status_of(const bucket_parts& parts, instant uploads_wait_since) {
   if (!verdict.problem.empty())
     status.problem = joined("bucket ", quoted_bucket(parts.context.store().name()), " ", verdict.problem);
   if (const auto expiry = parts.context.store().announced_expiry(); expiry && !status.rehearses)
-    status.expiry = joined(
-        "bucket ", quoted_bucket(parts.context.store().name()),
-        " is going to delete objects, so this node evicts nothing: remove that lifecycle rule, or leave this "
-        "prefix out of it, before it deletes evicted records; the store announces ",
-        *expiry);
+    status.expiry = joined("bucket ", quoted_bucket(parts.context.store().name()),
+                           " may lose objects, so this node evicts nothing: ", *expiry);
   return status;
 }
 

@@ -449,7 +449,9 @@ const std::vector<row>& rows() {
        set_duration<&s::producer_expiry, 3 * minute_ms, 3650 * day_ms>},
       // -- the bucket ---
       {{"bucket", "s3://bucket/prefix or path",
-        "with optional ?endpoint=url&region=name&addressing=host&ca=path&encryption=kind&kms-key=id", "",
+        "with optional "
+        "?endpoint=url&region=name&addressing=host&ca=path&encryption=kind&kms-key=id&lifecycle=none",
+        "",
         "Object storage to which committed records are copied, so that old ones can leave the disks. Set it "
         "alike on all nodes."},
        set_bucket},

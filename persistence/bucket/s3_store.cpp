@@ -64,7 +64,19 @@ public:
   }
   [[nodiscard]] std::optional<std::string> announced_expiry() const override {
     auto announced = expiry_.announced();
-    return announced ? announced : lifecycle_.announced();
+    if (!announced) announced = lifecycle_.announced();
+    if (announced)
+      return "remove that lifecycle rule, or leave this prefix out of it, before it deletes or archives "
+             "evicted "
+             "records; the store announces "
+             + *announced;
+    if (const auto doubt = lifecycle_.doubt())
+      return "give its key the right s3:GetLifecycleConfiguration or, if you are sure that no rule deletes "
+             "or "
+             "archives objects, add lifecycle=none to the bucket's address; the lifecycle rules cannot be "
+             "read: "
+             + *doubt;
+    return std::nullopt;
   }
   [[nodiscard]] uint64_t repeated_requests() const override { return client_.repeated_requests(); }
 
@@ -145,12 +157,15 @@ private:
     if (!key.empty()) get(key, 0, 1, {std::chrono::seconds{2}, true});
   }
 
-  // The probe lists after it has written, so this comes before any eviction. A server that refuses has no rules that can be known.
+  // The probe lists after it has written, so this comes before any eviction.
   void read_lifecycle() {
     if (!lifecycle_.take_turn_to_read(clock_->now())) return;
     const auto sent = client_.send(s3_lifecycle_call(), login(), {std::chrono::seconds{2}, true});
-    if (!sent.failure || sent.failure->cause.code != ec::disconnected)
-      lifecycle_.on_read(read_s3_expiry_rules(sent.answer), clock_->now());
+    if (auto rules = read_s3_expiry_rules(sent.answer))
+      return lifecycle_.on_read(std::move(*rules), clock_->now());
+    lifecycle_.on_failed(sent.failure ? sent.failure->cause
+                                      : error{ec::invalid_config, "the answer is malformed"},
+                         clock_->now());
   }
 
   static s3_time_limit time_for(uint64_t size) { return {transfer_time_max(size), true}; }
@@ -185,7 +200,7 @@ private:
   std::atomic<bool> cancelled_{false};
   s3_client client_;
   expiry_watch expiry_;
-  lifecycle_watch lifecycle_;
+  lifecycle_watch lifecycle_{address_.has_no_lifecycle};
 };
 
 } // namespace

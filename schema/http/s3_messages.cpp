@@ -144,12 +144,19 @@ std::optional<s3_listing> read_s3_listing(const http_response& answer, const std
 
 s3_call s3_lifecycle_call() { return {"GET", "", {}, {}, {{"lifecycle", ""}}}; }
 
-std::vector<s3_expiry_rule> read_s3_expiry_rules(const http_response& answer) {
-  pugi::xml_document document;
+std::optional<std::vector<s3_expiry_rule>> read_s3_expiry_rules(const http_response& answer) {
   std::vector<s3_expiry_rule> out;
-  if (!document.load_buffer(answer.body.data(), answer.body.size())) return out;
-  for (const auto& found : document.select_nodes("/*/Rule[Status = 'Enabled' and (Expiration/Days > 0 or "
-                                                 "Expiration/Date != '') and not(.//Tag/Key != '')]"))
+  if (answer.status == 204 || answer.status == 404 || answer.status == 405 || answer.status == 501)
+    return out;
+  pugi::xml_document document;
+  if (!document.load_buffer(answer.body.data(), answer.body.size())) return std::nullopt;
+  // A server that ignores the query lists the bucket.
+  if (document.select_node("/Error[Code = 'NotImplemented'] | /ListBucketResult")) return out;
+  if (!answer.succeeded() || !document.select_node("/*[contains(name(), 'Lifecycle')]")) return std::nullopt;
+  for (const auto& found : document.select_nodes(
+           "/*/Rule[Status = 'Enabled' and (Expiration/Days > 0 or Expiration/Date != '' or "
+           "Transition/StorageClass = 'GLACIER' or Transition/StorageClass = 'DEEP_ARCHIVE') and "
+           "not(.//Tag/Key != '')]"))
     out.push_back({found.node().child_value("ID"),
                    found.node().select_node(".//Prefix[. != '']").node().child_value()});
   return out;

@@ -85,12 +85,13 @@ s3_call s3_list_call(const std::string& prefix, const std::string& token);
 // None if it is no listing, or if it does not lead beyond `token`, that of its call.
 std::optional<s3_listing> read_s3_listing(const http_response& answer, const std::string& token);
 
-// A lifecycle rule that is enabled, and deletes the current versions of objects without tags.
+// A lifecycle rule that is enabled, and deletes the current versions of objects without tags, or makes them unreadable.
 struct s3_expiry_rule {
   std::string id, prefix;
 };
 // GetBucketLifecycleConfiguration.
 s3_call s3_lifecycle_call();
-std::vector<s3_expiry_rule> read_s3_expiry_rules(const http_response& answer);
+// A server without this request has no rules. nullopt: the answer does not tell.
+std::optional<std::vector<s3_expiry_rule>> read_s3_expiry_rules(const http_response& answer);
 
 } // namespace pessoa
