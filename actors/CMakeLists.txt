@@ -29,6 +29,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     archive/object_sweeper.cpp
     archive/partition_archive.cpp
     archive/path_retention.cpp
+    archive/damage_keeper.cpp
     archive/evictor.cpp
     archive/follower_check.cpp
     archive/sign_writer.cpp

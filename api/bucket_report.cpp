@@ -96,7 +96,7 @@ std::string describe_damage(const error& damage, const actors::archive_report& r
   const auto on_disks = report.local_start < report.uploaded_end
                             ? joined("; no record from offset ", report.local_start,
                                      " on is lost, because the disks have them, but eviction stops before a "
-                                     "missing object, so they may fill up")
+                                     "damaged or missing object, so they may fill up")
                             : std::string{};
   return joined(store_text(damage.message), on_disks,
                 ": put the object back, wait for retention, or copy the readable records and then delete all "

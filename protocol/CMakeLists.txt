@@ -13,6 +13,7 @@ pessoa_library(pessoa_protocol PLANTED
     archive/catalog_watch.cpp
     archive/chain_check.cpp
     archive/chain_rules.cpp
+    archive/damage_note.cpp
     archive/object_format.cpp
     archive/restore_origin.cpp
     archive/sealed_object.cpp

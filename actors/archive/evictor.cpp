@@ -74,9 +74,6 @@ void evictor::find_next() {
 }
 
 void evictor::check_next() {
-  // The disks have the only good copy.
-  if (objects_.has_damaged_blocks(next_->number))
-    return finish(error{ec::corrupt_data, "its records are damaged"});
   running_ = true;
   if (unraised_ == 0) asked_at_ = context_.now();
   objects_.check(next_, [this](const result<void>& outcome) {

@@ -12,7 +12,7 @@ class evictor {
 public:
   evictor(const archive_context& context, object_reader& objects, const object_chain& chain);
 
-  // Requires: the head is the newest object, its log start is taken over, and the node may evict.
+  // Requires: the head is the newest object, its log start and the damage note are taken over, and the node may evict.
   void advance();
 
   [[nodiscard]] std::optional<instant> next_deadline() const;

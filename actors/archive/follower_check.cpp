@@ -1,5 +1,6 @@
 #include "actors/archive/follower_check.hpp"
 
+#include "actors/archive/damage_keeper.hpp"
 #include "schema/base/joined.hpp"
 
 namespace pessoa::actors {
@@ -43,7 +44,12 @@ void follower_check::advance(const std::optional<protocol::bucket_check>& wanted
   reader_->context.log.bounds.log_start = wanted->from;
   if (next_ <= wanted->from || next_ >= wanted->to) next_ = wanted->from;
   restarts_ = next_ > wanted->from && now - checked_at_ >= check_trusted_for;
-  reader_->objects.read_newest([this](const result<header_ptr>& newest) { on_listed(newest); });
+  read_damage_note(reader_->context, [this](const result<protocol::damage_note>& note) {
+    if (!note) return fail(note.error());
+    for (const auto& damaged : *note)
+      reader_->objects.remember(damaged);
+    reader_->objects.read_newest([this](const result<header_ptr>& newest) { on_listed(newest); });
+  });
 }
 
 void follower_check::on_listed(const result<header_ptr>& newest) {

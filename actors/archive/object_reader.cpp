@@ -10,7 +10,7 @@ using protocol::object_number;
 namespace {
 
 constexpr duration memory_poll_interval = std::chrono::milliseconds{250};
-constexpr size_t damages_max = 100, damages_logged_max = 5;
+constexpr size_t damages_logged_max = 5;
 
 result<std::vector<cached_block>> decode_blocks(const protocol::object_header& object, size_t first,
                                                 size_t count, const bytes& data) {
@@ -61,14 +61,35 @@ error object_reader::described(object_number number, offset begin, offset end, c
 
 // -- damage ---
 
+bool object_reader::is_wanted(const object_part& part) const {
+  const bool on_path =
+      newest_ == nullptr
+      || (part.number >= newest_->first && !protocol::is_abandoned(newest_->abandoned, part.number));
+  return on_path && (part.end == offset{0} || part.end > context_.log.bounds.log_start);
+}
+
 const object_reader::damaged_part* object_reader::first_wanted_damage() const {
-  for (const auto& [place, damaged] : damaged_) {
-    const auto [number, end] = place;
-    const bool on_path = newest_ == nullptr
-                         || (number >= newest_->first && !protocol::is_abandoned(newest_->abandoned, number));
-    if (on_path && (end == offset{0} || end > context_.log.bounds.log_start)) return &damaged;
-  }
+  for (const auto& [place, damaged] : damaged_)
+    if (is_wanted(damaged.part)) return &damaged;
   return nullptr;
+}
+
+protocol::damage_note object_reader::wanted_damage() const {
+  protocol::damage_note out;
+  for (const auto& [place, damaged] : damaged_)
+    if (is_wanted(damaged.part)) out.push_back(damaged);
+  return out;
+}
+
+bool object_reader::remember(const damaged_part& damaged) {
+  if (damaged_.empty()) recheck_pause_.begin(context_.now());
+  if (!damaged_.try_emplace({damaged.part.number, damaged.part.end}, damaged).second) return false;
+  if (damaged_.size() <= protocol::damaged_parts_max) return true;
+  // The first damage among the records on the disks stays, because eviction has to stop there.
+  const auto& first = damaged_.begin()->second.part;
+  const bool stops_eviction = is_wanted(first) && first.end > context_.log.bounds.local_start;
+  damaged_.erase(stops_eviction ? std::prev(damaged_.end()) : damaged_.begin());
+  return true;
 }
 
 bool object_reader::is_break_wanted() const {
@@ -80,7 +101,7 @@ std::optional<error> object_reader::damage() const {
   if (gap_ && damaged_.contains({gap_->first, offset{0}})
       && (newest_ == nullptr || gap_->first >= newest_->first))
     return gap_->second;
-  if (const auto* damaged = first_wanted_damage()) return error{ec::corrupt_data, damaged->why.message};
+  if (const auto* damaged = first_wanted_damage()) return error{ec::corrupt_data, damaged->why};
   if (is_break_wanted()) return break_->why;
   return std::nullopt;
 }
@@ -114,14 +135,22 @@ void object_reader::read_again(const object_part& part, answer<void> done) {
     while (first + count < blocks.size() && (*header)->begin(first + count) < part.end)
       ++count;
     if (part.what == object_part::kind::length || count == 0) return check_once(*header, done);
-    download(*header, first, count, nullptr, done);
+    read_blocks(*header, first, count, nullptr, done);
   });
 }
 
-bool object_reader::has_damaged_blocks(object_number number) const {
-  return std::ranges::any_of(damaged_, [number](const auto& each) {
-    return each.first.first == number && each.second.part.what == object_part::kind::blocks;
+void object_reader::check_damaged_blocks(object_number number, answer<void> done) {
+  const auto found = std::ranges::find_if(damaged_, [this, number](const auto& each) {
+    const auto& part = each.second.part;
+    return part.number == number && part.what == object_part::kind::blocks && is_wanted(part);
   });
+  if (found == damaged_.end()) return done({});
+  read_again(found->second.part,
+             [this, place = found->first, done = std::move(done)](const result<void>& outcome) {
+               if (!outcome) return done(outcome);
+               damaged_.erase(place);
+               check_damaged_blocks(place.first, done);
+             });
 }
 
 bool object_reader::damage_is_near(object_number number) const {
@@ -207,14 +236,15 @@ void object_reader::first_intact(std::vector<listed_object> objects, answer<head
 void object_reader::note_outcome(const object_part& part, const result<void>& outcome) {
   if (outcome) {
     damaged_.erase({part.number, offset{0}});
-    damaged_.erase(damaged_.upper_bound({part.number, part.begin}),
-                   damaged_.upper_bound({part.number, part.end}));
-  } else if (is_damage(outcome.error())) {
-    if (damaged_.empty()) recheck_pause_.begin(context_.now());
-    if (damaged_.size() >= damages_max) damaged_.erase(damaged_.begin());
-    if (damaged_.try_emplace({part.number, part.end}, damaged_part{part, outcome.error()}).second
-        && damaged_.size() <= damages_logged_max)
-      context_.env->log->fail("bucket", outcome.error().message);
+    // The right length says nothing about the blocks.
+    std::erase_if(damaged_, [&part](const auto& each) {
+      const auto& known = each.second.part;
+      return known.number == part.number && known.end > part.begin && known.end <= part.end
+             && (part.what == object_part::kind::blocks || known.what != object_part::kind::blocks);
+    });
+  } else if (is_damage(outcome.error()) && remember({part, outcome.error().message})
+             && damaged_.size() <= damages_logged_max) {
+    context_.env->log->fail("bucket", outcome.error().message);
   }
 }
 
@@ -292,7 +322,10 @@ void object_reader::read_header(object_number number, answer<header_ptr> done) {
 void object_reader::check(const header_ptr& object, answer<void> done) {
   try_twice(
       {object->number, object_part::kind::length, object->begin(), object->end},
-      [this, object](answer<void> tried) { check_once(object, std::move(tried)); }, std::move(done));
+      [this, object](answer<void> tried) { check_once(object, std::move(tried)); },
+      [this, number = object->number, done = std::move(done)](const result<void>& outcome) {
+        outcome ? check_damaged_blocks(number, done) : done(outcome);
+      });
 }
 
 void object_reader::check_once(const header_ptr& object, answer<void> done) {
@@ -324,7 +357,7 @@ void object_reader::get_blocks(const header_ptr& object, size_t first, size_t co
   auto decoded = context_.then<std::vector<cached_block>>(
       [this, owner = owner_, reserved, done = std::move(done)](auto blocks) {
         if (!blocks) return done(blocks.error());
-        if (owner == owner_) cache_.add(owner_, std::move(*blocks), reserved);
+        if (owner == owner_ && reserved != nullptr) cache_.add(owner_, std::move(*blocks), reserved);
         done({});
       });
   context_.bucket().store().read(
@@ -335,17 +368,20 @@ void object_reader::get_blocks(const header_ptr& object, size_t first, size_t co
       });
 }
 
+void object_reader::read_blocks(const header_ptr& object, size_t first, size_t count,
+                                block_cache::reservation reserved, answer<void> done) {
+  try_twice(
+      {object->number, object_part::kind::blocks, object->begin(first),
+       object->blocks[first + count - 1].end},
+      [this, object, first, count, reserved = std::move(reserved)](answer<void> tried) {
+        get_blocks(object, first, count, reserved, std::move(tried));
+      },
+      std::move(done));
+}
+
 void object_reader::download(const header_ptr& object, size_t first, size_t count,
                              block_cache::reservation reserved, answer<void> done) {
-  if (reserved != nullptr) {
-    return try_twice(
-        {object->number, object_part::kind::blocks, object->begin(first),
-         object->blocks[first + count - 1].end},
-        [this, object, first, count, reserved](answer<void> tried) {
-          get_blocks(object, first, count, reserved, std::move(tried));
-        },
-        std::move(done));
-  }
+  if (reserved != nullptr) return read_blocks(object, first, count, std::move(reserved), std::move(done));
   reserve(0, size_of_blocks(*object, first, count),
           [this, object, first, count, done = std::move(done)](block_cache::reservation granted) {
             download(object, first, count, std::move(granted), done);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "actors/archive/archive_context.hpp"
+#include "protocol/archive/damage_note.hpp"
 
 #include <map>
 
@@ -39,7 +40,8 @@ public:
   // Of the few newest. Null: none of them has a sound header.
   void read_newest_intact(answer<header_ptr> done);
   void read_header(protocol::object_number number, answer<header_ptr> done);
-  // Whether the bucket has the object now, with this header and all the bytes that it implies. It never uses the cache.
+  // Whether the bucket has the object now, with this header and all the bytes that it implies. Blocks that are known as
+  // damaged are read again. It never uses the cache.
   void check(const header_ptr& object, answer<void> done);
   // The object on the head's path that has this offset. `before`, which may be null, saves the search if it ends there.
   // Requires: at < head->end.
@@ -66,25 +68,17 @@ public:
   [[nodiscard]] const header_ptr& newest() const { return newest_; }
   // Of an object that is still wanted. It is read again at intervals, so the report ends when it has been put back.
   [[nodiscard]] std::optional<error> damage() const;
-  // Reading has shown it, which check() does not.
-  [[nodiscard]] bool has_damaged_blocks(protocol::object_number number) const;
+  [[nodiscard]] protocol::damage_note wanted_damage() const;
+  // False: it is known already.
+  bool remember(const protocol::damaged_part& damaged);
   // In this object or one of the next few.
   [[nodiscard]] bool damage_is_near(protocol::object_number number) const;
 
 private:
   struct running_search;
   using attempt = std::function<void(answer<void>)>;
-  // A part of an object that a request reads.
-  struct object_part {
-    enum class kind : uint8_t { header, length, blocks };
-    protocol::object_number number = 0;
-    kind what = kind::header;
-    offset begin{0}, end{0}; // of its records; empty for the header
-  };
-  struct damaged_part {
-    object_part part;
-    error why;
-  };
+  using object_part = protocol::object_part;
+  using damaged_part = protocol::damaged_part;
 
   void list_newest(bool again, answer<header_ptr> done);
   void list_candidates(std::vector<listed_object> found, answer<header_ptr> done);
@@ -93,12 +87,17 @@ private:
                                                const result<bytes>& data);
   void get_header(protocol::object_number number, answer<header_ptr> done);
   void check_once(const header_ptr& object, answer<void> done);
+  void check_damaged_blocks(protocol::object_number number, answer<void> done);
   // The cache may have a header that the bucket no longer has.
   void forget_replaced(protocol::object_number number);
+  // Without a reservation, the blocks are verified and dropped.
+  void read_blocks(const header_ptr& object, size_t first, size_t count, block_cache::reservation reserved,
+                   answer<void> done);
   void get_blocks(const header_ptr& object, size_t first, size_t count,
                   const block_cache::reservation& reserved, answer<void> done);
   void try_twice(const object_part& part, const attempt& read, answer<void> done);
   void note_outcome(const object_part& part, const result<void>& outcome);
+  [[nodiscard]] bool is_wanted(const object_part& part) const;
   // Null: none.
   [[nodiscard]] const damaged_part* first_wanted_damage() const;
   [[nodiscard]] bool is_break_wanted() const;

@@ -36,8 +36,6 @@ void object_scrub::advance() {
   is_reading_ = true;
   objects_.read_header(*turn.object, [this, number = *turn.object](const result<header_ptr>& object) {
     if (!object) return finish(number, object.error());
-    // The reader checks known damage again by itself, and would forget it during this check.
-    if (objects_.has_damaged_blocks(number)) return finish(number, {});
     // That header may be from the cache.
     objects_.check(*object, [this, object = *object](const result<void>& checked) {
       checked ? read_block(object, 0) : finish(object->number, checked);

@@ -6,6 +6,7 @@ void partition_archive::advance() {
   uploads.advance();
   chain.advance();
   receipts.advance();
+  damage.advance();
   trim();
   sweeper.advance();
   scrub.advance();
@@ -13,8 +14,9 @@ void partition_archive::advance() {
 
 std::optional<instant> partition_archive::next_deadline() const {
   auto due = chain.next_deadline();
-  for (const auto next : {uploads.next_deadline(), receipts.next_deadline(), eviction.next_deadline(),
-                          sweeper.next_deadline(), scrub.next_deadline(), objects.next_deadline()})
+  for (const auto next :
+       {uploads.next_deadline(), receipts.next_deadline(), eviction.next_deadline(), sweeper.next_deadline(),
+        scrub.next_deadline(), objects.next_deadline(), damage.next_deadline()})
     due = earlier_of(due, next);
   return due;
 }
@@ -24,7 +26,7 @@ void partition_archive::trim() {
   if (chain.head() == nullptr || !log.serves) return;
   retention.advance();
   if (log.config.evicts() && !chain.tip().is_forked() && chain.head()->start <= log.bounds.log_start
-      && context.may_evict())
+      && damage.has_taken_over() && context.may_evict())
     eviction.advance();
 }
 
@@ -33,6 +35,7 @@ void partition_archive::fill(archive_report& report) const {
   report.failure = chain.failure()      ? chain.failure()
                    : uploads.failure()  ? uploads.failure()
                    : receipts.failure() ? receipts.failure()
+                   : damage.failure()   ? damage.failure()
                                         : sweeper.failure();
   if (report.failure && report.what != archive_report::state::stuck)
     report.what = archive_report::state::failing;

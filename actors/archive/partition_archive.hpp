@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/archive/block_loader.hpp"
+#include "actors/archive/damage_keeper.hpp"
 #include "actors/archive/evictor.hpp"
 #include "actors/archive/object_scrub.hpp"
 #include "actors/archive/object_sweeper.hpp"
@@ -19,6 +20,7 @@ struct partition_archive {
   object_chain chain{context, objects};
   uploader uploads{context, objects, chain};
   receipt_writer receipts{context, chain};
+  damage_keeper damage{context, objects};
   path_retention retention{context, objects, chain};
   evictor eviction{context, objects, chain};
   object_sweeper sweeper{context, chain};

@@ -3,6 +3,7 @@
 
 #include "actors/routing.hpp"
 #include "protocol/archive/catalog_format.hpp"
+#include "protocol/archive/damage_note.hpp"
 #include "protocol/archive/sign_of_life.hpp"
 #include "schema/base/joined.hpp"
 #include "simulations/check/copies.hpp"
@@ -89,6 +90,10 @@ std::optional<bucket_checks::complaint> bucket_checks::lagging(const partition_k
 bool bucket_checks::may_stay(const actors::routing_snapshot& routes, const std::string& key,
                              const bytes& content) const {
   if (key.starts_with(protocol::groups_folder(routes.archive))) return true;
+  if (protocol::decode_damage_note(content))
+    return std::ranges::any_of(partitions_, [&](const auto& each) {
+      return has_topic_(each.first.topic) && key == protocol::damage_note_key(routes.archive, each.first);
+    });
   if (const auto sign = protocol::decode_sign(content))
     return key == protocol::sign_key(routes.archive, sign->node);
   // A node removes its probes after each start. That misses a later arrival, and a node that never starts again.

@@ -7,7 +7,8 @@
 namespace pessoa::sim {
 
 bool is_key_of_partition(std::string_view key) {
-  return key.find("/topics/") != std::string_view::npos && !key.ends_with(".receipt");
+  return key.find("/topics/") != std::string_view::npos && !key.ends_with(".receipt")
+         && !key.ends_with(".damage");
 }
 
 // The timeline holds no callback of a node, so that all of them end with their store.

@@ -33,6 +33,9 @@ public:
                 [this, key, content] { return bucket_.objects.emplace(key, bytes::copy(content)).second; });
   }
   void overwrite(std::string key, bytes content, answer<void> done) override {
+    if (key.ends_with(".damage"))
+      return later<void>(done,
+                         [this, key, content] { return bucket_.objects[key] = content, result<void>{}; });
     CHECK(key.ends_with(".receipt"));
     later<void>(done, [this, content] {
       bucket_.receipt = protocol::decode_receipt(content).value();
@@ -404,6 +407,45 @@ TEST_CASE_METHOD(archived_partition, "archive: eviction stops before an object t
   pass(30s);
   CHECK(log.bounds.local_start == offset{40});
   CHECK_FALSE(report().damage);
+}
+
+TEST_CASE_METHOD(archived_partition,
+                 "archive: a new leader knows the damaged blocks, and evicts none of them", "[bucket]") {
+  log.config.local_retention_ms = -1;
+  const auto count = GENERATE(3, 2 + static_cast<int>(protocol::damaged_parts_max));
+  for (int i = 0; i < count; ++i)
+    upload({1});
+  const auto intact = bucket.objects;
+  for (int i = 1; i < count; ++i) {
+    auto& object = bucket.objects.at(key_of(i));
+    std::vector<uint8_t> flipped{object.view().begin(), object.view().end()};
+    flipped.back() ^= 1U;
+    object = bytes::take(std::move(flipped));
+    CHECK(read(i).error().code == ec::corrupt_data);
+  }
+  elect();
+  CHECK_THAT(report().damage.value().message, Catch::Contains(key_of(1)));
+  log.config.local_retention_ms = 0;
+  pass(30s);
+  CHECK(log.bounds.local_start == offset{1});
+
+  for (const auto& [key, object] : intact)
+    bucket.objects[key] = object;
+  pass(30s);
+  CHECK(log.bounds.local_start == offset{count});
+  elect();
+  CHECK_FALSE(report().damage);
+}
+
+TEST_CASE_METHOD(archived_partition, "archive: an unreadable damage note stops eviction", "[bucket]") {
+  const auto key = protocol::damage_note_key({}, {});
+  bucket.objects[key] = bytes::take(std::vector<uint8_t>(20));
+  upload({1});
+  CHECK(log.bounds.local_start == offset{0});
+  CHECK_THAT(report().failure.value().message, Catch::Contains(key));
+  bucket.objects.erase(key);
+  pass(30s);
+  CHECK(log.bounds.local_start == offset{1});
 }
 
 TEST_CASE_METHOD(archived_partition,

@@ -77,6 +77,48 @@ class InADirectory(Checks):
             self.let_node_work(1)
         self.assertLessEqual(self.first()["localStart"], first_damaged)
 
+    def damage_first_records(self):
+        """Returns the object and its intact content, once the scrub has found the damage and the bucket has a note of it."""
+        file = next(each for each in self.objects("t") if b"0" * 90 in each.read_bytes())
+        whole = file.read_bytes()
+        file.write_bytes(whole.replace(b"0" * 90, b"1" * 90, 1))
+        self.await_reason(f"{file.name}.* is damaged")
+        self.let_node_work(1)
+        return file, whole
+
+    def test_a_restart_forgets_no_damage(self):
+        self.start_numbered(1, *self.bucket_flags(), "--scrub-interval", "1s")
+        self.create_on(1)
+        self.upload(0)
+        file, whole = self.damage_first_records()
+        self.start_numbered(1, *self.bucket_flags())
+        self.ok("topic", "alter", "t", "-c", "local.retention.ms=1")
+        for _ in range(2):
+            self.let_node_work(1)
+        self.assertEqual(self.first()["localStart"], 0)
+        self.await_reason(f"{file.name}.* is damaged")
+        file.write_bytes(whole)
+        self.await_first(localStart=PART, damage=None)
+
+    @long_test
+    def test_a_late_follower_keeps_the_last_copy_of_damaged_records(self):
+        for number in 1, 2, 3:
+            self.start_numbered(number, *self.bucket_flags(), "--scrub-interval", "1s")
+        self.ok("cluster", "health", "-e")
+        self.create_on(1, 2, 3)
+        self.upload(0)
+        self.numbered[3].end()
+        self.ok("topic", "alter", "t", "-c", "local.retention.ms=1")
+        self.await_first(localStart=PART)
+        file, whole = self.damage_first_records()
+        self.start_numbered(3, *self.bucket_flags())
+        for _ in range(2):
+            self.let_node_work(3)
+        self.assertGreater(self.bytes_on_disk(3), len(part(0)))
+        self.await_reason(rf"t\[0\]: node 3 keeps offsets 0 to .*{file.name}.* is damaged")
+        file.write_bytes(whole)
+        self.eventually(lambda: self.bytes_on_disk(3), lambda size: size == 0)
+
     def test_eviction_stops_before_an_object_that_is_cut_short(self):
         self.start_numbered(1, *self.bucket_flags())
         self.create_on(1)
@@ -296,6 +338,8 @@ class OnAServer(Checks):
         rules = [rule("off", status="Disabled"), rule("elsewhere", where="<Prefix>prod/logs/</Prefix>"),
                  rule("tagged", where="<And><Prefix>prod/</Prefix><Tag><Key>old</Key><Value>yes</Value></Tag></And>"),
                  rule("markers", what="<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>"),
+                 rule("instant", what="<Transition><Days>1</Days><StorageClass>GLACIER_IR</StorageClass></Transition>"),
+                 rule("cold", what="<Transition><Days>0</Days><StorageClass>DEEP_ARCHIVE</StorageClass></Transition>"),
                  rule("company")]
         self.server.fault = lambda request: "?lifecycle" in request.path and (
             200, f"<LifecycleConfiguration>{''.join(rules)}</LifecycleConfiguration>")
@@ -305,9 +349,52 @@ class OnAServer(Checks):
         self.upload(0)
         self.let_node_work(1)
         self.assertEqual(self.first()["localStart"], 0)
-        self.await_reason("evicts nothing: remove that lifecycle rule.*the rule 'company'")
-        rules.pop()
+        for name in "cold", "company":
+            self.await_reason(f"evicts nothing: remove that lifecycle rule.*the rule '{name}'")
+            rules.pop(5)
         self.await_first(localStart=PART)
+
+    def answer_for_rules(self, answer):
+        self.server.fault = lambda request: "?lifecycle" in request.path and answer
+
+    def test_nothing_is_evicted_until_the_key_may_read_the_lifecycle_rules(self):
+        self.answer_for_rules(refusal(403, "AccessDenied"))
+        self.start_on(self.server)
+        self.create_on(1)
+        self.ok("topic", "alter", "t", "-c", "local.retention.ms=1")
+        self.upload(0)
+        self.let_node_work(1)
+        self.assertEqual(self.first()["localStart"], 0)
+        self.await_reason("evicts nothing: .*s3:GetLifecycleConfiguration.*lifecycle=none.*AccessDenied")
+        for answer, words in ((200, "<html>Welcome</html>"), "malformed"), (refusal(500, "InternalError"), "InternalError"):
+            self.answer_for_rules(answer)
+            self.await_reason(f"the lifecycle rules cannot be read: .*{words}")
+        self.assertEqual(self.first()["localStart"], 0)
+        self.answer_for_rules(refusal(404, "NoSuchLifecycleConfiguration"))
+        self.await_first(localStart=PART)
+        self.ok("cluster", "health", "-e")
+
+    def test_a_store_without_lifecycle_rules_evicts_and_so_does_one_that_is_vouched_for(self):
+        cases = (refusal(501, "NotImplemented"), ""), (refusal(403, "AccessDenied"), "&lifecycle=none")
+        for count, (answer, option) in enumerate(cases):
+            self.answer_for_rules(answer)
+            self.start_numbered(1, *self.bucket_flags(f"s3://bucket/prod?endpoint={self.server.url}{option}"))
+            if count == 0:
+                self.create_on(1)
+                self.ok("topic", "alter", "t", "-c", "local.retention.ms=1")
+            self.upload(count)
+            self.await_first(localStart=(count + 1) * PART)
+            self.ok("cluster", "health", "-e")
+
+    def test_a_rule_that_was_read_outweighs_a_refusal_and_the_operators_word(self):
+        self.answer_for_rules((200, "<LifecycleConfiguration><Rule><ID>company</ID><Status>Enabled</Status>"
+                                    "<Expiration><Days>30</Days></Expiration></Rule></LifecycleConfiguration>"))
+        self.start_numbered(1, *self.bucket_flags(f"s3://bucket/prod?endpoint={self.server.url}&lifecycle=none"))
+        self.await_reason("the rule 'company'")
+        self.answer_for_rules(refusal(403, "AccessDenied"))
+        before = len(self.server.requests)
+        self.eventually(lambda: [each for each in self.server.requests[before:] if "?lifecycle" in each.path][1:], bool)
+        self.assertFalse(self.status()["nodes"][0]["mayEvict"])
 
     def test_a_disk_that_is_short_of_space_waits_for_the_check(self):
         self.start_on(self.server)
