@@ -34,6 +34,12 @@ class KeysWorld(ConsoleWorld):
             producer.produce(topic, value, key, on_delivery=lambda error, _: error and failures.append(error))
         self.assertEqual((producer.flush(PATIENCE), failures), (0, []))
 
+    def put(self, topic, records):
+        self.ok("produce", topic, "-f", "json", stdin="\n".join(map(json.dumps, records)).encode())
+
+    def latest(self, topic):
+        return dict(line.split() for line in self.ok("consume", topic, "--latest", "-f", "%k %v\\n").out.decode().splitlines())
+
     def exported(self, topic):
         return [json.loads(line) for line in self.ok("consume", topic, "-e", "-f", "json").out.splitlines()]
 

@@ -1,5 +1,4 @@
 """pessoa topic copy"""
-import json
 import signal
 import subprocess
 import time
@@ -13,9 +12,6 @@ from world import PATIENCE
 
 
 class Copy(KeysWorld):
-    def put(self, topic, records):
-        self.ok("produce", topic, "-f", "json", stdin="\n".join(map(json.dumps, records)).encode())
-
     def by_key(self, topic):
         found = {}
         for each in self.exported(topic):
@@ -50,6 +46,34 @@ class Copy(KeysWorld):
                               for value, late, partition in (("old", 0, old), (None, 1, old), ("new", 1, new))])
         self.ok("topic", "copy", "from", "to")
         self.assertEqual({key: versions[-1][0] for key, versions in self.by_key("to").items()}, {"from0": "new", "from2": "new"})
+
+    def test_a_row_that_may_have_been_moved_or_deleted_needs_a_choice(self):
+        self.ok("topic", "create", "from", "-p", "3", *TABLE)
+        now = time.time_ns() // 1_000_000
+        self.put("from", [{"key": key, "value": value, "timestamp": now - age, "partition": partition} for key, value, age, partition in (
+            ("moved", "row", 9, 2), ("moved", None, 1, 2), ("moved", "row", 9, 0), ("tie", "low", 5, 0), ("tie", "high", 5, 1),
+            ("gone", "old", 9, 0), ("gone", "new", 5, 1), ("gone", None, 1, 1), ("missed", "row", 9, 0), ("missed", None, 1, 1))])
+        self.fails(1, "(?s)of 2 keys, such as 'moved'.*--in-doubt keep.*--in-doubt delete", "topic", "copy", "from", "keep")
+        self.assertEqual(self.exported("keep"), [])
+        for choice, wanted in ("keep", {"moved": "row", "tie": "high"}), ("delete", {"tie": "high"}):
+            self.ok("topic", "copy", "from", choice, "--in-doubt", choice)
+            self.assertEqual(self.latest(choice), wanted)
+
+    def test_a_tombstone_whose_row_may_have_been_removed_is_in_doubt(self):
+        self.ok("topic", "create", "from", "-p", "2", *TABLE)
+        now = time.time_ns() // 1_000_000
+        self.put("from", [{"key": "k", "value": "row", "timestamp": now - 9, "partition": 1}])
+        self.ok("topic", "truncate", "from", "--yes")
+        self.put("from", [{"key": "k", "value": None, "timestamp": now, "partition": 1},
+                          {"key": "k", "value": "row", "timestamp": now - 9, "partition": 0}])
+        self.fails(1, "of 1 key, 'k'", "topic", "copy", "from", "to")
+
+    def test_the_copy_keeps_the_codec(self):
+        self.ok("topic", "create", "from")
+        self.ok("produce", "from", "-z", "zstd", stdin=b"x" * 500_000)
+        self.ok("topic", "copy", "from", "to")
+        self.assertEqual(self.by_key("to"), self.by_key("from"))
+        self.assertLess(sum(each["bytes"] for each in self.start_console().call("GET", "topics/to")["partitions"]), 50_000)
 
     def test_a_limit_for_each_partition_is_not_given_to_fewer(self):
         self.ok("topic", "create", "from", "-p", "8", "-c", "retention.bytes=2000000")

@@ -61,10 +61,47 @@ std::optional<partition_merge::entry> partition_merge::take() {
 }
 
 void newest_versions::note(const client::received& record) {
+  auto& passed = passages_[record.partition];
+  if (std::exchange(passed.next, record.offset + 1) != record.offset) passed.has_gap = true;
   if (!record.key) return;
   auto& versions = last_[std::string{*record.key}];
-  std::erase_if(versions, [&](const version& each) { return each.partition == record.partition; });
-  versions.push_back({record.timestamp_ms, record.value.has_value(), record.partition, record.offset});
+  version latest{record.timestamp_ms, record.value.has_value(), record.partition, record.offset,
+                 std::hash<std::string_view>{}(record.value.value_or(""))};
+  const auto former = std::ranges::find(versions, record.partition, &version::partition);
+  if (former == versions.end()) {
+    if (passed.has_gap) latest.moved_time_ms = INT64_MIN;
+    versions.push_back(latest);
+    return;
+  }
+  latest.moved_time_ms = former->is_value ? std::optional{former->time_ms} : former->moved_time_ms;
+  *former = latest;
+}
+
+bool newest_versions::settle(std::vector<version>& versions, bool keeps_row) {
+  const auto row = std::ranges::max(versions, {}, [](const version& each) {
+    return std::pair{each.is_value, each.time_ms};
+  });
+  if (!row.is_value) return false;
+  bool is_doubtful = false;
+  for (const auto& each : versions) {
+    if (each.is_value)
+      is_doubtful = is_doubtful || (each.time_ms == row.time_ms && each.value_hash != row.value_hash);
+    else if (each.time_ms > row.time_ms && (!each.moved_time_ms || *each.moved_time_ms > row.time_ms))
+      return false;
+    else
+      is_doubtful = is_doubtful || each.time_ms > row.time_ms;
+  }
+  if (is_doubtful && keeps_row)
+    for (auto& each : versions)
+      if (!each.is_value) each.time_ms = INT64_MIN;
+  return is_doubtful;
+}
+
+newest_versions::doubts newest_versions::settle_doubts(bool keeps_rows) {
+  doubts found;
+  for (auto& [key, versions] : last_)
+    if (settle(versions, keeps_rows) && (++found.count == 1 || key < found.example)) found.example = key;
+  return found;
 }
 
 size_t newest_versions::drop_whole_keys() {

@@ -4,6 +4,7 @@
 #include "pessoa/record.hpp"
 
 #include <deque>
+#include <map>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -59,6 +60,15 @@ public:
   // After the last note(). Returns their number.
   size_t drop_whole_keys();
 
+  // Keys whose newest version the records do not tell.
+  struct doubts {
+    size_t count = 0;
+    std::string example; // the least
+  };
+  // A tombstone that is later than another partition's value has deleted the row, or has only cleared the partition from which
+  // the row was moved with its old time. Of two values with the same time either may be newer; the higher partition's wins.
+  doubts settle_doubts(bool keeps_rows);
+
   // Whether the key's newest version lies before these positions, and this record would replace it.
   [[nodiscard]] bool is_outdated(const partition_merge::entry& taken,
                                  const std::vector<int64_t>& positions) const;
@@ -69,8 +79,18 @@ private:
     bool is_value = false; // a tombstone of the same time has only moved the row out of its partition
     int32_t partition = 0;
     int64_t offset = 0;
+    size_t value_hash = 0;
+    // Of a tombstone: a row that it has moved out has at least this time. None if its partition had no row to move.
+    std::optional<int64_t> moved_time_ms = {};
     friend auto operator<=>(const version&, const version&) = default;
   };
+  struct passage {
+    int64_t next = 0;
+    bool has_gap = false; // compaction may have removed a row before its tombstone
+  };
+  static bool settle(std::vector<version>& versions, bool keeps_row);
+
+  std::map<int32_t, passage> passages_;                        // by partition
   std::unordered_map<std::string, std::vector<version>> last_; // one for each of the key's partitions
 };
 

@@ -11,6 +11,7 @@ struct copy_request {
   std::string from, to;
   std::optional<int64_t> partitions;
   std::optional<key_partitioner> partitioner;
+  std::optional<bool> keeps_doubtful_rows;
   std::map<std::string, std::string> config; // instead of the source's; an empty value stands for the default
 };
 

@@ -16,11 +16,12 @@ std::string id_for(const std::string& to) { return "pessoa-copy." + to; }
 } // namespace
 
 client::result<copy_writer> copy_writer::open(const client::cluster& cluster, const std::string& from,
-                                              const std::string& to) {
+                                              const std::string& to, std::string_view codec) {
   client::settings own;
   // Only the topic limits the size of a record.
   PESSOA_CHECK(own.set_all({{"transactional.id", id_for(to)},
                             {"acks", "all"},
+                            {"compression.type", std::string{codec}},
                             {"enable.idempotence", "true"},
                             {"max.request.size", std::to_string(message_bytes_max)},
                             {"buffer.memory", std::to_string(2 * message_bytes_max)}}));

@@ -18,7 +18,7 @@ class copy_writer {
 public:
   // Fences an earlier run, and aborts its open transaction.
   static client::result<copy_writer> open(const client::cluster& cluster, const std::string& from,
-                                          const std::string& to);
+                                          const std::string& to, std::string_view codec);
 
   // Of earlier runs between these two topics. `read` lacks the partitions that the source has gained since.
   [[nodiscard]] client::result<std::optional<copy_progress>> find_progress() const;

@@ -1,8 +1,10 @@
 // pessoa topic copy FROM TO. docs/internals/protocols/key-placement.md
+#include "client/backup_access.hpp"
 #include "client/core/due_header.hpp"
 #include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/shell_word.hpp"
+#include "schema/batch/compression.hpp"
 #include "schema/partitioners.hpp"
 #include "schema/topic_config.hpp"
 #include "services/program/values.hpp"
@@ -22,6 +24,7 @@ using steady = std::chrono::steady_clock;
 // Of records that wait for older ones of other partitions.
 constexpr size_t merge_bytes_max = 64U << 20U;
 constexpr std::chrono::milliseconds poll_time{50};
+constexpr int64_t newest_offsets_sampled = 100;
 
 struct copy_options : copy_request {
   program::connection_options connection;
@@ -56,20 +59,54 @@ client::result<bool> has_records_from(const client::cluster& cluster, const clie
   return !first.empty();
 }
 
+// That of the client's settings, or else of the first compressed batch that a sample of each partition has.
+client::result<std::string> find_codec_for(const client::cluster& cluster, const client::topic_info& topic) {
+  auto given = cluster.settings().get("compression.type").value();
+  if (given != compression_name(compression::none)) return given;
+  const client::backup_access logs{cluster};
+  std::vector<client::partition_ref> all;
+  all.reserve(topic.partitions.size());
+  for (const auto& each : topic.partitions)
+    all.push_back({&topic, each.index});
+  PESSOA_TRY(const auto starts, logs.offsets(all, client::log_bound::start));
+  PESSOA_TRY(const auto ends, logs.offsets(all, client::log_bound::last_stable));
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (starts[i] >= ends[i]) continue;
+    for (const auto from : {starts[i], ends[i] - std::min(ends[i] - starts[i], newest_offsets_sampled)}) {
+      const auto sample = logs.read(topic, all[i].index, from, key_sample_bytes_max);
+      if (!sample && sample.error().code == ec::offset_out_of_range) continue; // retention has passed it
+      PESSOA_CHECK(sample);
+      for (byte_view rest = sample->data; !rest.empty();) {
+        PESSOA_TRY(const auto header, parse_batch_header(rest));
+        if (header.codec() != compression::none) return std::string{compression_name(header.codec())};
+        rest = rest.subspan(header.size());
+      }
+    }
+  }
+  return given;
+}
+
+struct key_study {
+  partitioner_set fitting = partitioner_set::all();
+  bool has_empty_key = false; // it fits any partition
+};
+
 // By up to so many records of each partition.
-client::result<partitioner_set> find_fitting(const client::cluster& cluster, const client::topic_info& topic,
-                                             uint64_t records_max) {
-  auto fitting = partitioner_set::all();
+client::result<key_study> find_fitting(const client::cluster& cluster, const client::topic_info& topic,
+                                       uint64_t records_max) {
+  key_study found;
+  auto& fitting = found.fitting;
   const auto count = static_cast<int32_t>(topic.partitions.size());
-  if (count == 1) return fitting;
+  if (count == 1) return found;
   std::vector<uint64_t> seen(topic.partitions.size());
   PESSOA_TRY(auto reader, read_from(cluster, topic, {}, {client::on_deleted::skip}));
   PESSOA_CHECK(reader.visit(
       [&](const client::topic_partition& at, const client::received& record) -> client::result<bool> {
         if (record.key) fitting = fitting.fitting(as_bytes(*record.key), partition_id{at.partition}, count);
+        if (record.key && record.key->empty()) found.has_empty_key = true;
         return !fitting.empty() && ++seen[static_cast<size_t>(at.partition)] < records_max;
       }));
-  return fitting;
+  return found;
 }
 
 class copy_run {
@@ -84,6 +121,7 @@ public:
     PESSOA_TRY(target_.topic,
                copy_settings(cluster_, request_, source_, target_, copy_stage::before_records));
     PESSOA_CHECK(with_way_on(study_keys()));
+    PESSOA_CHECK(settle_doubts());
     PESSOA_CHECK(with_way_on(copy_records()));
     tell_of_records();
     PESSOA_CHECK(with_way_on(check_source_has_not_grown()));
@@ -154,22 +192,44 @@ private:
     const bool is_table = client::is_compacted(source_.topic);
     PESSOA_TRY(const auto of_source,
                find_fitting(cluster_, source_.topic, is_table ? UINT64_MAX : key_sample_records_max));
-    PESSOA_CHECK(choose_partitioner(of_source));
-    if (!is_table || !of_source.empty()) return {};
+    PESSOA_CHECK(choose_partitioner(of_source.fitting));
+    if (!is_table || (!of_source.fitting.empty() && !of_source.has_empty_key)) return {};
     PESSOA_TRY(auto reader, read_from(cluster_, source_.topic, {}, {client::on_deleted::skip}));
-    PESSOA_CHECK(reader.for_each([this](const client::received& record) {
-      split_.note(record);
+    PESSOA_CHECK(reader.for_each([&](const client::received& record) {
+      auto noted = record;
+      if (!of_source.fitting.empty() && record.key && !record.key->empty())
+        noted.key.reset(); // it cannot be split
+      split_.note(noted);
       return client::result<void>{};
     }));
     split_count_ = split_.drop_whole_keys();
     return {};
   }
 
+  client::result<void> settle_doubts() {
+    const auto doubts = split_.settle_doubts(request_.keeps_doubtful_rows.value_or(false));
+    doubtful_count_ = doubts.count;
+    if (doubts.count == 0 || request_.keeps_doubtful_rows) return {};
+    return client::with_remedy(
+        ec::invalid_record,
+        joined(
+            "topic ", pessoa::quoted(request_.from), " does not tell the newest version of ",
+            program::format_count(doubts.count), doubts.count == 1 ? " key, " : " keys, such as ",
+            pessoa::quoted(doubts.example),
+            ": a row has a later tombstone in another partition, which has deleted it or only moved it, or "
+            "another value of the same time"),
+        "give --in-doubt keep if such rows were moved, or --in-doubt delete if they were deleted; of two "
+        "values, "
+        "either keeps that of the higher partition\n  or: write each such row again, or a tombstone to its "
+        "partition");
+  }
+
   // The source's, so that its producers can go on with the copy.
   client::result<void> choose_partitioner(partitioner_set of_source) {
     auto allowed = partitioner_set::all();
     if (is_resumed_) {
-      PESSOA_TRY(allowed, find_fitting(cluster_, target_.topic, UINT64_MAX));
+      PESSOA_TRY(const auto of_target, find_fitting(cluster_, target_.topic, UINT64_MAX));
+      allowed = of_target.fitting;
     }
     auto demanded = request_.partitioner;
     if (!demanded) demanded = partitioner_named(cluster_.settings().get("partitioner").value());
@@ -257,6 +317,8 @@ private:
           joined("  keys that were in several partitions: ", program::format_count(split_count_),
                  "; each ends with its newest version, and older ones that would follow it are left out: ",
                  program::format_count(outdated_)));
+    if (doubtful_count_ > 0)
+      term_.say("  keys that --in-doubt has decided: " + program::format_count(doubtful_count_));
     if (target_.partitions.size() > 1)
       term_.say(joined("  keys are placed by ", name_of(partitioner_), ", which Kafka's producers to ",
                        request_.to, " must use too"));
@@ -284,14 +346,15 @@ private:
   bool is_resumed_ = false;
   key_partitioner partitioner_ = key_partitioner::murmur2;
   newest_versions split_;
-  uint64_t copied_ = 0, outdated_ = 0, split_count_ = 0;
+  uint64_t copied_ = 0, outdated_ = 0, split_count_ = 0, doubtful_count_ = 0;
 };
 
 client::result<void> copy_topic(program::console& term, const client::cluster& cluster,
                                 const copy_request& request) {
   PESSOA_TRY(auto source, client::admin{cluster}.describe_topic(request.from));
   PESSOA_CHECK(client::check_right_to_read(cluster, {{request.from, 0}}));
-  PESSOA_TRY(auto writer, copy_writer::open(cluster, request.from, request.to));
+  PESSOA_TRY(const auto codec, find_codec_for(cluster, source.topic));
+  PESSOA_TRY(auto writer, copy_writer::open(cluster, request.from, request.to, codec));
   PESSOA_TRY(auto target, open_copy_target(term, cluster, request, source));
   return copy_run{term, request, cluster, std::move(source), std::move(target), std::move(writer)}.run();
 }
@@ -326,6 +389,13 @@ void add_topic_copy(program::command topic, program::invocation& inv) {
       },
       "The partitions of the copy (as many as FROM has)");
   add_partitioner(app, o->partitioner);
+  app.add_parsed(
+      "--in-doubt", o->keeps_doubtful_rows,
+      [](const std::string& text) -> result<bool> {
+        if (text == "keep" || text == "delete") return text == "keep";
+        return error{ec::invalid_argument, pessoa::quoted(text) + " is not one of keep, delete"};
+      },
+      "keep or delete a row whose later tombstone in another partition may only have moved it");
   add_topic_config(app, o->config, true);
   program::add_connection(app, o->connection);
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return run_copy(term, *o); }; });
