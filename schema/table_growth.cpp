@@ -6,16 +6,20 @@
 
 namespace pessoa {
 
+bool is_workers_changelog(std::string_view topic,
+                          const std::function<bool(const std::string&)>& topic_exists) {
+  constexpr std::string_view changelog = ".changelog";
+  if (!topic.ends_with(changelog)) return false;
+  topic.remove_suffix(changelog.size());
+  const auto dot = topic.rfind('.');
+  return dot != std::string_view::npos && topic_exists(joined(topic.substr(0, dot), ".topology"));
+}
+
 bool grows_only_while_empty(std::string_view topic, const topic_config& wanted,
                             const std::function<bool(const std::string&)>& topic_exists) {
   if (!wanted.compacts() || wanted.allows_more_partitions) return false;
   if (wanted.index_keys || is_internal_topic(topic) || topic == schemas_topic) return false;
-  // The keys of APP.STORE.changelog lie in the partition of their task, whatever their hash.
-  constexpr std::string_view changelog = ".changelog";
-  if (!topic.ends_with(changelog)) return true;
-  topic.remove_suffix(changelog.size());
-  const auto dot = topic.rfind('.');
-  return dot == std::string_view::npos || !topic_exists(joined(topic.substr(0, dot), ".topology"));
+  return !is_workers_changelog(topic, topic_exists);
 }
 
 error table_cannot_grow(std::string_view topic, int32_t partitions) {

@@ -30,7 +30,7 @@ error no_partitioner_fits(const std::string& table) {
              "its key"),
       joined("write to a copy that has each key in one partition: ", command_for("topic copy", table), " NEW",
              "\n  or: give each record its partition, or choose one with the client setting partitioner "
-             "(--partitioner)"),
+             "(produce --partitioner NAME, or --client-config partitioner=NAME for a worker)"),
       error_reason::partitioner_unknown);
 }
 

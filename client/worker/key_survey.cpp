@@ -17,6 +17,7 @@ constexpr uint32_t first_round_bytes = 16U << 10U, later_round_bytes = 1U << 20U
 // A table is surveyed whole. A stream's history has no bound, and may lie in a bucket.
 constexpr int64_t stream_offsets_max = 10'000;
 constexpr size_t decoded_records_max = 500;
+constexpr duration idle_survey_interval = std::chrono::seconds{1};
 
 } // namespace
 
@@ -31,53 +32,82 @@ routine<void> key_survey::check(cluster_access& cluster) {
   co_return result<void>{};
 }
 
+bool key_survey::is_due(instant now) const {
+  return keys_->has_strays() && keys_->needs_survey() && now >= due_at_ && running_.expired();
+}
+
+routine<void> key_survey::recall(cluster_access& cluster, topic_partition at, int64_t position) {
+  if (position <= recalled_[at]) co_return result<void>{};
+  PESSOA_AWAIT_TRY(auto parts, find_parts(cluster, at.topic, at.partition));
+  for (auto& part : parts) {
+    part.range = {std::max(part.range.start, recalled_[at]), std::min(part.range.end, position)};
+    while (part.range.start < part.range.end) {
+      PESSOA_AWAIT_CHECK(read_next(cluster, part, later_round_bytes, true));
+      // Once a survey has settled the partitioner, no further key takes memory.
+      PESSOA_AWAIT_CHECK(check(cluster));
+      recalled_[at] = std::min(part.range.start, position);
+    }
+  }
+  co_return result<void>{};
+}
+
 routine<void> key_survey::survey(cluster_access& cluster) {
   const auto running = std::make_shared<bool>();
   running_ = running;
   const auto number = ++begun_;
   std::vector<unread_part> parts;
-  for (const auto& topic : keys_->topics())
-    PESSOA_AWAIT_CHECK(find_unread(cluster, topic, parts));
+  for (const auto& topic : keys_->scope().topics) {
+    PESSOA_AWAIT_TRY(auto all, find_parts(cluster, topic, std::nullopt));
+    for (auto& part : all) {
+      const auto known = positions_.find({topic, part.partition});
+      const auto wanted = known != positions_.end()               ? known->second
+                          : keys_->scope().tables.contains(topic) ? 0
+                                                                  : part.range.end - stream_offsets_max;
+      part.range.start = std::max(part.range.start, wanted);
+      if (part.range.start < part.range.end) parts.push_back(std::move(part));
+    }
+  }
   for (auto bytes = positions_.empty() ? first_round_bytes : later_round_bytes;
        !parts.empty() && keys_->needs_survey(); bytes = later_round_bytes) {
-    for (auto& part : parts)
-      PESSOA_AWAIT_CHECK(read_next(cluster, part, bytes));
+    for (auto& part : parts) {
+      PESSOA_AWAIT_CHECK(read_next(cluster, part, bytes, false));
+      positions_[{part.topic.name, part.partition}] = part.range.start;
+    }
     std::erase_if(parts, [](const unread_part& part) { return part.range.start >= part.range.end; });
     keys_->end_round();
   }
   // The next survey is for a stray key, whose other records may be anywhere.
   if (!keys_->needs_survey()) positions_.clear();
   completed_ = number;
+  due_at_ = cluster.now() + idle_survey_interval;
   co_return result<void>{};
 }
 
-routine<void> key_survey::find_unread(cluster_access& cluster, std::string topic,
-                                      std::vector<unread_part>& parts) {
+routine<std::vector<key_survey::unread_part>>
+key_survey::find_parts(cluster_access& cluster, std::string topic, std::optional<int32_t> only) {
   PESSOA_AWAIT_TRY(const auto found, find_topic(cluster, topic));
   const auto& info = found.info;
   keys_->set_partitions(static_cast<int32_t>(info.partitions.size()));
+  std::vector<unread_part> parts;
+  if (info.partitions.size() == 1) co_return parts;
   std::vector<place_question> questions;
   for (const auto& each : info.partitions) {
+    if (only && each.index != *only) continue;
     questions.push_back({{topic, each.index}, at_start{}, true});
     questions.push_back({{topic, each.index}, at_end{}, true});
   }
   auto asking = cluster.call<std::vector<place_found>>(
       [questions](engine& core) { return find_places(core, questions); });
   PESSOA_AWAIT_TRY(const auto places, std::move(asking));
-  for (size_t i = 0; i < questions.size(); i += 2) {
-    const auto& at = questions[i].at;
-    const auto end = places[i + 1].offset.value_or(0);
-    const auto known = positions_.find(at);
-    const auto wanted = known != positions_.end() ? known->second
-                        : is_compacted(info)      ? 0
-                                                  : end - stream_offsets_max;
-    const auto start = std::max(wanted, places[i].offset.value_or(0));
-    if (start < end) parts.push_back({{info.name, info.id, -1, {}, {}}, at.partition, {start, end}});
-  }
-  co_return result<void>{};
+  for (size_t i = 0; i < questions.size(); i += 2)
+    parts.push_back({{info.name, info.id, -1, {}, {}},
+                     questions[i].at.partition,
+                     {places[i].offset.value_or(0), places[i + 1].offset.value_or(0)}});
+  co_return parts;
 }
 
-routine<void> key_survey::read_next(cluster_access& cluster, unread_part& part, uint32_t bytes_max) {
+routine<void> key_survey::read_next(cluster_access& cluster, unread_part& part, uint32_t bytes_max,
+                                    bool is_used) {
   const topic_partition at{part.topic.name, part.partition};
   const auto from = part.range.start;
   auto fetching = cluster.call<fetched_batches>([part, bytes_max](engine& core) {
@@ -89,15 +119,20 @@ routine<void> key_survey::read_next(cluster_access& cluster, unread_part& part, 
     co_return error{ec::timed_out, fetched.error().message};
   if (!fetched) co_return fetched.error();
   chunk_reader reader{{at, 0, from, from, bytes::take(committed_part(std::move(*fetched), from).data)}};
+  const bool is_table = keys_->scope().tables.contains(at.topic);
   while (!reader.done()) {
     std::vector<received> records;
     std::vector<std::shared_ptr<const void>> owners;
     PESSOA_CO_CHECK(reader.read(decoded_records_max, records, owners));
-    for (const auto& record : records)
-      if (record.key) PESSOA_CO_CHECK(keys_->see(*record.key, at.partition, record.value.has_value()));
+    for (const auto& record : records) {
+      if (!record.key) continue;
+      const split_keys::keyed_record keyed{*record.key, at.partition, record.value.has_value(),
+                                           is_table ? std::nullopt : std::optional{record.timestamp_ms}};
+      PESSOA_CO_CHECK(is_used ? keys_->use(keyed) : keys_->see(keyed));
+    }
   }
   PESSOA_ASSERT(reader.position() > from, to_string(at), from);
-  positions_[at] = part.range.start = reader.position();
+  part.range.start = reader.position();
   co_return result<void>{};
 }
 

@@ -234,7 +234,8 @@ result<void> table_writer::seal() {
   PESSOA_CHECK(changes_.apply(*table_, layout_, content_));
   // The rows of a former topic of this name have its partitions.
   if (!changes_.split_key() || offsets_.size() > 1) return {};
-  const auto why = client::split_key_error({topic_}, std::nullopt, *changes_.split_key());
+  const auto why =
+      client::split_key_error(client::key_scope::of_table(topic_), std::nullopt, *changes_.split_key());
   return connect::blocked(why.message, why.hint);
 }
 

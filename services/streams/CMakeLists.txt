@@ -25,6 +25,7 @@ pessoa_library(pessoa_streams PLANTED
     core/stateless_operators.cpp
     core/store.cpp
     core/task.cpp
+    core/stage_keys.cpp
     core/task_context.cpp
     core/task_input.cpp
     core/timed_operator.cpp

@@ -1,8 +1,8 @@
 #include "pessoa/streams/test_driver.hpp"
 
-#include "client/core/split_keys.hpp"
 #include "pessoa/streams/topology.hpp"
 #include "schema/base/murmur2.hpp"
+#include "services/streams/core/stage_keys.hpp"
 #include "services/streams/core/task.hpp"
 
 namespace pessoa::streams {
@@ -112,8 +112,8 @@ public:
                           given.close_when_idle};
       wanted.wait_after_idle = given.wait_after_idle;
       auto& keys = keys_[each.stage];
-      if (auto topics = external_inputs(plan_->stages[each.stage]); !keys && !topics.empty())
-        keys = std::make_shared<client::split_keys>(std::move(topics), options_.partitions);
+      if (auto scope = key_scope_of(*plan_, each.stage, {}); !keys && !scope.topics.empty())
+        keys = std::make_shared<client::split_keys>(std::move(scope), options_.partitions);
       wanted.keys = keys;
       each.running = or_throw(task::open(std::move(wanted), state));
     }

@@ -5,6 +5,7 @@
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 #include <set>
 #include <string>
@@ -23,7 +24,7 @@ int32_t place_of(key_partitioner by, const std::string& key, int32_t partitions)
 class keyed_history {
 public:
   explicit keyed_history(uint64_t seed) : random_(seed), count_(2 + static_cast<int32_t>(random_.below(3))) {
-    readers_.assign(static_cast<size_t>(count_), split_keys{{"t"}, count_});
+    readers_.assign(static_cast<size_t>(count_), split_keys{key_scope::of_table("t"), count_});
   }
 
   // Returns the first violation.
@@ -44,7 +45,7 @@ public:
       places_[key].insert(partition);
       const bool is_split = is_used && places_[key].size() > 1;
       auto& reader = readers_[static_cast<size_t>(partition)];
-      const bool goes_on = (!is_used || reader.use(key, partition, true).ok()) && survey(reader);
+      const bool goes_on = (!is_used || reader.use({key, partition}).ok()) && survey(reader);
       if (!goes_on) return is_split ? "" : "a reader has stopped without cause";
       // The reader of the key's other partition notices it at its next check.
       if (is_split)
@@ -59,7 +60,7 @@ private:
   bool survey(split_keys& reader) const {
     if (!reader.needs_survey()) return true;
     for (const auto& [key, partition] : log_)
-      if (!reader.see(key, partition, true)) return false;
+      if (!reader.see({key, partition})) return false;
     reader.end_round();
     return true;
   }
@@ -82,6 +83,24 @@ std::string first_split_key_violation(const std::string& plant) {
   return found;
 }
 
+// Whether a reader of a stream stops at one key in two partitions at these times.
+bool stops_at(int64_t reach_ms, int64_t seen_ms, int64_t used_ms) {
+  split_keys keys{{{"s"}, {}, false, reach_ms}, 2};
+  keys.see({"k", 0, true, seen_ms}).value();
+  return !keys.use({"k", 1, true, used_ms}).ok();
+}
+
+bool finds_all_within_the_reach(const std::string& plant) {
+  plants::active() = plant;
+  bool is_right = true;
+  for (int64_t seen = 0; seen < 40; ++seen)
+    for (int64_t used = 0; used < 40; ++used)
+      if (const auto distance = std::abs(seen - used); distance <= 7 || distance >= 14)
+        is_right = is_right && stops_at(7, seen, used) == (distance <= 7);
+  plants::active().clear();
+  return is_right;
+}
+
 } // namespace
 
 TEST_CASE("split keys: readers of single partitions stop if a key of theirs is in two, and only then",
@@ -95,32 +114,54 @@ TEST_CASE("split keys: each bug in the rule is found", "[client][consumer]") {
   CHECK(first_split_key_violation("unused_key_stops") == "a reader has stopped without cause");
 }
 
-TEST_CASE("split keys: one stray key is found among more keys than the sample holds", "[client][consumer]") {
+TEST_CASE("split keys: each key of a table is found, and more than the limit are refused",
+          "[client][consumer]") {
+  constexpr int32_t count = 100'000;
+  split_keys keys{key_scope::of_table("t"), 4, count};
+  int32_t added = 0, found = 0;
+  for (int32_t i = 0; i < count; ++i)
+    added += keys.see({std::to_string(i), i % 4}).ok() ? 1 : 0;
+  for (int32_t i = 0; i < count; ++i)
+    found += keys.use({std::to_string(i), i % 4}) && !keys.use({std::to_string(i), (i + 1) % 4}) ? 1 : 0;
+  CHECK(added == count);
+  CHECK(found == count);
+  const auto why = keys.use({"one more", 0}).error();
+  CHECK_THAT(why.message, Catch::Contains("more than 100000 are too many"));
+  CHECK_THAT(why.hint, Catch::Contains("pessoa topic copy t NEW"));
+}
+
+TEST_CASE("split keys: there is no limit while one partitioner fits", "[client][consumer]") {
   const auto by = GENERATE(from_range(key_partitioners));
-  split_keys keys{{"t"}, 4, 8};
-  const auto survey = [&] {
-    result<void> seen;
-    for (int i = 0; i < 1000 && seen; ++i)
-      seen = keys.see(std::to_string(i), place_of(by, std::to_string(i), 4), true);
-    keys.end_round();
-    return seen;
-  };
-  keys.use("0", place_of(by, "0", 4), true).value();
-  survey().value();
-  CHECK_FALSE(keys.needs_survey());
-  auto outcome = keys.use("500", (place_of(by, "500", 4) + 1) % 4, false);
-  CHECK(keys.needs_survey());
-  if (outcome) outcome = survey();
-  REQUIRE_FALSE(outcome.ok());
-  CHECK_THAT(outcome.error().message, Catch::Contains("'500' of topic t is in partitions"));
-  CHECK_THAT(outcome.error().hint, Catch::Contains("pessoa topic copy t NEW"));
+  split_keys keys{key_scope::of_table("t"), 4, 8};
+  for (int i = 0; i < 100; ++i)
+    keys.use({std::to_string(i), place_of(by, std::to_string(i), 4)}).value();
+  CHECK_FALSE(keys.use({"50", (place_of(by, "50", 4) + 1) % 4}).ok());
+}
+
+TEST_CASE("split keys: records of a stream meet only within the reach", "[client][consumer]") {
+  CHECK(finds_all_within_the_reach(""));
+  CHECK_FALSE(finds_all_within_the_reach("period_stands_alone"));
+  CHECK(stops_at(key_scope::endless, 0, 1'000'000'000));
+  CHECK_FALSE(stops_at(0, 5, 5));
+}
+
+TEST_CASE("split keys: a lookup contradicts only a row, and only if the reader makes it",
+          "[client][consumer]") {
+  split_keys keys{{{"s", "t"}, {"t"}}, 3};
+  CHECK(keys.use({"absent", 0, true, 5}).ok());
+  CHECK(keys.use({"absent", 1, true, 5}).ok());
+  CHECK(keys.use({"k", 0}).ok());
+  CHECK(keys.see({"k", 1, true, 5}).ok());
+  CHECK_THAT(keys.use({"k", 1, true, 5}).error().hint,
+             Catch::Contains("pessoa topic copy s NEW --partitioner murmur2") && Catch::Contains("key_by"));
+  CHECK_FALSE(keys.see({"absent", 1}).ok());
 }
 
 TEST_CASE("split keys: tombstones alone may be in every partition, as in a changelog", "[client][consumer]") {
-  split_keys keys{{"t"}, 3};
+  split_keys keys{key_scope::of_table("t"), 3};
   for (int32_t partition = 0; partition < 3; ++partition)
-    CHECK(keys.use("#open", partition, false).ok());
-  CHECK_FALSE(keys.use("#open", 0, true).ok());
+    CHECK(keys.use({"#open", partition, false}).ok());
+  CHECK_FALSE(keys.use({"#open", 0}).ok());
 }
 
 } // namespace pessoa::client::test

@@ -111,6 +111,14 @@ class Replays(KeysWorld):
                 replay(f"{way}3")
                 self.assertEqual(self.places(f"{way}3"), self.places("from"))
 
+    def test_a_given_partitioner_places_keys_anew(self):
+        for topic in "from", "to", "direct":
+            self.ok("topic", "create", topic, "-p", "3")
+        self.librdkafka("from", KEYS)
+        self.ok("produce", "direct", *ROWS, stdin=rows(KEYS, "v"))
+        self.ok("produce", "to", "-f", "json", "--partitioner", "murmur2", stdin=self.ok("consume", "from", "-e", "-f", "json").out)
+        self.assertEqual(self.places("to"), self.places("direct"))
+
     def test_an_export_without_the_number_goes_by_key_unless_the_partition_is_a_choice(self):
         self.ok("topic", "create", "from", "-p", "3")
         self.librdkafka("from", KEYS)

@@ -364,7 +364,7 @@ class KeysInTwoPartitions(Expressions):
         self.fails(1, self.SPLIT, "streams", "run", "count", "--from", same, "--from", other, "--to", "counts", *self.COUNT)
 
     @long_test
-    def test_more_keys_than_the_sample_holds_do_not_hide_it(self):
+    def test_many_keys_do_not_hide_it(self):
         self.ok("topic", "create", "many", "-p", "2")
         self.produce("many", (f"{key}\t1" for key in range(150_000)), "-f", "%k\t%v\n", "-p", "0")
         self.produce("many", (f"{key}\t1" for key in range(149_950, 300_000)), "-f", "%k\t%v\n", "-p", "1")

@@ -188,8 +188,12 @@ routine<void> sink_runner::serve() {
 
 routine<void> sink_runner::copy_records(session& at) {
   auto& cluster = context_.cluster;
+  if (at.from > 0) PESSOA_AWAIT_CHECK(check_keys(at));
   for (;;) {
     if (staging_) PESSOA_CO_CHECK(staging_->check(at.generation));
+    if (const auto survey = share_->surveys.find(at.topic);
+        survey != share_->surveys.end() && survey->second.is_due(cluster.now()))
+      PESSOA_AWAIT_CHECK(survey->second.check(cluster));
     PESSOA_CO_TRY(const bool advanced, gather(at));
     PESSOA_AWAIT_CHECK(check_deletions(at));
     const bool flushes = is_due(at);
@@ -635,7 +639,8 @@ routine<void> sink_runner::flush(session& at) {
 routine<void> sink_runner::check_keys(session& at) {
   const auto& topic = at.partition->topic;
   if (!client::is_compacted(topic) || topic.partitions.size() == 1) co_return result<void>{};
-  if (!at.keeps_table) {
+  const bool is_first = !at.keeps_table;
+  if (is_first) {
     const std::function<result<std::string>()> ask = [to = share_->destination, partition = at.partition] {
       return to->how_to_empty(*partition);
     };
@@ -644,10 +649,12 @@ routine<void> sink_runner::check_keys(session& at) {
   }
   if (!*at.keeps_table) co_return result<void>{};
   const auto partitions = static_cast<int32_t>(topic.partitions.size());
-  auto& survey = share_->surveys.try_emplace(at.topic, std::vector{at_.topic}, partitions).first->second;
+  auto& survey =
+      share_->surveys.try_emplace(at.topic, client::key_scope::of_table(at_.topic), partitions).first->second;
+  if (is_first) PESSOA_AWAIT_CHECK(survey.recall(context_.cluster, at_, at.from));
   for (const auto& each : at.gathered->entries)
     if (const auto& record = *each.record; record.key)
-      PESSOA_CO_CHECK(survey.keys()->use(*record.key, at_.partition, record.value.has_value()));
+      PESSOA_CO_CHECK(survey.keys()->use({*record.key, at_.partition, record.value.has_value()}));
   PESSOA_AWAIT_CHECK(survey.check(context_.cluster));
   co_return result<void>{};
 }

@@ -25,7 +25,8 @@ void row_table::apply(const client::received& record) {
   auto& held = at->second;
   held.places.add(record.partition, record.value.has_value());
   if (held.places.is_split())
-    throw query_failure{client::split_key_error({source_.topic}, record.key, held.places)};
+    throw query_failure{
+        client::split_key_error(client::key_scope::of_table(source_.topic), record.key, held.places)};
   on_change_ ? fill_and_report(held, record) : fill(held, record);
   if (!source_.is_table && held.is != entry::state::live) {
     const auto dropped = std::move(held);

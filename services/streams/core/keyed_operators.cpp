@@ -70,7 +70,7 @@ public:
     const void* value = node_.unwrap(record.value);
     if (value == nullptr || (!record.key && !node_.keeps_unmatched))
       return context_.count(context_.counts.nulls);
-    context_.check_key_partition();
+    context_.check_stream_key();
     const auto row = record.key ? state_.find(key_of(record)) : store::slot{};
     forwarder out{*this, output::main, record};
     if (row || node_.keeps_unmatched) node_.join(value, row ? row->value.get() : nullptr, out);

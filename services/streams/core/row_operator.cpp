@@ -29,7 +29,7 @@ row_operator::row_operator(task_context& context, const detail::row_node& node, 
 // -- records ---
 
 bool row_operator::read(const client::received& record) {
-  context_.check_key_partition();
+  context_.check_table_key();
   is_first_read_ = !is_rereading() || record.offset >= progress_.read_until;
   has_row_ = false;
   columns_.clear();

@@ -48,8 +48,6 @@ bool row_operator::sweep_next() {
   }
   sweep_from_->assign(at.key()).push_back('\0');
   if (unswept_rows_ > 0) --unswept_rows_;
-  if (row_of(at).has_columns && row_of(at).generation == progress_.generation)
-    context_.check_key(key_of(at), true);
   refresh(at);
   return true;
 }

@@ -20,13 +20,6 @@ constexpr size_t reason_bytes_max = 300;
 
 } // namespace
 
-std::vector<std::string> external_inputs(const stage& of) {
-  std::vector<std::string> topics;
-  for (const auto& input : of.inputs)
-    if (!input.written_by) topics.push_back(input.topic);
-  return topics;
-}
-
 std::string shown_reason(std::string_view text) { return abbreviated(printable(text), reason_bytes_max); }
 
 namespace {
@@ -65,6 +58,12 @@ void record_counts::add_to(metrics& totals) const {
   totals.bad_records += bad.count;
   totals.withdrawn_results += withdrawn_results;
   totals.bad_rows += bad_rows;
+}
+
+task_context::task_context(task_options given) : options(std::move(given)) {
+  if (!options.keys) return;
+  for (const auto& input : stage().inputs)
+    is_table_.push_back(options.keys->scope().tables.contains(input.topic));
 }
 
 std::string task_context::describe(origin record) const {
@@ -130,18 +129,25 @@ void task_context::write_dead_letter(const provenance& record, const std::string
   out.add({.topic = &options.of->dead_letter_topic, .cause = present}, record.key, record.value, headers);
 }
 
-void task_context::check_key_partition() const {
-  if (original != nullptr && original->key) check_key(*original->key, original->value.has_value());
+void task_context::check_table_key() const {
+  if (options.keys && is_table_[present.input]) check_key(std::nullopt);
 }
 
-void task_context::check_key(std::string_view key, bool is_value) const {
-  if (!options.keys) return;
-  if (const auto used = options.keys->use(key, options.partition, is_value); !used)
-    throw task_failure{used.error()};
+void task_context::check_stream_key() const {
+  if (!options.keys || original == nullptr || is_table_[present.input]) return;
+  if (has_own_time) options.keys->distrust_times();
+  check_key(original->timestamp_ms);
+}
+
+void task_context::check_key(std::optional<int64_t> stream_time_ms) const {
+  if (original == nullptr || !original->key) return;
+  const auto used =
+      options.keys->use({*original->key, options.partition, original->value.has_value(), stream_time_ms});
+  if (!used) throw task_failure{used.error()};
 }
 
 bool task_context::admits(const std::optional<std::string_view>& key, const void* value) {
-  if (value != nullptr) check_key_partition();
+  if (value != nullptr) check_stream_key();
   if (!key || value == nullptr)
     count(counts.nulls);
   else if (key->size() > key_bytes_max)

@@ -30,9 +30,6 @@ struct task_options {
   std::shared_ptr<client::split_keys> keys = {}; // of the stage; null if it has only repartitions as inputs
 };
 
-// The inputs whose producers have chosen the partitions of their keys.
-std::vector<std::string> external_inputs(const stage& of);
-
 // A short line, for reports and headers. A decoder's message may quote the record.
 std::string shown_reason(std::string_view text);
 
@@ -55,7 +52,7 @@ struct record_counts {
 
 class task_context {
 public:
-  explicit task_context(task_options given) : options(std::move(given)) {}
+  explicit task_context(task_options given);
 
   [[nodiscard]] const streams::stage& stage() const { return options.of->stages[options.stage]; }
   // "topic orders, partition 3, offset 17"
@@ -75,10 +72,10 @@ public:
   [[nodiscard]] std::optional<provenance> provenance_for_letters() const;
   // Whether an operator with state can take a record with this key and value. Counts or rejects it otherwise.
   bool admits(const std::optional<std::string_view>& key, const void* value);
-  // For an operator that looks up the key of the record in hand. Throws task_failure if that is in two partitions.
-  void check_key_partition() const;
-  // Likewise for a key of this task's partition.
-  void check_key(std::string_view key, bool is_value) const;
+  // For each record that is taken in hand. Throws task_failure if it is of a table, and its key is in two partitions.
+  void check_table_key() const;
+  // Likewise if it is of a stream, for an operator that looks up its key.
+  void check_stream_key() const;
 
   // Records that were written together reach the upstream tasks at different moments. Without this wait, the first task
   // to leave idleness would make the records of the others late.
@@ -96,6 +93,7 @@ public:
   std::map<std::string, std::string> warnings; // for the log: the latest of each subject
   size_t state_bytes = 0;                      // changed since the last commit, by estimate
   bool finishing = false;                      // no record can come any more
+  bool has_own_time = false;                   // the event time of the record in hand is not its timestamp
   size_t carried_bytes = 0;                    // of the record in hand, in its results for repartitions
 
 private:
@@ -103,6 +101,9 @@ private:
     return kind.count > 0 && kind.last.input == present.input && kind.last.offset == present.offset;
   }
   void write_dead_letter(const provenance& record, const std::string& reason);
+  void check_key(std::optional<int64_t> stream_time_ms) const;
+
+  std::vector<bool> is_table_; // by input; empty if no keys are checked
 };
 
 } // namespace pessoa::streams

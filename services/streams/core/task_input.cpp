@@ -76,6 +76,7 @@ bool task_input::decode_record(const client::received& record, timestamp wall) {
     context_.count(context_.counts.nulls);
     return false;
   }
+  context_.check_table_key();
   detail::source_node::decoded decoded;
   try {
     decoded = node_.decode(record);
@@ -109,6 +110,7 @@ void task_input::process_next() {
     if (marks_ && marks_->apply(*upstream)) quiet_since_.reset();
   } else {
     ++context_.counts.read;
+    context_.has_own_time = head_->time != record.timestamp_ms;
     if (head_->is_unmatched) ++context_.counts.unmatched;
     if (head_->value) {
       time_ = std::max(time_, head_->time);

@@ -1,5 +1,7 @@
 // Takes a task over: fencing, offsets and state, in that order.
+#include "client/scan.hpp"
 #include "schema/base/shell_word.hpp"
+#include "services/streams/core/stage_keys.hpp"
 #include "services/streams/worker/task_runner.hpp"
 
 #include <algorithm>
@@ -49,6 +51,13 @@ routine<void> task_runner::open(session& at) {
   report_.open(offsets);
   const auto started = start(at, offsets);
   if (!started) co_return fatal(started.error());
+  if (const auto survey = worker_.surveys.find(stage_index_); survey != worker_.surveys.end())
+    for (size_t i = 0; i < stage_.inputs.size(); ++i)
+      if (const auto& input = stage_.inputs[i];
+          !input.written_by && survey->second.keys()->scope().tables.contains(input.topic)) {
+        const client::topic_partition from{input.topic, partition_};
+        PESSOA_AWAIT_CHECK(survey->second.recall(worker_.cluster, from, at.committed[i]));
+      }
   if (stage_.has_rows) PESSOA_AWAIT_CHECK(resume_rows(at));
   co_return result<void>{};
 }
@@ -135,8 +144,11 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
   const auto end_validity =
       std::chrono::duration_cast<std::chrono::milliseconds>(3 * worker_.cluster.config().fetch_wait);
   std::shared_ptr<client::split_keys> keys;
-  if (const auto topics = external_inputs(stage_); !topics.empty())
-    keys = worker_.surveys.try_emplace(stage_index_, topics, worker_.layout.task_counts[stage_index_])
+  auto compacted = worker_.layout.compacted_outputs;
+  for (const auto& input : stage_.inputs)
+    if (client::is_compacted(worker_.layout.topics.at(input.topic).info)) compacted.insert(input.topic);
+  if (const auto scope = key_scope_of(*worker_.of, stage_index_, compacted); !scope.topics.empty())
+    keys = worker_.surveys.try_emplace(stage_index_, scope, worker_.layout.task_counts[stage_index_])
                .first->second.keys();
   PESSOA_TRY(at.core,
              task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,

@@ -105,6 +105,9 @@ routine<void> task_runner::serve() {
       commit_due = std::max(commit_due, cluster.now() + worker_.options.commit_interval / 2);
     }
     if (ends) co_return steps ? result<void>{} : fatal(steps.error());
+    if (const auto survey = worker_.surveys.find(stage_index_);
+        survey != worker_.surveys.end() && survey->second.is_due(cluster.now()))
+      PESSOA_AWAIT_CHECK(survey->second.check(cluster));
     delete_consumed(at);
     // Inputs that wait (S1) must not keep the fetch budget from the one that they wait for.
     for (size_t i = 0; i < at.readers.size(); ++i)

@@ -391,6 +391,7 @@ private:
         if (const auto* rows = rows_behind(plan_, name);
             rows != nullptr && !layout_.table_outputs.contains(name))
           PESSOA_CO_CHECK(check_table_output(*rows, found.topic.info));
+        if (client::is_compacted(found.topic.info)) layout_.compacted_outputs.insert(name);
         layout_.outputs.push_back({name, found.topic.info.id, found.topic.info.restore_source != 0});
         if (found.created)
           options_.log(

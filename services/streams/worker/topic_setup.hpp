@@ -14,6 +14,7 @@ struct topic_layout {
   std::vector<output_topic> outputs = {};
   std::map<std::string, client::topic_info> table_outputs = {}; // those with the results of tables
   std::vector<std::string> outputs_before_upgrade = {}; // they cannot serve only committed records yet
+  std::set<std::string> compacted_outputs = {};
 };
 
 // The arguments outlive the routine. After an error that is not permanent it may be repeated.

@@ -1,5 +1,6 @@
 // pessoa consume TOPIC...: prints records. Follows, unless -e, -n or an end in -o says where to stop.
 #include "tools/cli/records/consume.hpp"
+#include "schema/table_growth.hpp"
 #include "schema/topic_config.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/program/values.hpp"
@@ -53,8 +54,11 @@ public:
   // Decides where each partition begins and ends.
   client::result<void> prepare(const opened_topics& opened, const program::interrupts& signals) {
     printer_.note_topics(opened.topics);
-    for (auto& topic : opened.topics)
+    const auto exists = [&opened](const std::string& name) { return opened.cluster.topic(name).ok(); };
+    for (auto& topic : opened.topics) {
       sizes_.push_back(topic.partitions.size());
+      if (o_.latest && is_workers_changelog(topic.name, exists)) latest_.keep_partitions_apart(topic.name);
+    }
     const auto wait = announced_wait(term_, opened.cluster, signals);
     PESSOA_TRY(auto all, reports::select_partitions(opened.topics, o_.partitions));
     PESSOA_TRY(plan_, plan_consume(opened.cluster, o_, all, wait));

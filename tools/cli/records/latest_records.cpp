@@ -13,11 +13,11 @@ client::result<void> latest_records::add(const client::received& record) {
   auto topic = topics_.find(record.topic);
   if (topic == topics_.end()) topic = topics_.try_emplace(std::string{record.topic}).first;
   auto copy = record.to_record();
-  // A worker's changelog has the state of one task in each partition, and tasks use the same keys.
-  const auto scope = record.topic.ends_with(".changelog") ? record.partition : 0;
+  const auto scope = changelogs_.contains(topic->first) ? record.partition : 0;
   auto& newest = topic->second[scope][std::move(*copy.key)];
   newest.places.add(record.partition, record.value.has_value());
-  if (newest.places.is_split()) return client::split_key_error({topic->first}, record.key, newest.places);
+  if (newest.places.is_split())
+    return client::split_key_error(client::key_scope::of_table(topic->first), record.key, newest.places);
   newest = {newest.places, record.offset, record.timestamp_ms, std::move(copy.value),
             std::move(copy.headers)};
   return {};

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <unordered_map>
 
@@ -13,6 +14,8 @@ namespace pessoa::cli {
 
 class latest_records {
 public:
+  // A worker's changelog has the state of one task in each partition, and tasks use the same keys.
+  void keep_partitions_apart(const std::string& topic) { changelogs_.insert(topic); }
   // Requires: the records of a partition come in order of offset. Error: the key is in two partitions.
   client::result<void> add(const client::received& record);
   // Visits the keys that are not deleted, in order of topic, partition and offset, while `visit` returns true.
@@ -29,6 +32,7 @@ private:
   using by_key = std::unordered_map<std::string, version>;
 
   std::map<std::string, std::map<int32_t, by_key>, std::less<>> topics_; // by topic and scope
+  std::set<std::string> changelogs_;
   uint64_t without_key_ = 0;
 };
 

@@ -104,7 +104,7 @@ public:
   [[nodiscard]] int64_t skipped() const { return skipped_; }
   // Every record that the producer accepted was acknowledged, so the written records are the first of the input.
   [[nodiscard]] bool wrote_prefix() const {
-    return log_.acknowledged() + (last_record_refused_ ? 1 : 0) == records_;
+    return !has_split_key_ && log_.acknowledged() + (last_record_refused_ ? 1 : 0) == records_;
   }
 
 private:
@@ -123,6 +123,10 @@ private:
       if (o_.doubts_lines) sniff(name, sniffer, **next);
       if (input.count() == 1 && o_.format->is(formats::input_format::syntax::csv)) begin_table(name, input);
       if (is_blank_line(**next)) continue;
+      if (const auto checked = check_exported_key(**next); !checked) {
+        refuse(name, input, checked.error());
+        return {};
+      }
       if (skipped_ < o_.skip) {
         ++skipped_;
         continue;
@@ -130,13 +134,25 @@ private:
       if (o_.rate && !await_turn(signals)) return {};
       check_timestamp_unit(name, input, (*next)->record.time);
       if (auto sent = send(**next); !sent) {
-        auto e = sent.error();
-        e.message = fmt::format("{}: {}: {}", name, input.position(), e.message);
-        log_.refused(e);
+        refuse(name, input, sent.error());
         last_record_refused_ = true;
       }
     }
     return {};
+  }
+
+  void refuse(const std::string& name, const formats::record_input& input, client::error why) {
+    why.message = fmt::format("{}: {}: {}", name, input.position(), why.message);
+    log_.refused(why);
+  }
+
+  client::result<void> check_exported_key(const formats::input_record& from) {
+    if (!from.partition || !from.exported_partitions || !from.record.key) return {};
+    auto checked =
+        replay_.check_key({as_text(*from.record.key), *from.partition, from.record.value.has_value()},
+                          *from.exported_partitions, o_.partition.has_value());
+    has_split_key_ = !checked;
+    return checked;
   }
 
   void begin_table(const std::string& name, const formats::record_input& input) {
@@ -309,6 +325,7 @@ private:
   bool warned_of_lines_ = false;
   bool warned_of_timestamp_ = false;
   bool last_record_refused_ = false;
+  bool has_split_key_ = false; // another run would stop there too
   bool read_to_the_end_ = false;
 };
 

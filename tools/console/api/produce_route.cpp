@@ -255,11 +255,30 @@ private:
   std::optional<client::error> first_error_;
 };
 
+bool is_exported_with_key(const posted_record& record) {
+  return record.partition && record.exported_partitions && record.key;
+}
+
+client::result<void> check_exported_keys(const call& c, const schemas::topic_encoders& encoders,
+                                         program::replay_placement& replay) {
+  client::result<void> checked;
+  PESSOA_CHECK(for_each_encoded_record(c.http, encoders, [&](const posted_record& record) {
+    if (checked && is_exported_with_key(record))
+      checked = replay.check_key({*record.key, *record.partition, record.value.has_value()},
+                                 *record.exported_partitions);
+  }));
+  return checked;
+}
+
 reply produce_records(const call& c) {
   size_t count = 0;
   warning_list of_schemas;
   PESSOA_TRY(const auto encoders, find_encoders(c, of_schemas));
-  auto warnings = for_each_encoded_record(c.http, encoders, [&count](const auto&) { ++count; });
+  bool has_exported_keys = false;
+  auto warnings = for_each_encoded_record(c.http, encoders, [&](const posted_record& record) {
+    ++count;
+    has_exported_keys = has_exported_keys || is_exported_with_key(record);
+  });
   if (!warnings) return warnings.error();
   warnings->insert(warnings->end(), of_schemas.begin(), of_schemas.end());
   if (count == 0)
@@ -271,9 +290,10 @@ reply produce_records(const call& c) {
     return error_response(409, ec::topic_restoring,
                           joined("topic ", pessoa::quoted(topic.name), " is a mirror, and takes no records"),
                           "write to its source, or make it writable with 'pessoa mirror promote'");
+  program::replay_placement replay{c.caller->cluster, topic};
+  if (has_exported_keys) PESSOA_CHECK(check_exported_keys(c, encoders, replay));
   PESSOA_TRY(auto producer, c.caller->producer());
   const auto report = std::make_shared<delivery_report>(count);
-  program::replay_placement replay{c.caller->cluster, topic};
   size_t next = 0;
   bool stalled = false; // each further record would wait as long
   PESSOA_CHECK(for_each_encoded_record(c.http, encoders, [&](posted_record record) {

@@ -1,0 +1,120 @@
+"""Readers and copies of a table that has a key in two partitions."""
+import subprocess
+import time
+import unittest
+
+from keys_world import KEYS, ROWS, TABLE, KeysWorld, rows
+from tier import long_test
+from world import PATIENCE
+
+SPLIT = "(?s)the key '.*' of .* is in partitions .*pessoa topic copy"
+COUNT = ("--count", "n", "--no-repartition")
+
+
+class SplitWorld(KeysWorld):
+    def split_table(self, topic):
+        self.ok("topic", "create", topic, "-p", "3", *TABLE)
+        self.ok("produce", topic, "-p", "2", *ROWS, stdin=b'x {"v":1}\ny {"v":1}\n')
+        self.ok("produce", topic, "-p", "0", *ROWS, stdin=b'x {"v":2}\ny NULL\n')
+
+    def work(self, command, topic, count):
+        """Runs a worker until its output has so many records."""
+        worker = self.spawn(*command)
+        self.until(lambda: len(self.run_command("consume", topic, "-e").out.splitlines()) == count, f"{count} results")
+        worker.terminate()
+        self.assertEqual(worker.wait(PATIENCE), 0)
+
+
+class Copies(SplitWorld):
+    def test_a_replay_does_not_hide_it(self):
+        self.split_table("from")
+        export = self.ok("consume", "from", "-e", "-f", "json").out
+        for topic, flags in ("piped", ("-p", "6", *TABLE)), ("posted", ("-p", "6", *TABLE)), ("same", ("-p", "3", *TABLE)), ("stream", ()):
+            self.ok("topic", "create", topic, *flags)
+        self.fails(1, SPLIT, "produce", "same", "-f", "json", "-p", "0", "--skip", "4", stdin=export)
+        self.fails(1, SPLIT, "produce", "piped", "-f", "json", stdin=export)
+        api = self.start_console()
+        answer = api.request("POST", "topics/posted/records", api.request("GET", "topics/from/records?format=jsonl").body)
+        self.assertRegex(answer.body.decode(), SPLIT)
+        self.assertEqual(self.exported("posted"), [])
+        for topic in "same", "stream":
+            self.ok("produce", topic, "-f", "json", stdin=export)
+        self.fails(1, SPLIT, "consume", "same", "--latest")
+
+    def test_a_stream_application_does_not_hide_it(self):
+        self.split_table("from")
+        for name, flags in ("plain", ()), ("filtered", ("--where", "value->>'v' is not null", "--delete-unmatched")):
+            self.ok("topic", "create", name, "-p", "3", *TABLE)
+            self.fails(1, SPLIT, "streams", "run", name, "--from", "from", "--to", name, *flags)
+        self.work(("streams", "run", "changes", "--from", "from", "--to", "changes"), "changes", 4)
+
+    def test_a_name_alone_makes_no_changelog(self):
+        self.split_table("app.price.changelog")
+        self.fails(1, SPLIT, "consume", "app.price.changelog", "--latest")
+        self.ok("topic", "create", "app.topology")
+        self.ok("consume", "app.price.changelog", "--latest")
+
+    def test_the_empty_key_is_explained_and_mended(self):
+        self.ok("topic", "create", "t", "-p", "2", *TABLE)
+        now = time.time_ns() // 1_000_000
+        self.put("t", [{"key": key, "value": value, "partition": partition, "timestamp": now - age}
+                       for key, value, partition, age in (("", "new", 0, 5), ("", "first", 1, 1), ("", "old", 1, 9))])
+        self.fails(1, "librdkafka places an empty key at random", "consume", "t", "--latest")
+        self.ok("topic", "copy", "t", "mended")
+        self.assertEqual(self.ok("consume", "mended", "--latest").out, b"\tnew\n")
+
+
+class Workers(SplitWorld):
+    RUN = ("streams", "run", "app", "--from", "t", "--to", "out", *COUNT)
+
+    def stray_behind_many_rows(self):
+        """Returns the stray's usual partition."""
+        self.ok("topic", "create", "t", "-p", "2", *TABLE)
+        self.ok("topic", "create", "probe", "-p", "2")
+        self.ok("produce", "probe", "-k", "stray", stdin=b"v\n")
+        usual, = self.places("probe")["stray"]
+        for _ in range(2):
+            self.ok("produce", "t", *ROWS, stdin=rows(KEYS, "v" * 5000))
+        self.ok("produce", "t", "-k", "stray", "-p", str(1 - usual), stdin=b"v\n")
+        return usual
+
+    def test_a_stray_is_remembered_after_a_restart(self):
+        usual = self.stray_behind_many_rows()
+        self.work(self.RUN, "out", 41)
+        self.ok("produce", "t", "-k", "stray", "-p", str(usual), stdin=b"v\n")
+        self.fails(1, SPLIT, *self.RUN)
+
+    @long_test
+    def test_a_worker_without_new_records_notices_the_other_workers(self):
+        usual = self.stray_behind_many_rows()
+        self.work(self.RUN, "out", 41)
+        workers = [self.spawn(*self.RUN, "--state-dir", self.path(name), stderr=subprocess.PIPE) for name in "ab"]
+        self.until(lambda: self.ok("streams", "describe", "app", "--output", "json").json()["workers"] == 2, "both have tasks")
+        self.ok("produce", "t", "-k", "stray", "-p", str(usual), stdin=b"v\n")
+        for worker in workers:
+            self.assertRegex(worker.communicate(timeout=PATIENCE)[1].decode(), SPLIT)
+
+    def test_only_records_that_can_share_a_window_stop_it(self):
+        self.ok("topic", "create", "t", "-p", "2")
+        now = time.time_ns() // 1_000_000
+        windows = (*self.RUN, "--window", "1m", "--grace", "1s", "--emit", "updates")
+        self.put("t", [{"key": "k", "value": "v", "partition": partition, "timestamp": now - age}
+                       for partition, age in ((0, 10 * 86_400_000), (1, 0))])
+        self.work(windows, "out", 2)
+        self.put("t", [{"key": "k", "value": "v", "partition": 0, "timestamp": now}])
+        self.fails(1, SPLIT, *windows)
+
+    def test_the_remedy_for_two_partitioners_works(self):
+        for topic in "a", "b":
+            self.ok("topic", "create", topic, "-p", "3")
+        self.librdkafka("a", KEYS)
+        self.ok("produce", "b", *ROWS, stdin=rows(KEYS, "v"))
+        self.fails(1, "(?s)topic copy a NEW --partitioner murmur2, and likewise.*without --no-repartition",
+                   "streams", "run", "first", "--from", "a", "--from", "b", "--to", "out1", *COUNT)
+        for topic in "a", "b":
+            self.ok("topic", "copy", topic, topic + "2", "--partitioner", "murmur2")
+        self.work(("streams", "run", "second", "--from", "a2", "--from", "b2", "--to", "out2", *COUNT), "out2", 40)
+
+
+if __name__ == "__main__":
+    unittest.main()
