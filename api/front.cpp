@@ -1,6 +1,7 @@
 #include "api/front.hpp"
 
 #include "api/bridge.hpp"
+#include "api/doubtful_change.hpp"
 #include "api/letter_defaults.hpp"
 #include "api/rights.hpp"
 #include "api/user_listing.hpp"
@@ -158,6 +159,7 @@ std::function<kj::Promise<result<void>>()> front::change_logger(const std::strin
 
 template <class T>
 kj::Promise<result<T>> front::logged(const std::string& action, kj::Promise<result<T>> done) {
+  done = audited_if_in_doubt(security(), who_, action, kj::mv(done));
   return done.then([log_change = change_logger(action)](result<T> outcome) -> kj::Promise<result<T>> {
     if (!succeeded(outcome)) return outcome;
     return log_change().then([outcome = std::move(outcome)](const result<void>& synced) mutable -> result<T> {

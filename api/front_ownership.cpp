@@ -1,6 +1,7 @@
 // A change of a topic's owner or isolation, on its way to the controller.
 #include "api/front.hpp"
 
+#include "api/doubtful_change.hpp"
 #include "api/operator_requests.hpp"
 #include "api/rights.hpp"
 #include "schema/base/joined.hpp"
@@ -44,13 +45,15 @@ kj::Promise<result<controller_outcome>> front::change_ownership(change_ownership
   if (auto upgraded = check_upgraded(*snapshot, level_with_safe_defaults); !upgraded)
     return outcome{upgraded.error()};
   if (is_writers_action(request.what) && topic->restore.running) return outcome{still_restoring(*topic)};
-  return send_to_controller(std::move(request))
-      .then([this, id = topic->id, before = topic->config.ownership](outcome done) {
+  return audited_if_in_doubt(security(), who_,
+                             "changed the owner or isolation of topic " + pessoa::quoted(topic->name),
+                             send_to_controller(std::move(request)))
+      .then([this, id = topic->id, before = topic->config.ownership](outcome done) -> kj::Promise<outcome> {
         const auto after = routes();
-        if (const auto* changed = after->find(id);
-            done && changed != nullptr && changed->config.ownership != before)
-          change_logger(describe_ownership(*changed))();
-        return done;
+        const auto* changed = after->find(id);
+        if (!done || changed == nullptr || changed->config.ownership == before) return done;
+        return change_logger(describe_ownership(*changed))().then(
+            [done](const result<void>& audited) { return audited ? done : outcome{audited.error()}; });
       });
 }
 

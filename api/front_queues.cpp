@@ -1,4 +1,5 @@
 // The front's rules for queues.
+#include "api/doubtful_change.hpp"
 #include "api/letter_defaults.hpp"
 #include "api/rights.hpp"
 #include "protocol/queue/queue_config.hpp"
@@ -125,9 +126,11 @@ kj::Promise<result<void>> front::configure_queue(const std::string& queue, peer:
           error{ec::invalid_config,
                 pessoa::quoted(queue) + " is a consumer group, and only share groups have settings"}};
     if (auto permitted = permit_dead_letters(*this, change, *before); !permitted) return permitted;
-    return call_queue_coordinator({queue, with_letter_defaults(*this, queue, change, *before)}, deadline)
-        .then([log_change = change_logger("changed the settings of queue " + pessoa::quoted(queue)),
-               is_change = !change.validate_only](
+    const auto action = "changed the settings of queue " + pessoa::quoted(queue);
+    return audited_if_in_doubt(
+               change.validate_only ? nullptr : security(), who_, action,
+               call_queue_coordinator({queue, with_letter_defaults(*this, queue, change, *before)}, deadline))
+        .then([log_change = change_logger(action), is_change = !change.validate_only](
                   const result<peer::queue_configured>& done) -> kj::Promise<outcome> {
           if (!done) return outcome{done.error()};
           if (!is_change) return outcome{};

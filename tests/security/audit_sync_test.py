@@ -1,6 +1,7 @@
 """A change is answered as done only when its line in the audit log is on the disk."""
 import contextlib
 import json
+import re
 import shutil
 import subprocess
 import unittest
@@ -8,7 +9,7 @@ from pathlib import Path
 
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
-from kafka_wire import Connection
+from kafka_wire import Connection, Request
 from secured_world import SecuredWorld
 from world import PATIENCE
 
@@ -23,7 +24,7 @@ class AuditSync(SecuredWorld):
     def test_a_failed_sync_reaches_the_callers_of_both_protocols(self):
         log = self.path("audit.log")
         node = self.start_below(["strace", "-D", "-f", "--seccomp-bpf", "-o", self.path("trace"), "-P", log, "-e", "trace=fdatasync",
-                                 "-e", "inject=fdatasync:error=EIO:when=2..3"], log)
+                                 "-e", "inject=fdatasync:error=EIO:when=2..4"], log)
         self.ok("user", "create", "root", "--admin", "--password-file", self.save("password", "root-secret"))
         self.fails(1, "the change is made, but the audit log may lack it.*Input/output error.*\n  try: check the outcome",
                    "topic", "create", "first")
@@ -31,8 +32,23 @@ class AuditSync(SecuredWorld):
                              "sasl.username": "root", "sasl.password": "root-secret", "ssl.ca.location": self.authority()})
         with self.assertRaisesRegex(KafkaException, "the audit log may lack it"):
             admin.create_topics([NewTopic("second", 1)])["second"].result(PATIENCE)
+        self.fails(1, "the audit log may lack it", "topic", "isolation", "second", "--committed")
         admin.create_topics([NewTopic("third", 1)])["third"].result(PATIENCE)
         self.assertEqual(self.ok("topic", "list", "--output", "json").out.count(b'"name"'), 3)
+
+    def test_a_change_is_recorded_although_its_caller_has_left(self):
+        node = self.node()
+        self.user("root", "--admin")
+        context = self.tls()
+        for number in range(5):
+            with Connection(node.kafka, context) as connection:
+                connection.log_in("root")
+                connection.stream.sendall(Request("create_topics", name=f"orphan-{number}", num_partitions=1, replication_factor=1,
+                                                  assignments=[], configs=[], timeout_ms=10000).frame)
+        self.ok("topic", "create", "later")
+        created = set(re.findall(r"orphan-\d+", self.ok("topic", "list").out.decode()))
+        self.assertTrue(created)
+        self.assertEqual(created - set(re.findall(r"orphan-\d+", Path(self.path("0", "audit.log")).read_text())), set())
 
     def start_on_small_disk(self, size):
         """Returns the node, and the folder of its audit log."""
