@@ -100,6 +100,14 @@ class OnAnyServer(S3World):
         places = self.ok("consume", "back", "-e", "-f", "%k %p\\n").out.splitlines()
         self.assertEqual((len(places), len(set(places))), (40, 20))
 
+    def test_restore_does_not_place_the_keys_of_a_table_anew(self):
+        self.ok("topic", "create", "orders", "-p", "2")
+        self.ok("topic", "create", "back", "-p", "5", "-c", "cleanup.policy=compact")
+        self.put_records("orders", *({"key": "k", "value": str(n), "partition": n} for n in (0, 1)))
+        self.catch_up(self.connector("sink.lake", topics="orders"))
+        self.is_blocked(self.restore(), "(?s)more partitions than the archived one.*pessoa topic copy back NEW")
+        self.assertEqual(self.values("back"), [])
+
     def test_missing_link_blocks_the_restore(self):
         self.archive("abc")
         self.server.request("DELETE", self.chain()[1])

@@ -512,8 +512,15 @@ routine<void> source_runner::append_all(session& at, source_batch& batch) {
     if ((checked == nullptr || *checked != record.topic) && !at.topics.contains(record.topic))
       PESSOA_AWAIT_CHECK(ensure_topic_for(at, batch, record.topic));
     checked = &record.topic;
-    if (record.is_replayed && record.record.key && at.wider_topics.contains(record.topic))
+    if (record.is_replayed && record.record.key && at.wider_topics.contains(record.topic)) {
+      // Partitions are restored one after another, so a key that was in two would end with either value.
+      if (at.compacted_topics.contains(record.topic))
+        co_return blocked(
+            joined("compacted topic ", record.topic, " has more partitions than the archived one"),
+            joined("delete it, let the source create it, and then run: ",
+                   command_for("topic copy", record.topic), " NEW --partitions N"));
       record.record.partition.reset();
+    }
     if (at.tables) at.tables->choose_partition(record);
     PESSOA_CO_TRY(const bool taken, append(at, batch, record));
     if (taken) ++next;
