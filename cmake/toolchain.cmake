@@ -123,7 +123,7 @@ function(pessoa_plant_copy source copy)
     return()
   endif()
   set(script ${PROJECT_SOURCE_DIR}/simulations/plants/apply.cmake)
-  set(out ${PROJECT_BINARY_DIR}/planted/${path})
+  set(out ${CMAKE_CURRENT_BINARY_DIR}/planted/${path})
   add_custom_command(
     OUTPUT ${out}
     COMMAND ${CMAKE_COMMAND} -DFILE=${path} -DIN=${PROJECT_SOURCE_DIR}/${path} -DOUT=${out} "-DPLANTS=${texts}" -P ${script}
@@ -161,7 +161,7 @@ function(pessoa_unity_batches prefix)
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${prefix}${batch})
     if(NOT IS_ABSOLUTE ${source})
       file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${source})
-      set_source_files_properties(${PROJECT_BINARY_DIR}/planted/${path} PROPERTIES UNITY_GROUP ${prefix}${batch})
+      set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/planted/${path} PROPERTIES UNITY_GROUP ${prefix}${batch})
       set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
     endif()
   endforeach()
