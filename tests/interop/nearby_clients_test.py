@@ -20,9 +20,12 @@ class Nearby(RackWorld):
     def command_of(self, client):
         brokers = self.east.kafka
         settings = ["auto.offset.reset=earliest", "client.rack=west"]
+        file = os.path.join(self.root, "client.properties")
+        with open(file, "w") as out:
+            out.write(settings[0] + "\n")
         go = ["env", "CLIENT_RACK=west", os.path.join(CLIENTS, "go", "bin", client), brokers, "readers", "orders"]
         return {
-            "pessoa": [BINARY, "consume", "orders", "-g", "readers", "-f", "%p %o %v\\n", "--rack", "west"],
+            "pessoa": [BINARY, "consume", "orders", "-g", "readers", "-f", "%p %o %v\\n", "--rack", "west", "--client-settings", file],
             "java": java_command("StaticMember", "orders", f"bootstrap.servers={brokers}", "group.id=readers", *settings),
             "kcat": ["kcat", "-b", brokers, *(f"-X{each}" for each in settings), "-u", "-q", "-f", "%p %o %s\\n",
                      "-G", "readers", "orders"],
