@@ -45,13 +45,16 @@ kj::Promise<result<controller_outcome>> front::change_ownership(change_ownership
   if (auto upgraded = check_upgraded(*snapshot, level_with_safe_defaults); !upgraded)
     return outcome{upgraded.error()};
   if (is_writers_action(request.what) && topic->restore.running) return outcome{still_restoring(*topic)};
+  // Writers claim at each start. An operator's request may be the repetition of one whose line was not synced.
+  const bool is_routine = is_writers_action(request.what);
   return audited_if_in_doubt(security(), who_,
                              "changed the owner or isolation of topic " + pessoa::quoted(topic->name),
                              send_to_controller(std::move(request)))
-      .then([this, id = topic->id, before = topic->config.ownership](outcome done) -> kj::Promise<outcome> {
+      .then([this, is_routine, id = topic->id,
+             before = topic->config.ownership](outcome done) -> kj::Promise<outcome> {
         const auto after = routes();
         const auto* changed = after->find(id);
-        if (!done || changed == nullptr || changed->config.ownership == before) return done;
+        if (!done || changed == nullptr || (is_routine && changed->config.ownership == before)) return done;
         return change_logger(describe_ownership(*changed))().then(
             [done](const result<void>& audited) { return audited ? done : outcome{audited.error()}; });
       });

@@ -32,7 +32,8 @@ class AuditSync(SecuredWorld):
                              "sasl.username": "root", "sasl.password": "root-secret", "ssl.ca.location": self.authority()})
         with self.assertRaisesRegex(KafkaException, "the audit log may lack it"):
             admin.create_topics([NewTopic("second", 1)])["second"].result(PATIENCE)
-        self.fails(1, "the audit log may lack it", "topic", "isolation", "second", "--committed")
+        self.ok("topic", "isolation", "second", "--committed")  # the client repeats this request
+        self.assertEqual(Path(log).read_text().count("only committed records"), 2)
         admin.create_topics([NewTopic("third", 1)])["third"].result(PATIENCE)
         self.assertEqual(self.ok("topic", "list", "--output", "json").out.count(b'"name"'), 3)
 
