@@ -49,6 +49,13 @@ class Steps(CommandWorld, SecuredWorld):
             self.ok("topic", "alter", "orders", "-c", "retention.ms=7d")
             self.assertEqual(self.topic("orders")["config"]["retention.ms"], "604800000")
 
+    def test_a_file_that_names_the_week_keeps_it(self):
+        node = self.start_old("data")
+        self.old("apply", self.save("wanted.toml", "[topics.left]\n[topics.named]\n"))
+        self.upgrade(node, "data")
+        self.ok("apply", self.save("wanted.toml", '[topics.left]\n[topics.named]\nconfig.retention.ms = "7d"\n'))
+        self.assertEqual([self.topic(name)["config"]["retention.ms"] for name in ("left", "named")], ["-1", "604800000"])
+
     def test_a_key_outlives_the_upgrade_if_its_retention_was_raised(self):
         node = self.start_old("data", "--upkeep-interval", "1d")
         for topic in "left", "raised":
@@ -70,7 +77,7 @@ class Steps(CommandWorld, SecuredWorld):
         node = self.start_old("data")
         self.fails(1, "upgrade", "restore", self.path("backup"))
         mirror = self.background("mirror", "run", "--from", source.kafka, "--topic", "mirrored")
-        self.says(mirror, "upgrade")
+        self.says(mirror, "cannot store the owner")
         self.until(lambda: self.run_command("consume", "mirrored", "-e").out == b"a\n")
         self.ok("topic", "alter", "mirrored", "-c", "retention.ms=1h", "-b", source.rpc)
         self.until(lambda: self.topic("mirrored")["config"]["retention.ms"] == "3600000")
