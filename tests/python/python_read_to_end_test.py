@@ -371,6 +371,23 @@ def test_a_reader_ends_although_its_table_is_written_all_the_time(scene, name_of
     assert outcome.succeeded and {number % 1000 for number in outcome.numbers} == set(range(COUNT)), outcome.said
 
 
+def replace_far_behind_the_end(scene, topic, until):
+    scene.record_bytes = 20_000
+    scene.write(topic, range(COUNT, 1000))  # more than a sink reads while it ends
+    scene.write(topic, range(1300, 1350))
+    compact(scene, topic, until, 349)
+
+
+def test_a_sink_that_commits_seldom_ends_with_the_whole_table(scene, topic, until):
+    scene.cluster.admin().alter_topic(topic, config={"cleanup.policy": "compact"})
+    lake = scene.world.path("lake")
+    file = connector_file(scene, f'[sink.{topic}]\ntype = "iceberg"\ntopics = ["{topic}"]\nto = "{lake}"\ninterval = "1h"\n')
+    sink = Reader(command("connect", "run", file, "-e"), "", "")
+    outcome = read_around(scene, sink, topic, lambda: replace_far_behind_the_end(scene, topic, until))
+    assert outcome.succeeded, outcome.said
+    assert "1,000 rows" in scene.run([BINARY, "lake", "verify", "--file", file], str).numbers
+
+
 def test_a_sink_that_ends_reads_on_past_replaced_records(scene, topic, until):
     bodies = []
 
@@ -380,15 +397,12 @@ def test_a_sink_that_ends_reads_on_past_replaced_records(scene, topic, until):
             self.send_response(204)
             self.end_headers()
 
-    def replace():
-        scene.write(topic, range(COUNT, 1000))  # more than the sink reads while it ends
-        scene.write(topic, range(1300, 1350))
-        compact(scene, topic, until, 349)
     with HTTPServer(("127.0.0.1", 0), Receiver) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         url = f"http://127.0.0.1:{server.server_port}/"
         file = connector_file(scene, f'[sink.{topic}]\ntype = "http"\ntopics = ["{topic}"]\nurl = "{url}"\n')
-        outcome = read_around(scene, Reader(command("connect", "run", file, "-e"), "", ""), topic, replace)
+        sink = Reader(command("connect", "run", file, "-e"), "", "")
+        outcome = read_around(scene, sink, topic, lambda: replace_far_behind_the_end(scene, topic, until))
         server.shutdown()
     assert outcome.succeeded and {number % 1000 for number in numbers_in("".join(bodies))} == set(range(1000)), outcome.said
 
