@@ -45,6 +45,17 @@ class Writers(RackWorld):
             suspend(node.process)
         self.assertIsNone(self.write(patient, "quick"))
 
+    def test_acks_1_is_refused_below_the_minimum_unless_the_topic_allows_less(self):
+        self.start_racks()
+        self.topic_led_by_east("t", "-c", "min.insync.replicas=3")
+        producer = self.producer(self.east, acks=1, retries=0)
+        self.until(lambda: self.write(producer, "t") is None, "a connection")
+        self.north.end(signal.SIGKILL)
+        self.until(lambda: len(self.partitions("t")[0]["isr"]) == 2, "a smaller in-sync set")
+        self.assertEqual(self.write(producer, "t").code(), confluent_kafka.KafkaError.NOT_ENOUGH_REPLICAS)
+        self.ok("topic", "alter", "t", "-c", "leader.acks.enable=true")
+        self.until(lambda: self.write(producer, "t") is None, "Kafka's rule")
+
     def test_librdkafka_is_woken_after_it_has_sent_offsets_and_can_still_commit(self):
         node = self.start(None, "--peer-listen", "127.0.0.1:0")
         self.ok("topic", "create", "t")
