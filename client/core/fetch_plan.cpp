@@ -398,7 +398,8 @@ std::string fetch_plan::remedy_for_gap(const topic_partition& at) const {
                         : "stop the group's members and run "
                               + cited(command_for("group seek", settings_.group, "--topic", at.topic,
                                                   "--partition", at.partition, "--to start"));
-  return "to go on at the oldest record, " + seek + "; auto.offset.reset=earliest always does that";
+  return "to go on at the oldest record, " + seek
+         + "; auto.offset.reset=earliest always does that, and is needed where keys keep expiring";
 }
 
 fetch_plan::effect fetch_plan::out_of_range(part& p, const error& why, instant now, random_source& random) {

@@ -353,9 +353,13 @@ void consumer_group::remove_offsets(const committed_offsets::predicate& matches,
 void consumer_group::note_topics(const group_topics& topics, topic_arrivals& arrivals,
                                  decision_queue& decisions) {
   const std::tuple present{topics.version(), header_.generation, offsets_.size()};
-  if (topics.feature_level() < level_with_safe_defaults || std::exchange(noted_at_, present) == present)
+  // Members that never commit would read the young partitions again at each start.
+  const bool has_no_position = is_idle() && offsets_.empty();
+  if (topics.feature_level() < level_with_safe_defaults
+      || (std::exchange(noted_at_, present) == present && !has_no_position))
     return;
   auto records = starts_.note(interest(topics), topics, arrivals);
+  if (has_no_position) append(records, starts_.forget_if([](auto&, auto&) { return true; }));
   if (!records.empty()) decisions.decide(std::move(records));
 }
 

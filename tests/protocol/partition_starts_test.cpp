@@ -53,6 +53,7 @@ std::string starts_history(uint32_t seed) {
       w.fail_over();
     } else if (!w.member.empty()) {
       w.go();
+      if (!has_offset) known.reset();
     } else if (event == 4) {
       w.send(p::delete_group{"g"});
       known.reset();
@@ -74,11 +75,21 @@ std::string starts_history(uint32_t seed) {
   return {};
 }
 
+// The next coordinator has never seen the topic missing.
+std::string awaited_history(uint32_t seed) {
+  starting_group w;
+  seed % 2 == 0 ? w.join_newer(false) : w.join_classic({"t"});
+  w.grow();
+  w.fail_over();
+  return w.start_of(0) == offset{0} ? "" : "records are skipped";
+}
+
 } // namespace
 
 TEST_CASE("starts: only partitions that came after the group begin at their start", "[group]") {
   CHECK_THAT(first_broken_rule(starts_history), Catch::Equals(""));
-  CHECK_THAT(first_broken_rule(starts_history, "awaited_topic_begins_at_its_end"),
+  CHECK_THAT(first_broken_rule(awaited_history), Catch::Equals(""));
+  CHECK_THAT(first_broken_rule(awaited_history, "awaited_topic_begins_at_its_end"),
              Catch::StartsWith("records are skipped"));
   CHECK_THAT(first_broken_rule(starts_history, "topic_size_is_not_stored"),
              Catch::StartsWith("records are skipped"));

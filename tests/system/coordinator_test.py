@@ -53,15 +53,24 @@ class Rounds(QueueWorld):
     def test_an_idle_group_begins_added_partitions_at_their_start_until_it_is_moved(self):
         self.start()
         self.ok("topic", "create", "jobs", "-p", "1")
-        names = self.join(KAFKA_GO_NO_ASSIGNMENT)
-        self.assertEqual(self.ask_coordinator("leave_group", 0, member_id=names["member_id"])["error_code"], [0])
+        self.ok("produce", "jobs", stdin=b"read\n")
+        self.ok("consume", "jobs", "-g", "mail", "-e")
         self.ok("topic", "alter", "jobs", "-p", "2")
         self.ok("produce", "jobs", "-p", "1", stdin=b"first\n")
         self.nodes[0].end(signal.SIGKILL)
         self.start(new=False)
-        self.assertEqual(self.starts(2), [-1, 0])
+        self.assertEqual(self.starts(2), [1, 0])
         self.ok("group", "seek", "mail", "--topic", "jobs", "--to", "end")
-        self.assertEqual(self.starts(2), [0, 1])
+        self.assertEqual(self.starts(2), [1, 1])
+
+    def test_a_group_that_never_commits_does_not_read_an_added_partition_at_each_start(self):
+        self.start()
+        self.ok("topic", "create", "jobs", "-p", "1")
+        names = self.join(KAFKA_GO_NO_ASSIGNMENT)
+        self.ok("topic", "alter", "jobs", "-p", "2")
+        self.assertEqual(self.starts(2), [-1, 0])
+        self.assertEqual(self.ask_coordinator("leave_group", 0, member_id=names["member_id"])["error_code"], [0])
+        self.assertEqual(self.starts(2), [-1, -1])
 
 
 class Epochs(QueueWorld):
