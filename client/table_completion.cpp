@@ -43,6 +43,7 @@ table_completion::read_on(const consumer::state& reader, scan_plan& plan,
   for (const auto& at : partitions) {
     const auto done = passes_.find(at);
     if (done == passes_.end() || !done->second.has_holes()) continue;
+    done->second.may_read_followers = !reader.core->config().rack.empty();
     PESSOA_TRY(auto further, reader.home->wait<std::optional<table_pass>>(
                                  [pass = done->second](engine& core) { return next_pass(core, pass); }));
     if (further) next.push_back(std::move(*further));

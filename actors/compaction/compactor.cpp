@@ -185,6 +185,7 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
   floors_.forget();
   protocol::compaction_settings settings{env.compaction_keys_max, config.delete_retention_ms, cleaned_by_all,
                                          read_by_all};
+  reach_ = std::max(reach_, there.end);
   round_ = std::make_shared<round>(
       env,
       protocol::compaction_round{

@@ -29,7 +29,11 @@ struct compactor_options {
 class compactor {
 public:
   explicit compactor(compactor_options options)
-      : options_(std::move(options)), floors_(*options_.env, options_.log->key()) {}
+      : options_(std::move(options)), floors_(*options_.env, options_.log->key()),
+        reach_(options_.log->log_end()) {}
+
+  // Every record that has replaced another in this log lies below it, also after rounds of earlier roles and leaders.
+  [[nodiscard]] offset reach() const { return reach_; }
 
   void woken() { resting_ = false; }
   // At upkeep, and when it is woken: goes on with a round, begins one that is due, or closes an old segment. Leaves records above
@@ -59,6 +63,7 @@ private:
 
   compactor_options options_;
   floor_watch floors_;
+  offset reach_;
   std::shared_ptr<round> round_; // a job that works on it holds it, too
   bool working_ = false;
   bool alone_ = false;

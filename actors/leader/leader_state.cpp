@@ -9,6 +9,7 @@
 #include "actors/log_status.hpp"
 #include "actors/type_ids.hpp"
 #include "schema/probes.hpp"
+#include "schema/records/compaction_reach.hpp"
 
 #include <caf/send.hpp>
 
@@ -196,6 +197,8 @@ void leader_state::answer(const ptr<offset_query>& query, const result<void>& co
     return;
   }
   case offset_query::place::time:
+    if (query->time != timestamp{compaction_reach_question}) break;
+    return query->reply->answer(offset_answer{compactor_->reach(), query->time, no_epoch, log_end});
   case offset_query::place::newest:
     break;
   }

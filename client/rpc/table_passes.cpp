@@ -2,12 +2,15 @@
 
 #include "client/backup/batch_calls.hpp"
 #include "client/rpc/place_questions.hpp"
+#include "client/rpc/wire_words.hpp"
 #include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/batch/stored_batches.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/limits.hpp"
+#include "schema/records/compaction_reach.hpp"
+#include "schema/wire/convert.hpp"
 
 #include <algorithm>
 
@@ -41,6 +44,24 @@ kj::Promise<result<bool>> was_compacted(engine& core, const topic_info& topic, i
       });
 }
 
+// Whether a record beyond the pass may have replaced one of it. Followers compact on their own, and no leader knows how far.
+kj::Promise<result<bool>> may_be_overtaken(engine& core, const table_pass& done) {
+  if (done.may_read_followers || !core.config().rack.empty()) return result<bool>{true};
+  auto ask = [partition = done.at.partition, end = done.range.end](link& to, const known_topic& topic) {
+    auto call = to.consumer().offsetRequest();
+    auto request = call.initRequest();
+    wire::write(topic.id, request.initTopic());
+    request.setPartition(partition);
+    request.getAt().setTime(compaction_reach_question);
+    return call.send().then([end](capnp::Response<wire::Consumer::OffsetResults>&& in) -> result<bool> {
+      if (in.hasError()) return error_of(in.getError());
+      return in.getResult().getTimestamp() != compaction_reach_question || in.getResult().getOffset() > end;
+    });
+  };
+  return core.ask_leader<bool>("checking the compaction of " + to_string(done.at), link_role::consume,
+                               done.at, ask);
+}
+
 pass_outcome read_on(const table_pass& done, int64_t stable_end, instant now) {
   const auto [start, end] = done.range;
   if (done.has_fixed_end)
@@ -61,7 +82,6 @@ pass_outcome read_on(const table_pass& done, int64_t stable_end, instant now) {
 
 kj::Promise<pass_outcome> judge_holes(engine& core, const table_pass& done, const topic_info& topic,
                                       offset_range log) {
-  if (!is_compacted(topic)) return complete();
   // After the first pass, reading on is cheaper than checking the whole log.
   if (!done.first_ended && !done.has_fixed_end) return read_on(done, log.end, core.now());
   return was_compacted(core, {topic.name, topic.id, -1, {}, {}}, done.at.partition,
@@ -84,7 +104,14 @@ kj::Promise<pass_outcome> next_pass(engine& core, const table_pass& done) {
         return core.topic(done.at.topic)
             .then([&core, done, log](const result<known_topic>& topic) -> kj::Promise<pass_outcome> {
               if (!topic) return pass_outcome{topic.error()};
-              return judge_holes(core, done, topic->info, log);
+              if (!is_compacted(topic->info)) return complete();
+              return may_be_overtaken(core, done)
+                  .then([&core, done, info = topic->info,
+                         log](const result<bool>& is_possible) -> kj::Promise<pass_outcome> {
+                    if (!is_possible) return pass_outcome{is_possible.error()};
+                    if (!*is_possible) return complete();
+                    return judge_holes(core, done, info, log);
+                  });
             });
       });
 }

@@ -1,7 +1,7 @@
 // Completes a read of a compacted partition, from which compaction may remove a record in favour of one beyond the read's end.
 //
 // Compaction stays below the last stable offset, so the successor of a removed record is below it too. The keys are therefore
-// complete after a pass from which nothing was removed, or behind which nothing is stable. docs/internals/protocols/compaction.md
+// complete after a pass from which nothing was removed, or whose end compaction has not passed. docs/internals/protocols/compaction.md
 #pragma once
 
 #include "pessoa/cluster.hpp"
@@ -10,6 +10,7 @@
 
 #include <kj/async.h>
 
+#include <algorithm>
 #include <optional>
 
 namespace pessoa::client {
@@ -21,10 +22,11 @@ struct table_pass {
   offset_range range;  // a negative start is the log's
   int64_t records = 0; // that the reader has got from it
   bool has_fixed_end = false;
+  bool may_read_followers = false;         // although the cluster's own settings name no rack
   std::optional<instant> first_ended = {}; // none in the first pass
 
   // Otherwise next_pass() has nothing to find out.
-  [[nodiscard]] bool has_holes() const { return records < range.end - range.start; }
+  [[nodiscard]] bool has_holes() const { return records < range.end - std::max<int64_t>(range.start, 0); }
 };
 
 // None if the keys are complete. On the loop. Errors also: offset_out_of_range (the end is fixed, and keys may be missing);

@@ -425,17 +425,36 @@ def test_a_table_up_to_an_offset_is_not_shown_if_compaction_has_replaced_one_of_
     assert READERS["consume_latest"].read(scene, topic).count == COUNT + 1
 
 
-def test_a_range_fails_if_compaction_has_replaced_one_of_its_records(scene, topic, until):
+def test_a_range_shows_the_records_that_compaction_has_left(scene, topic, until):
     scene.write(topic, [1349])
     compact(scene, topic, until, 349)
-    outcome = command("consume", "{topic}", "-o", f"300:{COUNT}")(scene, topic)
-    assert not outcome.succeeded and "keys would be missing" in outcome.said, outcome.said
-    check_whole(command("consume", "{topic}", "-o", "300", "-e")(scene, topic), [*range(300, 349), *range(350, COUNT), 1349])
-    with scene.get(f"topics/{topic}/records?offset=300:{COUNT}&format=jsonl") as response, pytest.raises(IncompleteRead) as cut:
-        response.read()
-    assert b"keys would be missing" in cut.value.partial
-    with scene.get(f"topics/{topic}/records?offset=300:{COUNT}&preview=64") as response:
-        assert len(json.load(response)["records"]) == 99
+    left = [*range(300, 349), *range(350, COUNT)]
+    check_whole(command("consume", "{topic}", "-o", f"300:{COUNT}")(scene, topic), left)
+    for form in "format=jsonl", "preview=64":
+        with scene.get(f"topics/{topic}/records?offset=300:{COUNT}&{form}") as response:
+            assert numbers_in(response.read().decode()) == left
+
+
+@pytest.mark.parametrize("words", [["-o", "start:end"], ["-o", ":end", "--latest"], ["-e", "-g", "g-{topic}"]], ids=" ".join)
+def test_a_read_to_the_end_goes_on_when_compaction_has_passed_that_end(scene, topic, until, words):
+    def replace():
+        scene.write(topic, [1349])
+        compact(scene, topic, until, 349)
+    outcome = read_around(scene, Reader(command("consume", "{topic}", *words), "", ""), topic, replace)
+    check_whole(outcome, [*range(349), *range(350, COUNT), 1349])
+    assert ("written meanwhile follow" in outcome.said) == ("--latest" not in words)
+
+
+@pytest.mark.parametrize("name_of_reader", ["consume", "consume_group", "preview", "until_end"])
+def test_old_holes_and_markers_do_not_take_a_reader_beyond_its_end(scene, name_of_reader, topic, until):
+    """Otherwise a program that writes to the table that it reads would read its own output."""
+    with scene.cluster.producer(transactional_id=topic) as producer, producer.transaction():
+        scene.write(topic, [1349], producer)
+    compact(scene, topic, until, 349)
+    scene.cluster.admin().alter_topic(topic, config={"max.compaction.lag.ms": 86_400_000})
+    outcome = read_around(scene, READERS[name_of_reader], topic, lambda: scene.write(topic, range(1000, 1050)))
+    check_whole(outcome, [*range(349), *range(350, COUNT), 1349])
+    assert "meanwhile" not in outcome.said
 
 
 def test_the_consoles_cursor_fails_at_a_gap(scene, topic):

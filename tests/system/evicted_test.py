@@ -257,7 +257,7 @@ class OneNode(EvictedWorld):
         for number in range(12):
             keys = [b"kept%d" % number] if number % 5 == 0 else [b"same"] * 20
             self.append(batch_of([(key, b"v" * 500) for key in keys]))
-        self.until(lambda: self.ok("produce", "t", "-k", "same", stdin=b"last\n") and b"v" not in self.run_command(
+        self.until(lambda: self.ok("produce", "t", "-k", "same", stdin=b"last\n") and b"v" not in self.ok(
             "consume", "t", "-e", "-o", "1:81").out, "compaction")
         self.assertEqual(self.objects("t"), [])
         self.ok("topic", "alter", "t", "-c", "cleanup.policy=delete")

@@ -108,6 +108,7 @@ TEST_CASE_METHOD(filled_world,
                  "testkit: a worker reads on past the records of its state that compaction has replaced") {
   using client::on_compaction;
   const auto compaction = GENERATE(on_compaction::read_past, on_compaction::ignore);
+  const bool changes_leader = GENERATE(false, true); // the next one has run no round of its own
   const auto on = connect_to(w, {{"fetch.max.bytes", "1"}});
   client::cluster_access worker{on.internals()->core, on.internals()->config};
   const auto run = [&worker](auto awaited) {
@@ -123,6 +124,9 @@ TEST_CASE_METHOD(filled_world,
     client::admin{w.cluster()}
         .alter_topic({"t", {}, {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "50"}}})
         .value();
+    w.run_for(10s);
+    if (!changes_leader) return {};
+    w.strike(kill(leader("t", 0)));
     w.run_for(10s);
     return {};
   };

@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 namespace pessoa::cli {
 
@@ -42,6 +43,14 @@ void warn_of_unknown_rack(program::console& term, const client::cluster& cluster
 }
 
 namespace {
+
+// Compaction may replace the only record of a key in the range by one beyond it. A plain range shows what the log has there.
+client::on_compaction compaction_for(const consume_options& o) {
+  if (o.range.to && o.range.to->of != formats::place::kind::end)
+    return o.latest ? client::on_compaction::fail : client::on_compaction::ignore;
+  return o.range.to || o.stop_at_end || o.latest ? client::on_compaction::read_past
+                                                 : client::on_compaction::ignore;
+}
 
 constexpr std::chrono::milliseconds trouble_interval{1000};
 
@@ -88,6 +97,7 @@ public:
         if (batch && batch->empty() && !reader_.is_done() && !stopped_) report_troubles();
       }
       if (!batch) return batch.error();
+      if (!follows_ && !o_.latest) announce_later_records(*batch);
       if (printer_.takes_samples() && !o_.latest)
         for (auto& record : *batch)
           if (await_schemas(record)) printer_.add_sample(record);
@@ -163,6 +173,18 @@ private:
     return {};
   }
 
+  void announce_later_records(const client::records& batch) {
+    client::topic_partition at;
+    int64_t end = 0;
+    for (const auto& record : batch) {
+      if (record.partition != at.partition || record.topic != at.topic) {
+        at = {std::string{record.topic}, record.partition};
+        end = plan_.ranges.at(at).end;
+      }
+      if (record.offset >= end && overtaken_.insert(at).second) warn_of_later_records(term_, at);
+    }
+  }
+
   [[nodiscard]] bool enough() const { return o_.count && printed_ >= *o_.count; }
 
   // Returns false if the run ends meanwhile.
@@ -195,8 +217,9 @@ private:
   consume_printer printer_;
   consume_plan plan_;
   latest_records latest_;
-  std::vector<size_t> sizes_;    // the number of partitions of each topic
-  client::result<void> outcome_; // an error after a record that the format cannot show
+  std::set<client::topic_partition> overtaken_; // read beyond the plan's ends
+  std::vector<size_t> sizes_;                   // the number of partitions of each topic
+  client::result<void> outcome_;                // an error after a record that the format cannot show
   int64_t printed_ = 0;
   bool follows_ = false;
   std::atomic<bool> stopped_{false};
@@ -217,12 +240,8 @@ int consume_alone(program::console& term, const consume_options& o) {
   warn_of_unknown_rack(term, opened->cluster, o);
   const auto schemas = schemas::open_record_schemas(o.schemas, opened->cluster, term);
   if (!schemas) return program::fail(term, schemas.error());
-  // Compaction may replace the only record of a key in the range by one beyond it.
-  const auto compaction = o.range.to                  ? client::on_compaction::fail
-                          : o.stop_at_end || o.latest ? client::on_compaction::read_past
-                                                      : client::on_compaction::ignore;
   const auto reader = client::scan::open(opened->cluster, {.deleted = client::on_deleted::fail,
-                                                           .compaction = compaction,
+                                                           .compaction = compaction_for(o),
                                                            .settings = {{"max.poll.records", "10000"}}});
   if (!reader) return program::fail(term, reader.error());
 

@@ -185,6 +185,9 @@ private:
     });
     if (!has_read_all) return false;
     const auto extended = completion_.read_on(*consumer_.internals(), plan_, mine);
+    if (extended)
+      for (const auto& at : *extended)
+        warn_of_later_records(term_, at);
     outcome_ = extended ? consumer_.resume(*extended) : extended.error();
     return !outcome_ || extended->empty();
   }

@@ -14,6 +14,12 @@ inline client::error interrupted_before_end() {
                              "run the command again");
 }
 
+// When compaction has moved the end.
+inline void warn_of_later_records(program::console& term, const client::topic_partition& at) {
+  term.warn("compaction may have replaced unread records of " + client::to_string(at)
+            + ", so records that were written meanwhile follow");
+}
+
 // It names the transactions, and ends at a signal. `term` and `signals` outlive it.
 inline client::transaction_wait announced_wait(program::console& term, const client::cluster& cluster,
                                                const program::interrupts& signals) {

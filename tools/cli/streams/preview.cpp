@@ -7,7 +7,6 @@
 #include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
 #include "services/streams/core/plan.hpp"
-#include "tools/cli/records/consume.hpp"
 #include "tools/cli/records/early_end.hpp"
 
 #include <algorithm>
@@ -120,8 +119,10 @@ private:
         reader_.pause(at, true);
     }
     if (options_.ends) {
-      for (const auto& [at, range] : reader_.ranges()) // compaction moves them
+      for (const auto& [at, range] : reader_.ranges()) { // compaction moves them
+        if (ends_.at(at) < range.end) warn_of_later_records(term_, at);
         move_end(at, range.end);
+      }
     } else if (has_new_records && options_.from.size() > 1) {
       PESSOA_CHECK(note_ends(reader_.source()));
     }

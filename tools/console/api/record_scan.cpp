@@ -25,7 +25,8 @@ client::on_compaction compaction_for(const scan_request& wanted, const client::t
   const bool has_limit = wanted.cursor ? wanted.cursor->find('_', topic.id.size()) != std::string::npos
                                        : wanted.range.to.has_value();
   if (!has_limit) return client::on_compaction::read_past;
-  return wanted.is_export ? client::on_compaction::fail : client::on_compaction::ignore;
+  const bool is_to_end = !wanted.cursor && wanted.range.to->of == formats::place::kind::end;
+  return wanted.is_export && is_to_end ? client::on_compaction::read_past : client::on_compaction::ignore;
 }
 
 } // namespace

@@ -16,7 +16,7 @@ struct scan_request {
   bool follow = false;                    // go on beyond the present end
   client::cancel_check is_cancelled = {}; // ends the count for +N and -N
   client::on_deleted deleted = client::on_deleted::fail;
-  bool is_export = false; // a page with a limit shows what compaction has left, whereas an export fails
+  bool is_export = false; // no cursor holds it to its limit
 };
 
 class record_scan {
