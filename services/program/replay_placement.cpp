@@ -22,8 +22,7 @@ client::result<void> replay_placement::check_key(const client::split_keys::keyed
                                                  bool is_moved) {
   if (!is_table_ || (!is_moved && place(record.partition, of, true))) return {};
   // Without the number no partitioner is likely to fit, and each key is remembered.
-  if (!keys_) keys_.emplace(client::key_scope{}, of > 0 ? of : INT32_MAX);
-  return keys_->use(record);
+  return keys_.try_emplace(of, client::key_scope{}, of > 0 ? of : INT32_MAX).first->second.use(record);
 }
 
 // The client may be given one. A table with rows has one, and so has a topic with an index. In doubt, the producer finds out.

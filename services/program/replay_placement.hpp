@@ -4,6 +4,7 @@
 #include "client/core/split_keys.hpp"
 #include "pessoa/cluster.hpp"
 
+#include <map>
 #include <optional>
 
 namespace pessoa::program {
@@ -25,8 +26,8 @@ private:
   client::cluster cluster_;
   client::topic_info target_;
   bool is_table_;
-  std::optional<bool> has_own_partitioner_; // before the replay
-  std::optional<client::split_keys> keys_;
+  std::optional<bool> has_own_partitioner_;    // before the replay
+  std::map<int32_t, client::split_keys> keys_; // by `of`, because a wider copy of a table has other places
 };
 
 } // namespace pessoa::program
