@@ -22,6 +22,7 @@ pessoa_library(pessoa_program PRECOMPILED pessoa_cli_headers
     replay_placement.cpp
     profile.cpp
     program.cpp
+    state_topics.cpp
     status.cpp
     repeated_rows.cpp
   LINK pessoa_program_words pessoa_client

@@ -1,8 +1,10 @@
 // pessoa topic truncate NAME --yes
 #include "tools/cli/topic/topic.hpp"
 
+#include "schema/apply_topic.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
+#include "services/program/state_topics.hpp"
 #include "tools/cli/command/confirmation.hpp"
 
 #include <algorithm>
@@ -16,6 +18,24 @@ struct truncate_options {
   std::string name;
   bool yes = false;
 };
+
+// Its owner would go on from its offsets, without the state that belongs to them. Nodes protect their own topics and the schemas.
+client::result<void> check_holds_no_state(const client::cluster& cluster, const std::string& topic) {
+  if (topic == apply_topic)
+    return client::error{ec::invalid_argument,
+                         joined("topic ", pessoa::quoted(topic), " records what ", cited("pessoa apply"),
+                                " has created, and is not truncated")};
+  PESSOA_TRY(const auto all, cluster.topics());
+  const auto owner = program::state_topics{all}.owner_of(topic);
+  if (!owner) return {};
+  client::error why{ec::invalid_argument,
+                    joined("topic ", pessoa::quoted(topic), " holds the state of ",
+                           owner->is_connector ? "connector " : "application ", pessoa::quoted(owner->name))};
+  why.hint = "to start over, stop it and run "
+             + cited(owner->is_connector ? command_for("connect reset", "FILE", owner->name, "--yes")
+                                         : command_for("streams reset", owner->name, "--yes"));
+  return why;
+}
 
 // No tombstones are written, so a group that keeps a copy of a table would read on, and keep every row.
 client::result<void> check_unread_table(const client::admin& admin, const client::topic_info& topic) {
@@ -41,8 +61,10 @@ client::result<void> check_unread_table(const client::admin& admin, const client
 }
 
 // Up to the high watermark, so that an open transaction is an error, and does not leave records behind.
-client::result<void> delete_all_records(const client::admin& admin, const std::string& topic) {
+client::result<void> delete_all_records(const client::cluster& cluster, const std::string& topic) {
+  const client::admin admin{cluster};
   PESSOA_TRY(const auto described, admin.describe_topic(topic));
+  PESSOA_CHECK(check_holds_no_state(cluster, topic));
   for (const auto& each : described.partitions)
     if (each.error) return *each.error;
   PESSOA_CHECK(check_unread_table(admin, described.topic));
@@ -64,7 +86,7 @@ int truncate_topic(program::console& term, const truncate_options& o) {
     term.say("nothing was deleted");
     return program::exit_failed;
   }
-  if (const auto deleted = delete_all_records(client::admin{*cluster}, o.name); !deleted)
+  if (const auto deleted = delete_all_records(*cluster, o.name); !deleted)
     return program::fail(term, deleted.error());
   term.say("the records of topic " + o.name + " are deleted");
   return program::exit_ok;

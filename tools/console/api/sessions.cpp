@@ -8,9 +8,8 @@
 #include "schema/internal_topics.hpp"
 #include "schema/tls/certificates.hpp"
 #include "schema/tls/tls_endpoint.hpp"
+#include "services/program/state_topics.hpp"
 #include "services/reports/state_json.hpp"
-
-#include <set>
 
 namespace pessoa::console {
 
@@ -66,24 +65,6 @@ std::string token_in(const request& from) {
   return {};
 }
 
-// A user may give any topic such a name, so the name alone does not decide. Dead letters are there for users to read.
-bool holds_state(std::string_view name, const std::set<std::string_view>& compacted) {
-  if ((name.ends_with(".topology") || name.starts_with("connect.")) && compacted.contains(name)) return true;
-  if (!name.ends_with(".changelog") && !name.ends_with(".repartition")) return false;
-  // APPLICATION.OPERATOR.changelog; only the application may have dots.
-  const auto stem = name.substr(0, name.rfind('.'));
-  return compacted.contains(std::string{stem.substr(0, stem.rfind('.'))} + ".topology");
-}
-
-std::set<std::string_view> compacted_names(const std::vector<client::topic_info>& topics) {
-  std::set<std::string_view> names;
-  for (const auto& topic : topics)
-    if (const auto policy = topic.config.find("cleanup.policy");
-        policy != topic.config.end() && policy->second == "compact")
-      names.insert(topic.name);
-  return names;
-}
-
 client::error login_needed(std::string why) {
   return client::with_remedy(
       ec::denied, std::move(why),
@@ -115,12 +96,12 @@ client::result<topic_rows> session::topics() {
   const std::lock_guard turn{listing};
   const auto began = steady::now();
   PESSOA_TRY(const auto all, cluster.topics());
-  const auto compacted = compacted_names(all);
+  const program::state_topics state{all};
   std::vector<topic_row> rows;
   for (const auto& topic : all) {
     auto& row = rows.emplace_back(
         topic_row{topic.name, topic.id, topic.partitions.size(), reports::replicas_of(topic)});
-    row.is_internal = is_hidden_topic(topic.name) || holds_state(topic.name, compacted);
+    row.is_internal = is_hidden_topic(topic.name) || state.owner_of(topic.name).has_value();
     row.is_mirror = topic.mirror;
     row.is_restoring = topic.restoring;
     row.is_compacted = client::is_compacted(topic);
