@@ -23,6 +23,7 @@ pessoa_library(pessoa_client PLANTED
     core/fetch_plan.cpp
     core/fetch_plan_invariants.cpp
     core/metadata_cache.cpp
+    core/key_mark.cpp
     core/key_placement.cpp
     core/key_table.cpp
     core/partition_queue.cpp

@@ -85,8 +85,32 @@ void split_keys::set_partitions(int32_t count) {
   is_settled_ = false;
 }
 
+std::optional<key_mark> split_keys::mark(int32_t partition, int64_t end) const {
+  if (has_strays_ || partitions_ == 1 || end <= 0) return std::nullopt;
+  return key_mark{end, partitions_, usual_, has_empty_row_ && empty_key_partitions_.contains(partition)};
+}
+
+void split_keys::skip(int32_t partition, const key_mark& before) {
+  has_uses_ = true;
+  if (before.has_empty_key) note_empty_key(partition, true);
+}
+
+bool split_keys::trusts(const key_mark& mark) const {
+  return !has_strays_ && mark.partitions == partitions_ && !(mark.fitting & usual_).empty();
+}
+
+// A table's empty key fits one partition only, so that a mark cannot hide its other records.
+void split_keys::note_empty_key(int32_t partition, bool is_row) {
+  empty_key_partitions_.insert(partition);
+  has_empty_row_ = has_empty_row_ || is_row;
+  if (!has_empty_row_ || empty_key_partitions_.size() == 1) return;
+  has_strays_ = true;
+  is_settled_ = false;
+}
+
 result<void> split_keys::add(const keyed_record& record, bool is_used) {
   const auto key = record.key;
+  if (key.empty()) note_empty_key(record.partition, !record.stream_time_ms);
   const auto fitting = usual_.fitting(as_bytes(key), partition_id{record.partition}, partitions_);
   has_strays_ = has_strays_ || fitting.empty();
   if (!has_strays_) usual_ = fitting;

@@ -6,6 +6,7 @@
 // Pure. docs/internals/protocols/split-keys.md
 #pragma once
 
+#include "client/core/key_mark.hpp"
 #include "client/core/key_table.hpp"
 #include "pessoa/error.hpp"
 #include "schema/partitioners.hpp"
@@ -66,10 +67,19 @@ public:
   void end_round();
   void set_partitions(int32_t count);
 
+  // -- marks of a table's partition ---
+  // Requires: the keys before `end` were used, or skipped by a mark that is still trusted. None with strays.
+  [[nodiscard]] std::optional<key_mark> mark(int32_t partition, int64_t end) const;
+  // Takes the place of use() for the keys before the mark, as long as that is trusted.
+  void skip(int32_t partition, const key_mark& before);
+  // Whether none of the mark's keys is a stray. Any use or survey can end that.
+  [[nodiscard]] bool trusts(const key_mark& mark) const;
+
   [[nodiscard]] const key_scope& scope() const { return scope_; }
 
 private:
   result<void> add(const keyed_record& record, bool is_used);
+  void note_empty_key(int32_t partition, bool is_row);
   result<void> add_row(std::string_view key, const key_table::entry& more);
   result<void> add_timeless(std::string_view key, const key_table::entry& more);
   result<void> add_to_periods(std::string_view key, const key_table::entry& more, int64_t time_ms);
@@ -85,6 +95,8 @@ private:
   // A survey has left one partitioner, so every other reader's survey leaves the same or none.
   bool is_settled_;
   bool has_uses_ = false;
+  std::set<int32_t> empty_key_partitions_;
+  bool has_empty_row_ = false;
   key_table rows_;
   key_table timeless_;                   // keys of streams that meet tables, or state without an end
   std::map<int64_t, key_table> periods_; // keys of streams, by their time divided by the reach

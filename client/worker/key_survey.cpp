@@ -23,7 +23,8 @@ constexpr duration idle_survey_interval = std::chrono::seconds{1};
 
 routine<void> key_survey::check(cluster_access& cluster) {
   // Any survey that begins from now on serves this caller too.
-  for (const auto wanted = begun_ + 1; keys_->needs_survey() && completed_ < wanted;) {
+  for (const auto wanted = begun_ + 1;
+       (keys_->needs_survey() && completed_ < wanted) || find_doubted_mark();) {
     if (running_.expired())
       PESSOA_AWAIT_CHECK(survey(cluster));
     else
@@ -36,9 +37,17 @@ bool key_survey::is_due(instant now) const {
   return keys_->has_strays() && keys_->needs_survey() && now >= due_at_ && running_.expired();
 }
 
-routine<void> key_survey::recall(cluster_access& cluster, topic_partition at, int64_t position) {
+routine<void> key_survey::recall(cluster_access& cluster, topic_partition at, int64_t position,
+                                 std::optional<key_mark> committed) {
   if (position <= recalled_[at]) co_return result<void>{};
   PESSOA_AWAIT_TRY(auto parts, find_parts(cluster, at.topic, at.partition));
+  if (committed) committed->end = std::min(committed->end, position);
+  if (committed && committed->end > recalled_[at] && keys_->trusts(*committed)) {
+    skipped_[at] = *committed;
+    keys_->skip(at.partition, *committed);
+    PESSOA_AWAIT_CHECK(check(cluster));
+    recalled_[at] = committed->end;
+  }
   for (auto& part : parts) {
     part.range = {std::max(part.range.start, recalled_[at]), std::min(part.range.end, position)};
     while (part.range.start < part.range.end) {
@@ -51,9 +60,35 @@ routine<void> key_survey::recall(cluster_access& cluster, topic_partition at, in
   co_return result<void>{};
 }
 
+std::optional<key_mark> key_survey::mark(const topic_partition& at, int64_t end) const {
+  auto out = keys_->mark(at.partition, end);
+  if (const auto skipped = skipped_.find(at); out && skipped != skipped_.end())
+    out->fitting = out->fitting & skipped->second.fitting;
+  return out && keys_->trusts(*out) ? out : std::nullopt;
+}
+
+std::optional<topic_partition> key_survey::find_doubted_mark() const {
+  for (const auto& [at, before] : skipped_)
+    if (!keys_->trusts(before)) return at;
+  return std::nullopt;
+}
+
+routine<void> key_survey::use_skipped_keys(cluster_access& cluster, topic_partition at) {
+  const auto end = skipped_.at(at).end;
+  PESSOA_AWAIT_TRY(auto parts, find_parts(cluster, at.topic, at.partition));
+  for (auto& part : parts)
+    while (part.range.start < std::min(part.range.end, end))
+      PESSOA_AWAIT_CHECK(read_next(cluster, part, later_round_bytes, true));
+  // A task may have opened with a later mark meanwhile.
+  if (skipped_.at(at).end == end) skipped_.erase(at);
+  co_return result<void>{};
+}
+
 routine<void> key_survey::survey(cluster_access& cluster) {
   const auto running = std::make_shared<bool>();
   running_ = running;
+  for (auto at = find_doubted_mark(); at; at = find_doubted_mark())
+    PESSOA_AWAIT_CHECK(use_skipped_keys(cluster, *at));
   const auto number = ++begun_;
   std::vector<unread_part> parts;
   for (const auto& topic : keys_->scope().topics) {

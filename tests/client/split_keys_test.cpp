@@ -1,3 +1,4 @@
+#include "client/core/deletion_watch.hpp"
 #include "client/core/split_keys.hpp"
 #include "schema/seams/random.hpp"
 #include "simulations/plants/plants.hpp"
@@ -101,7 +102,72 @@ bool finds_all_within_the_reach(const std::string& plant) {
   return is_right;
 }
 
+// A reader of partition 0 commits a mark. Its successor surveys only some records of partition 1, where a key of partition 0 may
+// be too. If it trusts the mark and has no strays, no key may be in both.
+bool marks_hide_no_split_key(const std::string& plant) {
+  plants::active() = plant;
+  int trusted = 0, hidden = 0;
+  for (uint64_t seed = 1; seed <= 3000; ++seed) {
+    seeded_random random{seed};
+    const auto keys_of = [&random](int32_t partition) {
+      const auto by = key_partitioners.at(random.below(3));
+      std::vector<std::string> keys;
+      for (int i = 0; i < 12; ++i)
+        if (const auto key = std::to_string(random.below(12));
+            place_of(by, key, 2) == partition || random.below(30) == 0)
+          keys.push_back(key);
+      return keys;
+    };
+    const auto own = keys_of(0), others = keys_of(1);
+    split_keys first{key_scope::of_table("t"), 2}, successor = first;
+    for (const auto& key : own)
+      first.use({key, 0}).value();
+    const auto mark = first.mark(0, std::ssize(own));
+    if (!mark) continue;
+    successor.skip(0, *mark);
+    for (const auto& key : others)
+      successor.see({key, 1}).value();
+    if (!successor.trusts(*mark)) continue;
+    ++trusted;
+    hidden += std::ranges::find_first_of(own, others) != own.end() ? 1 : 0;
+  }
+  plants::active().clear();
+  return trusted > 100 && hidden == 0;
+}
+
 } // namespace
+
+TEST_CASE("split keys: a mark that is trusted hides no split key", "[client][consumer]") {
+  CHECK(marks_hide_no_split_key(""));
+  CHECK_FALSE(marks_hide_no_split_key("stray_is_marked"));
+  CHECK_FALSE(marks_hide_no_split_key("any_mark_is_trusted"));
+}
+
+TEST_CASE("split keys: a mark is not trusted after growth, or with its empty key elsewhere",
+          "[client][consumer]") {
+  split_keys first{key_scope::of_table("t"), 2}, successor = first;
+  first.use({"", 0}).value();
+  const auto mark = first.mark(0, 1).value();
+  CHECK_FALSE(split_keys{key_scope::of_table("t"), 3}.trusts(mark));
+  successor.skip(0, mark);
+  successor.use({"", 0}).value();
+  CHECK(successor.trusts(mark));
+  CHECK_FALSE(successor.see({"", 1}).ok());
+  CHECK_FALSE(successor.trusts(mark));
+}
+
+TEST_CASE("split keys: a mark shares an offset's metadata", "[client][consumer]") {
+  const key_mark mark{7, 4, partitioner_set::all(), true};
+  std::string alone, shared = "pessoa began=2 moved=10 to=7";
+  mark.append_to(alone);
+  mark.append_to(shared);
+  CHECK(alone == "pessoa keys=7,4,murmur2,crc32,fnv1a,empty");
+  CHECK(key_mark::from_metadata(shared + " backlog=3") == mark);
+  CHECK(deletion_watch::from_metadata(shared).to_metadata() == "pessoa began=2 moved=10 to=7");
+  for (const auto* other : {"", "pessoa keys=", "pessoa keys=7,4", "pessoa keys=7,0,crc32",
+                            "pessoa keys=7x,4,crc32", "pessoa keys=7,4,crc32,new"})
+    CHECK_FALSE(key_mark::from_metadata(other).has_value());
+}
 
 TEST_CASE("split keys: readers of single partitions stop if a key of theirs is in two, and only then",
           "[client][consumer]") {

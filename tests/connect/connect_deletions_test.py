@@ -239,6 +239,29 @@ class OtherReaders(ForgetfulTopic):
         sink = {"sink.search": {"type": "elasticsearch", "topics": ["shop.t"], "url": server.url, "index": "t"}}
         self.is_blocked(sink, "the key '1' of topic shop.t is in partitions 0 and 1")
 
+    def test_a_sink_that_starts_again_reads_little_of_its_table(self):
+        server = SearchStandIn(self.addCleanup)
+        self.ok("topic", "create", "shop.t", "-p", "2", "-c", "cleanup.policy=compact")
+        self.put_records("shop.t", *((str(n), json.dumps({"text": "v" * 50_000})) for n in range(400)))
+        sink = {"sink.search": {"type": "elasticsearch", "topics": ["shop.t"], "url": server.url, "index": "t"}}
+
+        def bytes_of_a_run():
+            before = self.node.metric("pessoa_bytes_out_total")
+            self.catch_up(sink)
+            return self.node.metric("pessoa_bytes_out_total") - before
+
+        self.catch_up(sink)
+        self.assertLess(bytes_of_a_run(), 8_000_000)
+        with self.subTest("after a seek it reads the keys once"):
+            self.ok("group", "seek", "connect.search", "--topic", "shop.t", "--to", "end")
+            self.assertGreater(bytes_of_a_run(), 20_000_000)
+            self.assertLess(bytes_of_a_run(), 8_000_000)
+
+    def test_its_state_is_not_truncated(self):
+        self.create()
+        self.catch_up({"sink.files": {"type": "file", "topics": ["shop.t"], "directory": self.path("out")}})
+        self.fails(2, "pessoa connect reset FILE files --yes", "topic", "truncate", "connect.files", "--yes")
+
     @long_test
     def test_a_search_sink_is_blocked_and_its_remedy_gives_an_exact_index(self):
         server = SearchStandIn(self.addCleanup)

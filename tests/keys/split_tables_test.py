@@ -41,6 +41,14 @@ class Copies(SplitWorld):
             self.ok("produce", topic, "-f", "json", stdin=export)
         self.fails(1, SPLIT, "consume", "same", "--latest")
 
+    def test_a_table_and_its_wider_copy_are_replayed_together(self):
+        for topic, partitions in ("narrow", "2"), ("wide", "3"), ("both", "5"):
+            self.ok("topic", "create", topic, "-p", partitions, *TABLE)
+        for topic in "narrow", "wide":
+            self.ok("produce", topic, *ROWS, stdin=rows(KEYS, topic))
+        self.put("both", self.exported("narrow") + self.exported("wide"))
+        self.assertEqual(self.latest("both"), dict.fromkeys(KEYS, "wide"))
+
     def test_a_stream_application_does_not_hide_it(self):
         self.split_table("from")
         for name, flags in ("plain", ()), ("filtered", ("--where", "value->>'v' is not null", "--delete-unmatched")):
@@ -83,6 +91,39 @@ class Workers(SplitWorld):
         self.work(self.RUN, "out", 41)
         self.ok("produce", "t", "-k", "stray", "-p", str(usual), stdin=b"v\n")
         self.fails(1, SPLIT, *self.RUN)
+
+    def test_a_restart_reads_little_of_the_table_and_still_checks_it(self):
+        self.ok("topic", "create", "t", "-p", "2", *TABLE)
+        self.ok("produce", "t", *ROWS, stdin=rows(KEYS * 20, "v" * 50_000))
+        self.work(self.RUN, "out", 400)
+        self.ok("produce", "t", *ROWS, stdin=rows(KEYS, "v"))
+        before = self.nodes[0].metric("pessoa_bytes_out_total")
+        self.work(self.RUN, "out", 420)
+        self.assertLess(self.nodes[0].metric("pessoa_bytes_out_total") - before, 8_000_000)
+        usual, = self.places("t")["k0"]
+        self.ok("produce", "t", "-k", "k0", "-p", str(1 - usual), stdin=b"v\n")
+        self.fails(1, SPLIT, *self.RUN)
+
+    def test_the_empty_key_is_remembered_after_a_restart(self):
+        self.ok("topic", "create", "t", "-p", "2", *TABLE)
+        for _ in range(2):
+            self.ok("produce", "t", *ROWS, stdin=rows(KEYS, "v" * 5000))
+        self.put("t", [{"key": "", "value": "v", "partition": 0}])
+        self.work(self.RUN, "out", 41)
+        self.put("t", [{"key": "", "value": "v", "partition": 1}])
+        self.fails(1, "librdkafka places an empty key at random", *self.RUN)
+
+    def test_its_own_topics_are_not_truncated(self):
+        self.ok("topic", "create", "t")
+        self.ok("produce", "t", *ROWS, stdin=rows(KEYS, "v"))
+        self.work(("streams", "run", "app", "--from", "t", "--to", "out", "--key", "value", "--count", "n"), "out", 20)
+        own = [name for name in self.ok("topic", "list").out.decode().split() if name.startswith("app.")]
+        self.assertEqual({name.split(".")[-1] for name in own} - {"dead"}, {"changelog", "repartition", "topology"})
+        for name in set(own) - {"app.dead"}:
+            self.fails(2, "pessoa streams reset app --yes", "topic", "truncate", name, "--yes")
+        self.ok("topic", "create", "shop.price.changelog", *TABLE)
+        for name in "out", "shop.price.changelog":
+            self.ok("topic", "truncate", name, "--yes")
 
     @long_test
     def test_a_worker_without_new_records_notices_the_other_workers(self):

@@ -159,7 +159,8 @@ struct sink_runner::session {
   bool at_end = false;
   int64_t last_end = 0;            // with -e
   std::optional<bool> keeps_table; // none: the sink has not been asked yet
-  int64_t from = 0, next = 0;      // the offsets that are gathered
+  std::optional<client::key_mark> checked_keys;
+  int64_t from = 0, next = 0; // the offsets that are gathered
   std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
   size_t bytes = 0, payload_bytes = 0;
   std::optional<instant> since;
@@ -188,7 +189,9 @@ routine<void> sink_runner::serve() {
 
 routine<void> sink_runner::copy_records(session& at) {
   auto& cluster = context_.cluster;
+  const auto committed_keys = at.checked_keys;
   if (at.from > 0) PESSOA_AWAIT_CHECK(check_keys(at));
+  bool has_recalled = at.checked_keys != committed_keys;
   for (;;) {
     if (staging_) PESSOA_CO_CHECK(staging_->check(at.generation));
     if (const auto survey = share_->surveys.find(at.topic);
@@ -196,6 +199,9 @@ routine<void> sink_runner::copy_records(session& at) {
       PESSOA_AWAIT_CHECK(survey->second.check(cluster));
     PESSOA_CO_TRY(const bool advanced, gather(at));
     PESSOA_AWAIT_CHECK(check_deletions(at));
+    // Also without new records. An earlier commit would overwrite a user's acceptance of missed deletions.
+    if (at.deletions.began_at() && std::exchange(has_recalled, false))
+      PESSOA_AWAIT_CHECK(commit(at, at.from));
     const bool flushes = is_due(at);
     if (flushes) PESSOA_AWAIT_CHECK(flush(at));
     if (staging_ && !closing()) PESSOA_AWAIT_CHECK(follow_staging(at));
@@ -462,6 +468,7 @@ routine<int64_t> sink_runner::find_group_offset(session& at) {
                        }));
   if (!offsets.empty() && offsets.front().offset >= 0) {
     at.epoch = offsets.front().epoch;
+    at.checked_keys = client::key_mark::from_metadata(offsets.front().metadata);
     at.deletions = client::deletion_watch::from_metadata(offsets.front().metadata);
     if (!at.deletions.began_at() && !offsets.front().metadata.starts_with(client::deletions_accepted))
       recover_mark(at, offsets.front().offset, offsets.front().offset == 0);
@@ -528,7 +535,11 @@ routine<bool> sink_runner::has_passed_records(const client::topic_info& topic) {
 pending<bool> sink_runner::commit(const session& at, int64_t offset) {
   if (at.group_offset >= 0)
     offset = staging_->check(at.generation) ? staging_->durable_offset(at_.partition) : at.group_offset;
-  const client::group_position position{at_, at.topic, offset, false, at.epoch, at.deletions.to_metadata()};
+  client::group_position position{at_, at.topic, offset, false, at.epoch, at.deletions.to_metadata()};
+  if (auto mark = at.checked_keys; mark && offset > 0) {
+    mark->end = std::min(mark->end, offset);
+    mark->append_to(position.metadata);
+  }
   return context_.cluster.call<bool>([group = context_.group.shared_from_this(), position](client::engine&) {
     return group->commit({position});
   });
@@ -651,11 +662,12 @@ routine<void> sink_runner::check_keys(session& at) {
   const auto partitions = static_cast<int32_t>(topic.partitions.size());
   auto& survey =
       share_->surveys.try_emplace(at.topic, client::key_scope::of_table(at_.topic), partitions).first->second;
-  if (is_first) PESSOA_AWAIT_CHECK(survey.recall(context_.cluster, at_, at.from));
+  if (is_first) PESSOA_AWAIT_CHECK(survey.recall(context_.cluster, at_, at.from, at.checked_keys));
   for (const auto& each : at.gathered->entries)
     if (const auto& record = *each.record; record.key)
       PESSOA_CO_CHECK(survey.keys()->use({*record.key, at_.partition, record.value.has_value()}));
   PESSOA_AWAIT_CHECK(survey.check(context_.cluster));
+  at.checked_keys = survey.mark(at_, at.next);
   co_return result<void>{};
 }
 

@@ -22,6 +22,12 @@ pending<std::vector<client::group_position>> read_offsets(cluster_access& cluste
       [group, inputs](client::engine& core) { return client::stable_offsets(core, group, inputs); });
 }
 
+std::optional<client::key_mark> key_mark_in(const std::vector<client::group_position>& offsets,
+                                            const client::topic_partition& at) {
+  const auto found = std::ranges::find(offsets, at, &client::group_position::at);
+  return found != offsets.end() ? client::key_mark::from_metadata(found->metadata) : std::nullopt;
+}
+
 // Why the changelog cannot bring the table up to date, if that is so.
 std::optional<std::string> find_gap(const result<partition_reader::slice>& slice) {
   if (!slice)
@@ -51,14 +57,24 @@ routine<void> task_runner::open(session& at) {
   report_.open(offsets);
   const auto started = start(at, offsets);
   if (!started) co_return fatal(started.error());
-  if (const auto survey = worker_.surveys.find(stage_index_); survey != worker_.surveys.end())
-    for (size_t i = 0; i < stage_.inputs.size(); ++i)
-      if (const auto& input = stage_.inputs[i];
-          !input.written_by && survey->second.keys()->scope().tables.contains(input.topic)) {
-        const client::topic_partition from{input.topic, partition_};
-        PESSOA_AWAIT_CHECK(survey->second.recall(worker_.cluster, from, at.committed[i]));
-      }
+  for (size_t i = 0; i < stage_.inputs.size(); ++i)
+    PESSOA_AWAIT_CHECK(recall_keys(i, at.committed[i], key_mark_in(offsets, at.readers[i].at())));
   if (stage_.has_rows) PESSOA_AWAIT_CHECK(resume_rows(at));
+  co_return result<void>{};
+}
+
+client::key_survey* task_runner::survey_of_table(size_t input) const {
+  const auto& from = stage_.inputs[input];
+  const auto survey = worker_.surveys.find(stage_index_);
+  if (from.written_by || survey == worker_.surveys.end()) return nullptr;
+  return survey->second.keys()->scope().tables.contains(from.topic) ? &survey->second : nullptr;
+}
+
+routine<void> task_runner::recall_keys(size_t input, int64_t position,
+                                       std::optional<client::key_mark> committed) {
+  const client::topic_partition from{stage_.inputs[input].topic, partition_};
+  if (auto* survey = survey_of_table(input))
+    PESSOA_AWAIT_CHECK(survey->recall(worker_.cluster, from, position, committed));
   co_return result<void>{};
 }
 

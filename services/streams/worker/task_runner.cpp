@@ -210,11 +210,16 @@ routine<void> task_runner::commit(session& at) {
   if (!batch) co_return fatal(batch.error());
   client::transaction_offsets offsets{worker_.of->application(), worker_.group.member_id(), {}};
   for (size_t i = 0; i < at.readers.size(); ++i)
-    if (const auto& reader = at.readers[i]; batch->positions[i])
+    if (const auto& reader = at.readers[i]; batch->positions[i]) {
       offsets.positions.push_back(
           {reader.at(), worker_.layout.topics.at(reader.at().topic).id, *batch->positions[i], false,
            batch->positions[i] == at.core->input(i).position() ? reader.epoch(*batch->positions[i]) : -1,
            reader.deletions().to_metadata()});
+      const auto* survey = survey_of_table(i);
+      if (const auto mark =
+              survey != nullptr ? survey->mark(reader.at(), *batch->positions[i]) : std::nullopt)
+        mark->append_to(offsets.positions.back().metadata);
+    }
   const auto describe = [&at](origin record) { return at.core->context().describe(record); };
   metrics counted;
   batch->counts.add_to(counted);

@@ -68,6 +68,9 @@ private:
   routine<void> check_topics_exist();
   routine<void> serve();
   routine<void> open(session& at);
+  // Null unless the input is a table that a survey can read.
+  [[nodiscard]] client::key_survey* survey_of_table(size_t input) const;
+  routine<void> recall_keys(size_t input, int64_t position, std::optional<client::key_mark> committed);
   routine<void> find_changelog_ends(session& at);
   routine<void> restore(size_t store, client::write_receipt opening);
   routine<void> check_history(size_t store);
