@@ -457,6 +457,13 @@ def test_old_holes_and_markers_do_not_take_a_reader_beyond_its_end(scene, name_o
     assert "meanwhile" not in outcome.said
 
 
+@pytest.mark.parametrize("words", [[], ["-g", "g-{topic}"]], ids=["alone", "in_a_group"])
+def test_a_reader_in_a_rack_stops_at_its_end_if_it_has_met_no_hole(scene, topic, words):
+    scene.cluster.admin().alter_topic(topic, config={"cleanup.policy": "compact"})
+    reader = Reader(command("consume", "{topic}", "-e", "--rack", "a", *words), "", "")
+    check_whole(read_around(scene, reader, topic, lambda: scene.write(topic, range(1000, 1050))), range(COUNT))
+
+
 def test_the_consoles_cursor_fails_at_a_gap(scene, topic):
     with scene.get(f"topics/{topic}/records?limit=1") as response:
         cursor = json.load(response)["cursor"]

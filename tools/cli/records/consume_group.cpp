@@ -60,6 +60,8 @@ public:
       });
     auto release = [this](const std::vector<client::topic_partition>& partitions) {
       revoked_ = true;
+      for (const auto& at : partitions)
+        completion_.restart(plan_, at);
       return output_.release(partitions);
     };
     consumer_.set_backlog({[this] { return output_.unprocessed(); }, release});
@@ -146,6 +148,7 @@ private:
       at.partition = record.partition;
       if (is_ready && !enough() && outcome_.ok() && print(record, text)) continue;
       if (!rewound.insert(at).second) continue;
+      completion_.restart(plan_, at);
       // Both fail only for a partition that is not assigned.
       (void)consumer_.seek(at, record.offset);
       (void)consumer_.resume({at});
@@ -171,6 +174,7 @@ private:
       (void)consumer_.seek(at, offset);
       (void)consumer_.pause({at});
     }
+    completion_.count(cut.kept);
     return std::move(cut.kept);
   }
 
