@@ -91,7 +91,7 @@ foreach(variant IN ITEMS pessoa_client pessoa_client_planted)
 endforeach()
 
 # What the workers of streams and connectors share: routines over the engines.
-pessoa_library(pessoa_client_worker
+pessoa_library(pessoa_client_worker PLANTED
   SOURCES
     worker/cluster_access.cpp
     worker/column_publishing.cpp
@@ -102,6 +102,6 @@ pessoa_library(pessoa_client_worker
     worker/topic_claim.cpp
     worker/write_receipt.cpp
   LINK pessoa_client)
-pessoa_has_coroutines(pessoa_client_worker)
+pessoa_has_coroutines(pessoa_client_worker pessoa_client_worker_planted)
 # tests/keys replaces it by a copy with planted bugs.
 set_source_files_properties(core/key_placement.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
