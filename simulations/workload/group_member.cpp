@@ -47,13 +47,16 @@ void group_member::look() {
   process_.after(around(process_.of().random().workload, options_.pause_mean), [this] {
     tend();
     if (gone_) return say_goodbye();
-    auto got = consumer_->take();
     auto records = std::make_shared<std::vector<std::pair<place, int64_t>>>();
-    if (got.ok())
+    // With one record for each pause, a lone member would not catch up before the run ends.
+    for (int polls = process_.config().poll_records_max == 1 ? 4 : 1; polls > 0; --polls) {
+      auto got = consumer_->take();
+      if (!got.ok()) break;
       for (auto& record : *got) {
         records->emplace_back(place{std::string{record.topic}, record.partition}, record.offset);
         history_.read(records->back().first, record.offset, std::string{record.value.value_or("")});
       }
+    }
     auto work = records->empty() ? 0 : around(process_.of().random().workload, options_.work_mean);
     process_.after(work, [this, records] {
       for (auto& [at, offset] : *records)
