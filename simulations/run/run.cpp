@@ -281,28 +281,32 @@ void run::await_clients(const std::function<std::optional<std::string>()>& stall
   world_.fail("clients_recover", format_span(*limit) + " after the faults, " + stalled().value_or(""));
 }
 
-// After a power loss, an election waits ten minutes for an eligible replica, also if that was switched off for good.
+// After a full stop, an election waits for an eligible replica, also if that was switched off for good. An operator ends that.
 bool run::await_elections() {
   std::vector<node_id> gone;
-  bool lost_power = false;
-  for (const auto& node : world_.nodes()) {
+  for (const auto& node : world_.nodes())
     if (node.retired()) gone.push_back(node.id());
-    lost_power = lost_power || node.power_losses() > 0;
-  }
-  const auto waits = [&](const node_place& node) {
+  const auto end_waits = [&](node_place& node) {
     if (!node.ready() || node.retired()) return false;
     const auto routes = node.environment()->routes->load();
+    bool waits = false;
     for (const auto& [id, topic] : routes->topics)
-      for (const auto& partition : topic->partitions)
-        if (partition.leader == node_id{-1}
-            && std::ranges::find_first_of(partition.eligible, gone) != partition.eligible.end())
-          return true;
-    return false;
+      for (int32_t index = 0; index < std::ssize(topic->partitions); ++index) {
+        const auto& partition = topic->partitions[static_cast<size_t>(index)];
+        if (partition.leader != node_id{-1}
+            || std::ranges::find_first_of(partition.eligible, gone) == partition.eligible.end())
+          continue;
+        waits = true;
+        if (takes_requests(node))
+          send_to_controller(node, elect_leader_request{.topic = topic->name,
+                                                        .partition = partition_id{index},
+                                                        .ends_wait = true});
+      }
+    return waits;
   };
   const auto began = world_.now();
   const auto deadline = election_wait_began_.value_or(began) + whole_again_max;
-  while (lost_power && std::ranges::any_of(world_.nodes(), waits) && world_.now() < deadline
-         && !world_.failed()) {
+  while (world_.now() < deadline && !world_.failed() && std::ranges::any_of(world_.nodes(), end_waits)) {
     if (!election_wait_began_) election_wait_began_ = began;
     history_.allow_timeouts_so_far();
     world_.run_until(world_.now() + second);
