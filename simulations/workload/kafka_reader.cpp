@@ -1,5 +1,7 @@
 #include "simulations/workload/kafka_reader.hpp"
 
+#include "actors/routing.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -12,6 +14,16 @@ constexpr int16_t offset_out_of_range = 1, corrupt_message = 2;
 constexpr int starts_refused_max = 10;
 constexpr int16_t session_not_found = 70;
 constexpr int16_t first_with_sessions = 7, first_with_epochs = 9, first_with_last_epoch = 12;
+
+// Readers rightly fail at a damaged batch until another replica is in sync again.
+bool is_damaged_on_lone_leader(world& in, const place& at) {
+  return std::ranges::any_of(in.nodes(), [&at](const node_place& node) {
+    if (!node.ready()) return false;
+    const auto routes = node.environment()->routes->load();
+    const auto* topic = routes->find(at.topic);
+    return topic != nullptr && node.environment()->damage.contains({topic->id, partition_id{at.partition}});
+  });
+}
 
 // The node or the partition is not there now; a client looks for it and asks again.
 bool comes_again(int16_t code) {
@@ -300,7 +312,8 @@ void kafka_reader::take_record(const place& at, position& from, int64_t offset, 
 void kafka_reader::take_error(const place& at, position& from, int16_t code) {
   if (dropped(at)) return;
   from.error = code;
-  if (comes_again(code)) return cluster_.refresh();
+  if (comes_again(code) || (code == corrupt_message && is_damaged_on_lone_leader(program_.of(), at)))
+    return cluster_.refresh();
   if (code == offset_out_of_range && history_.may_begin_at(at, from.next + 1)) {
     // It may have moved between the two answers; not again and again to the same place.
     if (from.next == from.start && ++from.refused_there == starts_refused_max)
