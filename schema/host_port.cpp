@@ -1,5 +1,6 @@
 #include "schema/host_port.hpp"
 
+#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 
 #include <algorithm>
@@ -9,7 +10,14 @@ namespace pessoa {
 
 namespace {
 constexpr size_t host_bytes_max = 253; // of a DNS name
+
+// A resolver takes any other spelling for a name, or for an octal number.
+bool is_decimal_octet(const std::string& text) {
+  uint8_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return std::to_string(number) == text;
 }
+} // namespace
 
 std::string to_string(const host_port& address) {
   bool v6 = address.host.find(':') != std::string::npos;
@@ -57,6 +65,15 @@ bool is_host(std::string_view text) {
            || c == '_' || (v6 && (c == ':' || c == '%')); // fe80::1%eth0
   };
   return !text.empty() && text.size() <= host_bytes_max && std::all_of(text.begin(), text.end(), allowed);
+}
+
+bool is_loopback_host(std::string_view host) {
+  constexpr std::string_view mapped_ipv4 = "::ffff:";
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  const auto name = lower_case(host);
+  if (name == "localhost" || name == "::1") return true;
+  const auto parts = split_at(host.substr(name.starts_with(mapped_ipv4) ? mapped_ipv4.size() : 0), '.');
+  return parts.size() == 4 && parts.front() == "127" && std::ranges::all_of(parts, is_decimal_octet);
 }
 
 } // namespace pessoa

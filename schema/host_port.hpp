@@ -22,4 +22,7 @@ result<host_port> parse_host_port(std::string_view text);
 // Whether this may be a host's name or IP address, without brackets. Looks nothing up.
 bool is_host(std::string_view text);
 
+// Whether this is localhost or a loopback address, with or without brackets. Looks nothing up.
+bool is_loopback_host(std::string_view host);
+
 } // namespace pessoa

@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/host_port.hpp"
 #include "schema/topic_config.hpp"
 
 #include <algorithm>
@@ -93,11 +94,8 @@ result<std::string> container_url() {
   if (const auto parsed = parse_http_url(url); !parsed)
     return bad_login(joined(full_uri_variable, ' ', parsed.error().message));
   const auto host = host_of_url(url);
-  const bool is_loopback =
-      host == "localhost" || host == "[::1]"
-      || (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
   const bool is_agent = host == ecs_agent || host == "169.254.170.23" || host == "[fd00:ec2::23]";
-  if (is_loopback || is_agent || url.starts_with("https://")) return url;
+  if (is_loopback_host(host) || is_agent || url.starts_with("https://")) return url;
   return bad_login(
       joined(full_uri_variable, " must begin with https://, or name loopback or the agent of ECS or EKS"));
 }

@@ -52,11 +52,6 @@ table_options read_table_options(connect::settings& given) {
   return out;
 }
 
-bool is_loopback(const std::string& host) {
-  return host == "localhost" || host == "::1"
-         || (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos);
-}
-
 // Another writer may have left anything in the metadata.
 template <class Call>
 auto with_checked_metadata(const std::string& topic, const Call& call) -> decltype(call()) {
@@ -238,7 +233,7 @@ public:
   // -- serving ---
 
   connect::notes listen_on(const host_port& address) override {
-    is_public_ = !is_loopback(address.host);
+    is_public_ = !is_loopback_host(address.host);
     if (!is_public_ || token_ || lake_.has_catalog()) return {};
     return {
         "its catalog is not served, because the listener is not on loopback; set serve_token to serve it"};

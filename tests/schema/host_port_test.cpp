@@ -28,3 +28,12 @@ TEST_CASE("host_port: addresses are parsed strictly", "[host_port]") {
     CHECK_THAT(got.error().message, Catch::Contains(std::string{"'"} + text + "' is not HOST:PORT"));
   }
 }
+
+TEST_CASE("host_port: only hosts that no resolver can lead elsewhere are loopback", "[host_port]") {
+  for (const auto* host :
+       {"localhost", "LocalHost", "127.0.0.1", "127.255.0.9", "::1", "[::1]", "::ffff:127.0.0.1"})
+    CHECK(is_loopback_host(host));
+  for (const auto* host : {"", "0.0.0.0", "::", "::1:2", "128.0.0.1", "127.0.0.256", "127.0.0.08", "127.0.0.",
+                           "127.0.0.1.example", "127.a.b.example", "localhost.example", "::ffff:192.0.2.1"})
+    CHECK_FALSE(is_loopback_host(host));
+}
