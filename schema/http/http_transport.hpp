@@ -1,7 +1,7 @@
 // Blocking HTTP requests over one kept connection; the only user of libcurl.
 //
-// HTTPS is verified, and redirects are not followed. Errors name the host, never the path or a secret. libcurl brings
-// thirty libraries with it, so it is loaded at its first use and not at the program's start.
+// HTTPS is verified, redirects are not followed, and loopback is never reached through a proxy. Errors name the host, never the path
+// or a secret. libcurl brings thirty libraries with it, so it is loaded at its first use and not at the program's start.
 #pragma once
 
 #include "schema/base/result.hpp"
@@ -61,7 +61,7 @@ struct http_options {
   const std::atomic<bool>* cancelled = nullptr; // once it is true, a request ends within a second
 };
 
-// Errors: disconnected (it may pass), invalid_config (the certificate is not trusted, or libcurl is missing).
+// Errors: disconnected (it may pass), invalid_config (the certificate is not trusted, a proxy with a login has no scheme, or libcurl is missing).
 class http_transport {
 public:
   explicit http_transport(http_options options) : options_(std::move(options)) {}
@@ -76,7 +76,7 @@ private:
   struct closer {
     void operator()(void* handle) const;
   };
-  result<void> prepare(const std::string& url);
+  result<void> prepare(const std::string& url, bool avoids_proxy);
   result<void> perform(const std::string& url);
 
   http_options options_;

@@ -3,12 +3,14 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/host_port.hpp"
 #include "schema/seams/shared_library_posix.hpp"
 
 #include <curl/curl.h>
 
 #include <algorithm>
 #include <charconv>
+#include <cstdlib>
 
 namespace pessoa {
 
@@ -17,6 +19,7 @@ namespace {
 constexpr long connect_seconds = 10, silence_seconds = 30;
 constexpr size_t reserved_bytes_max = 32 << 20, summary_bytes_max = 400;
 constexpr std::string_view libcurl_remedy = "install the package libcurl4, or the one that has libcurl.so.4";
+constexpr std::string_view bare_proxy_problem = " has a login, but does not say whether the proxy has TLS";
 
 class curl_library : shared_library {
 public:
@@ -70,6 +73,26 @@ std::string authority_of(const std::string& url) {
 std::string host_header_of(const std::string& url) {
   const auto port = url_part(url, CURLUPART_PORT, CURLU_NO_DEFAULT_PORT);
   return url_part(url, CURLUPART_HOST, CURLU_PUNYCODE).value_or("?") + (port ? ':' + *port : "");
+}
+
+// libcurl itself resolves the names below localhost to loopback.
+bool is_loopback_url(const std::string& url) {
+  const auto host = lower_case(url_part(url, CURLUPART_HOST).value_or(""));
+  return is_loopback_host(host) || host.ends_with(".localhost");
+}
+
+// libcurl takes the first of these variables that is set, and speaks plain HTTP to a proxy without a scheme.
+result<void> check_proxy_login(const std::string& url) {
+  const bool has_tls = url_part(url, CURLUPART_SCHEME) == "https";
+  for (const char* variable : {has_tls ? "https_proxy" : "http_proxy", has_tls ? "HTTPS_PROXY" : "http_proxy",
+                               "all_proxy", "ALL_PROXY"}) {
+    const char* value = std::getenv(variable);
+    const std::string_view proxy = value != nullptr ? value : "";
+    if (proxy.empty()) continue;
+    if (proxy.find('@') == proxy.npos || proxy.find("://") != proxy.npos) break;
+    return {ec::invalid_config, joined(authority_of(url), ": the variable ", variable, bare_proxy_problem)};
+  }
+  return {};
 }
 
 std::optional<int64_t> parse_header_number(std::string_view text) {
@@ -156,7 +179,7 @@ result<http_url> parse_http_url(const std::string& url) {
 
 void http_transport::closer::operator()(void* handle) const { libcurl().easy_cleanup(handle); }
 
-result<void> http_transport::prepare(const std::string& url) {
+result<void> http_transport::prepare(const std::string& url, bool avoids_proxy) {
   const auto& curl = libcurl();
   if (!curl.is_usable()) return {ec::invalid_config, "libcurl cannot be loaded"};
   if (!handle_) handle_.reset(curl.easy_init());
@@ -172,6 +195,11 @@ result<void> http_transport::prepare(const std::string& url) {
   curl.easy_setopt(handle, CURLOPT_LOW_SPEED_LIMIT, 1L);
   curl.easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, silence_seconds);
   curl.easy_setopt(handle, CURLOPT_TIMEOUT, static_cast<long>(options_.request_time_max.count()));
+  // A proxy would carry a login for this machine to another one.
+  if (avoids_proxy || is_loopback_url(url))
+    curl.easy_setopt(handle, CURLOPT_PROXY, "");
+  else
+    PESSOA_CHECK(check_proxy_login(url));
   if (!options_.ca_file.empty()) {
     curl.easy_setopt(handle, CURLOPT_CAINFO, options_.ca_file.c_str());
     curl.easy_setopt(handle, CURLOPT_CAPATH, nullptr);
@@ -202,12 +230,14 @@ result<void> http_transport::perform(const std::string& url) {
 std::string http_transport::remedy_for(const error& failure) const {
   if (failure.code != ec::invalid_config) return {};
   if (!libcurl().is_usable()) return std::string{libcurl_remedy};
+  if (failure.message.ends_with(bare_proxy_problem))
+    return "begin it with https://; or with http://, and so let the network read that login";
   return "use the name that the server's certificate has, and give its authority as " + options_.ca_setting
          + (options_.ca_file.empty() ? "; public authorities come with the package ca-certificates" : "");
 }
 
 result<void> http_transport::reach(const std::string& url) {
-  PESSOA_CHECK(prepare(url));
+  PESSOA_CHECK(prepare(url, false));
   libcurl().easy_setopt(handle_.get(), CURLOPT_CONNECT_ONLY, 1L);
   auto reached = perform(url);
   handle_.reset();
@@ -215,7 +245,7 @@ result<void> http_transport::reach(const std::string& url) {
 }
 
 result<http_response> http_transport::send(const http_request& request) {
-  PESSOA_CHECK(prepare(request.url));
+  PESSOA_CHECK(prepare(request.url, request.avoids_proxy));
   const auto& curl = libcurl();
   auto* handle = handle_.get();
   std::unique_ptr<curl_slist, decltype(curl.slist_free_all)> headers{nullptr, curl.slist_free_all};
@@ -234,7 +264,6 @@ result<http_response> http_transport::send(const http_request& request) {
     curl.easy_setopt(handle, CURLOPT_USERNAME, request.user.c_str());
     curl.easy_setopt(handle, CURLOPT_PASSWORD, request.password.c_str());
   }
-  if (request.avoids_proxy) curl.easy_setopt(handle, CURLOPT_PROXY, "");
   if (request.time_max)
     curl.easy_setopt(handle, CURLOPT_TIMEOUT, static_cast<long>(request.time_max->count()));
   http_response answer;
