@@ -115,6 +115,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/postgres/table_pattern.cpp
     connectors/postgres/table_plan.cpp
     connectors/postgres/target_table.cpp
+    connectors/postgres/tls_rules.cpp
     connectors/s3/content_format.cpp
     connectors/s3/object_reader.cpp
     connectors/s3/restore_plan.cpp

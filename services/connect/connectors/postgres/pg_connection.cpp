@@ -26,7 +26,9 @@ struct libpq_functions : shared_library {
 #define PESSOA_PQ_FUNCTION(name) decltype(PQ##name)* name = find<decltype(PQ##name)>("PQ" #name)
   PESSOA_PQ_FUNCTION(clear);
   PESSOA_PQ_FUNCTION(cmdTuples);
+  PESSOA_PQ_FUNCTION(connectStart);
   PESSOA_PQ_FUNCTION(connectdb);
+  PESSOA_PQ_FUNCTION(conninfo);
   PESSOA_PQ_FUNCTION(conninfoFree);
   PESSOA_PQ_FUNCTION(conninfoParse);
   PESSOA_PQ_FUNCTION(consumeInput);
@@ -90,13 +92,36 @@ bool state_may_pass(std::string_view state) {
          || std::ranges::any_of(passing, [&](auto prefix) { return state.starts_with(prefix); });
 }
 
-// Empty if the connection string names none.
-std::string find_ca_file(const std::string& options) {
-  const std::unique_ptr<PQconninfoOption, decltype(libpq_functions::conninfoFree)> parsed{
-      libpq().conninfoParse(options.c_str(), nullptr), libpq().conninfoFree};
-  for (const auto* option = parsed.get(); option != nullptr && option->keyword != nullptr; ++option)
-    if (option->val != nullptr && std::string_view{option->keyword} == "sslrootcert") return option->val;
-  return "";
+// Frees the list.
+pg_options take_options(PQconninfoOption* list) {
+  const std::unique_ptr<PQconninfoOption, decltype(libpq_functions::conninfoFree)> owned{
+      list, libpq().conninfoFree};
+  pg_options out;
+  for (const auto* option = list; option != nullptr && option->keyword != nullptr; ++option)
+    if (option->val != nullptr) out[option->keyword] = option->val;
+  return out;
+}
+
+std::string connection_string(const pg_options& options) {
+  std::string out;
+  for (const auto& [name, value] : options) {
+    out += name + "='";
+    for (const char c : value)
+      out += c == '\'' || c == '\\' ? std::string{'\\', c} : std::string{c};
+    out += "' ";
+  }
+  return out;
+}
+
+// libpq adds its variables and service files only when it starts a connection. An invalid value ends that before any name is looked up.
+result<pg_options> find_options_in_effect(pg_options given) {
+  given["target_session_attrs"] = "do not connect";
+  const std::unique_ptr<PGconn, decltype(libpq_functions::finish)> ended{
+      libpq().connectStart(connection_string(given).c_str()), libpq().finish};
+  auto out = take_options(libpq().conninfo(ended.get()));
+  if (out.contains("sslmode")) return out; // it has a default
+  return blocked(server_error_prefix + on_one_line(libpq().errorMessage(ended.get())),
+                 "check url, PGSERVICE and the service file");
 }
 
 } // namespace
@@ -114,41 +139,45 @@ pg_login::pg_login(settings& given)
     given.refuse("url", "needs libpq: install the package libpq5");
     return;
   }
-  const std::unique_ptr<PQconninfoOption, decltype(libpq_functions::conninfoFree)> parsed{
-      libpq().conninfoParse(given.text("url").c_str(), nullptr), libpq().conninfoFree};
-  if (!parsed) given.refuse("url", "must look like postgresql://USER@HOST:PORT/DATABASE");
-  for (const auto* option = parsed.get(); option != nullptr && option->keyword != nullptr; ++option)
-    if (option->val != nullptr) options_[option->keyword] = option->val;
+  const auto url = given.text("url");
+  auto* parsed = libpq().conninfoParse(url.c_str(), nullptr);
+  if (parsed == nullptr) given.refuse("url", "must look like postgresql://USER@HOST:PORT/DATABASE");
+  for (const auto& [name, value] : take_options(parsed))
+    options_[name] = value;
+  // libpq turns ssl=true into sslmode=require, although it does not say that the server may be anybody.
+  url_has_sslmode_ = options_.contains("sslmode") && url.find("sslmode") != url.npos;
   if (options_.contains("password") || options_.contains("sslpassword"))
     given.refuse("url", R"(has a password; give it as password = { env = "NAME" } or { file = "PATH" })");
   if (const auto authority = given.path("ca_file"); !authority.empty()) {
     options_["sslrootcert"] = authority;
-    options_.emplace("sslmode", "verify-full");
+    if (!url_has_sslmode_) options_["sslmode"] = "verify-full";
   }
   options_["passfile"] = "/dev/null/none";
   options_["client_encoding"] = "UTF8";
 }
 
-result<std::string> pg_login::connection_string(bool replication) const {
-  auto options = options_;
-  PESSOA_TRY(options["password"], password_ ? password_->reveal() : std::string{});
-  options["replication"] = replication ? "database" : "false";
-  std::string out;
-  for (const auto& [name, value] : options) {
-    out += name + "='";
-    for (const char c : value)
-      out += c == '\'' || c == '\\' ? std::string{'\\', c} : std::string{c};
-    out += "' ";
-  }
+result<pg_options> pg_login::options(bool replication) const {
+  auto out = options_;
+  PESSOA_TRY(auto in_effect, find_options_in_effect(out));
+  for (const auto& [name, value] : verifying_options(in_effect, url_has_sslmode_))
+    out[name] = in_effect[name] = value;
+  if (const auto authorities = find_system_authorities(in_effect); !authorities.empty())
+    out["sslrootcert"] = authorities;
+  PESSOA_TRY(out["password"], password_ ? password_->reveal() : std::string{});
+  out["replication"] = replication ? "database" : "false";
   return out;
 }
 
 result<pg_connection> pg_connection::open(const pg_login& login, bool replication) {
-  PESSOA_TRY(auto options, login.connection_string(replication));
-  const anchor_file anchors{find_ca_file(options)};
-  if (!anchors.path().empty()) options += "sslrootcert=" + anchors.path(); // the last value of a key wins
+  PESSOA_TRY(auto chosen, login.options(replication));
+  const anchor_file anchors{chosen.contains("sslrootcert") ? chosen["sslrootcert"] : ""};
+  if (!anchors.path().empty()) chosen["sslrootcert"] = anchors.path();
+  const auto options = connection_string(chosen);
   pg_connection out{libpq().connectdb(options.c_str())};
   const auto is_connected = [&out] { return libpq().status(out.connection_.get()) == CONNECTION_OK; };
+  if (auto remedy = remedy_for_tls(libpq().errorMessage(out.connection_.get()));
+      !is_connected() && !remedy.empty())
+    return blocked(out.failure().message, std::move(remedy));
   // A refusal has no SQLSTATE. It needs a person if the server is up, and refuses once more.
   if (!is_connected() && libpq().ping(options.c_str()) != PQPING_OK) return out.failure();
   if (!is_connected()) out.connection_.reset(libpq().connectdb(options.c_str()));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "pessoa/connect.hpp"
+#include "services/connect/connectors/postgres/tls_rules.hpp"
 
 struct pg_conn;
 struct pg_result;
@@ -12,10 +13,12 @@ namespace pessoa::connect {
 class pg_login {
 public:
   explicit pg_login(settings& given);
-  [[nodiscard]] result<std::string> connection_string(bool replication) const;
+  // Reads the password and libpq's service files again.
+  [[nodiscard]] result<pg_options> options(bool replication) const;
 
 private:
-  std::map<std::string, std::string> options_;
+  pg_options options_;
+  bool url_has_sslmode_ = false;
   std::optional<secret> password_;
 };
 
