@@ -7,11 +7,10 @@ namespace pessoa {
 
 namespace {
 
-constexpr std::string_view secret_prefix = "pessoa-secret-1:";
 constexpr size_t key_bytes = 32, checksum_bytes = 4, lines_max = 8;
 
 std::string secret_line(const std::string& key) {
-  return joined(secret_prefix,
+  return joined(cluster_secret::prefix,
                 to_base64(key + digest_of(digest_kind::sha256, key).substr(0, checksum_bytes)));
 }
 
@@ -29,11 +28,11 @@ result<cluster_secret> cluster_secret::parse(std::string_view text, const std::s
     const auto first = whole.find_first_not_of(" \t\r");
     if (first == whole.npos || whole[first] == '#') continue;
     const auto line = whole.substr(first, whole.find_last_not_of(" \t\r") + 1 - first);
-    if (!line.starts_with(secret_prefix))
+    if (!line.starts_with(prefix))
       return error{ec::invalid_config,
-                   joined(origin, ", line ", number, " is no secret: one begins with ", secret_prefix,
+                   joined(origin, ", line ", number, " is no secret: one begins with ", prefix,
                           " and is saved as UTF-8; 'pessoa security secret' makes one")};
-    const auto key = parse_base64(line.substr(secret_prefix.size())).value_or("").substr(0, key_bytes);
+    const auto key = parse_base64(line.substr(prefix.size())).value_or("").substr(0, key_bytes);
     if (key.size() != key_bytes || !equal_in_constant_time(line, secret_line(key)))
       return error{ec::invalid_config,
                    joined(origin, ", line ", number, " is damaged or cut off: copy the secret again")};

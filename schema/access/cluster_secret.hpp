@@ -9,6 +9,8 @@ namespace pessoa {
 
 class cluster_secret {
 public:
+  static constexpr std::string_view prefix = "pessoa-secret-1:";
+
   // One line, without its line feed.
   static std::string generate();
   // Empty lines and those that begin with # do not count. Error: invalid_config, which never shows the text.

@@ -22,6 +22,7 @@ pessoa_library(pessoa_program PRECOMPILED pessoa_cli_headers
     replay_placement.cpp
     profile.cpp
     program.cpp
+    secret_flags.cpp
     state_topics.cpp
     status.cpp
     repeated_rows.cpp

@@ -1,6 +1,7 @@
 #include "services/program/options.hpp"
 
 #include "schema/topic_config.hpp"
+#include "services/program/secret_flags.hpp"
 #include "services/program/suggestions.hpp"
 
 #include <CLI/CLI.hpp>
@@ -121,6 +122,20 @@ std::string what_is_wrong(const CLI::ParseError& e, const CLI::App& root) {
   return "'" + found.second + "': " + e.what();
 }
 
+// Words that nothing has taken count only in a refused line: otherwise they are for a program that parses them itself.
+std::optional<exposed_secret> find_secret_in(const CLI::App& root, bool is_refused) {
+  const auto [app, command] = deepest(root);
+  for (const auto* at = app; at != nullptr; at = at->get_parent())
+    for (const auto* option : at->get_options())
+      for (const auto& value : option->results())
+        if (auto found = find_exposed_secret(command, option->get_name(), without_word_guard(value)))
+          return found;
+  if (!is_refused) return std::nullopt;
+  for (const auto& word : root.remaining(true))
+    if (auto found = find_exposed_secret(command, "", without_word_guard(word))) return found;
+  return std::nullopt;
+}
+
 // One value per flag: otherwise "-H a=b FILE" would swallow the file.
 CLI::Option* repeated(CLI::Option* at) { return at->type_name("")->allow_extra_args(false)->take_all(); }
 
@@ -237,6 +252,9 @@ parsed_line command_tree::parse(const std::vector<std::string>& arguments) {
   } catch (const CLI::ParseError& e) {
     out = {refused, what_is_wrong(e, *root_), {}};
   }
+  // This replaces any other refusal, which may quote the secret.
+  if (auto secret = find_secret_in(*root_, out.what == refused))
+    out = {refused, std::move(secret->message), {}, std::move(secret->remedy)};
   out.command = deepest(*root_).second;
   return out;
 }

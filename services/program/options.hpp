@@ -86,8 +86,9 @@ private:
 struct parsed_line {
   enum class outcome { chosen, help, version, refused };
   outcome what = outcome::chosen;
-  std::string text;    // the help, or what is wrong
-  std::string command; // the deepest that was reached, and how it is called: "pessoa topic create"
+  std::string text;        // the help, or what is wrong
+  std::string command;     // the deepest that was reached, and how it is called: "pessoa topic create"
+  std::string remedy = {}; // empty: the command's help
 };
 
 class command_tree {

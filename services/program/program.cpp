@@ -30,7 +30,8 @@ int run_program(std::string name, std::string about, const std::function<void(co
     term.line("pessoa " PESSOA_VERSION);
     return exit_ok;
   case refused:
-    return term.usage(line.text, line.command);
+    return line.remedy.empty() ? term.usage(line.text, line.command)
+                               : term.refuse(exit_usage, line.text, line.remedy);
   case chosen:
     break;
   }

@@ -6,7 +6,7 @@
 
 namespace pessoa::schemas {
 
-// --registry URL (else PESSOA_REGISTRY), --registry-ca FILE; the login is in the URL, or in PESSOA_REGISTRY_LOGIN as USER:PASSWORD.
+// --registry URL (else PESSOA_REGISTRY), --registry-ca FILE; the login is in PESSOA_REGISTRY_LOGIN as USER:PASSWORD, or in the variable's URL.
 struct registry_options {
   std::optional<std::string> url;
   std::string ca_file;
