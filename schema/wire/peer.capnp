@@ -371,9 +371,12 @@ struct ClaimedProgress {
 }
 struct StoreProgress { sequence @0 :Int64; partitions @1 :List(ClaimedProgress); }
 struct ReportWorkers { node @0 :Int32; workers @1 :Int32; partitions @2 :List(ClaimedProgress); }
-struct ConfigureQueue { changes @0 :List(Client.Setting); replace @1 :Bool; validateOnly @2 :Bool; }
-struct PartitionClaimed { claim @0 :Int64; settings @1 :List(Client.Setting); progress @2 :Data; addedLater @3 :Bool; }
-struct ClaimsChecked { ended @0 :List(Int64); settings @1 :List(Client.Setting); }
+struct ConfigureQueue { changes @0 :List(Client.Setting); replace @1 :Bool; validateOnly @2 :Bool; caller @3 :LetterChooser; }
+struct LetterChooser { principal @0 :Text; host @1 :Text; hasPassword @2 :Bool; } # at feature level 6
+struct PartitionClaimed {
+  claim @0 :Int64; settings @1 :List(Client.Setting); progress @2 :Data; addedLater @3 :Bool; chooser @4 :LetterChooser;
+}
+struct ClaimsChecked { ended @0 :List(Int64); settings @1 :List(Client.Setting); chooser @2 :LetterChooser; }
 struct QueueConfigured { settings @0 :List(Client.Setting); topics @1 :List(Text); isConsumerGroup @2 :Bool; }
 struct PartitionBounds { logStart @0 :Int64; highWatermark @1 :Int64; localStart @2 :Int64 = -1; }
 struct FindFloors { coordinator @0 :Int32; partitions @1 :List(PartitionKey); }
