@@ -144,6 +144,7 @@ struct AskController {
     reportLoad @27 :PeerLoadReport;
     describeLoad @28 :Void;
     changeOwnership @29 :ChangeOwnership;
+    reportQuiet @30 :UInt64;       # the sender's process; at feature level 6
   }
 }
 struct CreateTopic {
