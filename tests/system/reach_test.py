@@ -4,36 +4,16 @@ All of it runs in a network of its own, where every port is free and the only ad
 """
 import asyncio
 import concurrent.futures
-import os
 import signal
 import socket
-import subprocess
-import sys
 import threading
 import unittest
 
+from own_network import enter
 from world import PATIENCE, Node, World
 
-INSIDE = "PESSOA_REACH_INSIDE"
-SKIPPED = 77  # SKIP_RETURN_CODE in CMakeLists.txt
 HOST = "127.0.0.1"  # where ports are mapped
 GATE = "127.0.0.9"  # who brings what comes through a mapped port
-
-
-def enter():
-    """Runs this program again in a network of its own. Returns when it is inside."""
-    if os.environ.pop(INSIDE, ""):
-        return
-    why = ""
-    for user in ([], ["--user", "--map-root-user"]):
-        begin = ["unshare", *user, "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
-        probe = subprocess.run([*begin, "true"], capture_output=True, text=True, check=False)
-        if probe.returncode == 0:
-            os.environ[INSIDE] = "1"
-            os.execvp(begin[0], [*begin, sys.executable, "-B", *sys.argv])
-        why = probe.stderr.strip()
-    print(f"SKIPPED: this machine gives us no network of our own: {why}")
-    sys.exit(SKIPPED)
 
 
 class MappedPorts:
