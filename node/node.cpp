@@ -8,6 +8,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/printable.hpp"
 #include "schema/base/shell_word.hpp"
+#include "schema/files/private_directory.hpp"
 #include "schema/seams/process_posix.hpp"
 #include "schema/seams/seams_posix.hpp"
 
@@ -132,7 +133,6 @@ ec run_node(const node_settings& settings) {
 
   node_seams seams;
   seams.security = *security;
-  seams.warns_if_open = true;
   seams.time = time.get();
   seams.random = random.get();
   seams.disk = disk.get();
@@ -177,9 +177,8 @@ ec run_node(const node_settings& settings) {
     node = running_node::start(settings, seams, on_ready);
   }
   if (!node) return fail(node.error(), settings.data);
-  std::error_code trouble;
-  if (*security) std::filesystem::permissions(settings.data, std::filesystem::perms::owner_all, trouble);
-  if (trouble)
+  // Only now is it known to be a data directory.
+  if (const auto trouble = restrict_to_owner(settings.data))
     log->warn("security", "other users may be able to read " + settings.data + ": " + trouble.message());
   std::optional<result<void>> up; // empty: told to stop while it recovers
   bool told_to_stop = false;

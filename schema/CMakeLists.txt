@@ -25,7 +25,9 @@ pessoa_library(pessoa_schema
     base/crc32c.cpp
     due_time.cpp
     error.cpp
+    exposure.cpp
     feature_level.cpp
+    files/private_directory_posix.cpp
     records/group_records.cpp
     host_port.cpp
     ids.cpp

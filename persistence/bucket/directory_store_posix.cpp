@@ -27,10 +27,24 @@ int errno_unless(bool succeeded) { return succeeded ? 0 : errno; }
 
 bool is_absent(int number) { return number == ENOENT || number == ENOTDIR; }
 
+// The rights that the bucket's folders and files may have. Nodes of several users share it through a group that may write it.
+mode_t rights_in(int root) {
+  struct stat about {};
+  return ::fstat(root, &about) == 0 && (about.st_mode & S_IWGRP) != 0 ? S_IRWXU | S_IRWXG : S_IRWXU;
+}
+
+// It may be from a time when folders followed the umask. The root itself may hold other things, and stays as it is.
+void restrict_top_folder(int root, const std::string& key, mode_t rights) {
+  const auto top = key.substr(0, key.find('/'));
+  const mode_t excess = ACCESSPERMS & ~rights;
+  if (struct stat about{}; ::fstatat(root, top.c_str(), &about, 0) == 0 && (about.st_mode & excess) != 0)
+    (void)::fchmodat(root, top.c_str(), about.st_mode & ALLPERMS & ~excess, 0); // only its owner can
+}
+
 class open_file {
 public:
-  open_file(int root, const std::string& path, int flags)
-      : number_(::openat(root, path.empty() ? "." : path.c_str(), flags | O_CLOEXEC, 0666)),
+  open_file(int root, const std::string& path, int flags, mode_t rights = 0)
+      : number_(::openat(root, path.empty() ? "." : path.c_str(), flags | O_CLOEXEC, rights & DEFFILEMODE)),
         failure_(errno_unless(number_ >= 0)) {}
   open_file(open_file&& other) noexcept
       : number_(std::exchange(other.number_, -1)), failure_(other.failure_) {}
@@ -76,7 +90,7 @@ int sync_folders_above(int root, std::string path) {
 
 int make_folders_above(int root, const std::string& key) {
   for (auto slash = key.find('/'); slash != key.npos; slash = key.find('/', slash + 1))
-    if (::mkdirat(root, key.substr(0, slash).c_str(), 0777) != 0 && errno != EEXIST) return errno;
+    if (::mkdirat(root, key.substr(0, slash).c_str(), rights_in(root)) != 0 && errno != EEXIST) return errno;
   return 0;
 }
 
@@ -257,7 +271,9 @@ private:
   result<bool> put(const std::string& key, byte_view content, bool replaces) {
     PESSOA_TRY(const auto root, open_for(key));
     const auto temporary = std::string{bucket_work_folder} + '/' + to_hex(secure_random(16));
-    const open_file file{root.get(), temporary, O_WRONLY | O_CREAT | O_EXCL};
+    const auto rights = rights_in(root.get());
+    restrict_top_folder(root.get(), key, rights);
+    const open_file file{root.get(), temporary, O_WRONLY | O_CREAT | O_EXCL, rights};
     if (file.failure() != 0) return failure("write", key, file.failure());
     remove_leftovers(root.get(), file.get());
     int number = write_synced(file.get(), content);
@@ -279,7 +295,7 @@ private:
     if (may_make && ::mkdir(directory_.c_str(), 0700) != 0 && errno != EEXIST) return unavailable(errno);
     open_file root{AT_FDCWD, directory_, O_RDONLY | O_DIRECTORY};
     if (root.failure() != 0) return unavailable(root.failure());
-    if (may_make && ::mkdirat(root.get(), bucket_work_folder, 0777) != 0 && errno != EEXIST)
+    if (may_make && ::mkdirat(root.get(), bucket_work_folder, rights_in(root.get())) != 0 && errno != EEXIST)
       return unavailable(errno);
     if (const int number = open_file{root.get(), bucket_work_folder, O_PATH | O_DIRECTORY}.failure();
         number != 0)

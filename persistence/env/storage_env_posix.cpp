@@ -1,6 +1,7 @@
 // The real disk behind the seam: plain POSIX calls, each error with its path and the system's words.
 #include "persistence/env/storage_env.hpp"
 #include "persistence/log/open_segments.hpp"
+#include "schema/files/private_directory.hpp"
 #include "schema/seams/process_posix.hpp"
 
 #include <algorithm>
@@ -63,7 +64,7 @@ private:
 int open_retrying(const std::string& path, int flags) {
   patience left;
   for (;;) {
-    int fd = ::open(path.c_str(), flags | O_CLOEXEC, 0644);
+    int fd = ::open(path.c_str(), flags | O_CLOEXEC, 0600);
     if (fd >= 0) return fd;
     const int number = errno;
     if (number == EINTR || (is_shortage(number) && left.try_again())) continue;
@@ -215,9 +216,8 @@ public:
   }
 
   result<void> create_directories(const std::string& path) override {
-    std::error_code code;
-    std::filesystem::create_directories(path, code);
-    if (code) return failure("create directory", path, code.value());
+    if (const auto code = create_private_directories(path))
+      return failure("create directory", path, code.value());
     return {};
   }
 

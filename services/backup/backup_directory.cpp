@@ -1,6 +1,7 @@
 #include "services/backup/backup_directory.hpp"
 
 #include "schema/base/local_path.hpp"
+#include "schema/files/private_directory.hpp"
 #include "schema/topic_config.hpp"
 #include "services/backup/access_file.hpp"
 #include "services/program/files.hpp"
@@ -72,6 +73,8 @@ client::result<backup_directory> backup_directory::open(const std::string& path,
     return with_hint({ec::directory_in_use, "another backup or restore uses " + path},
                      "wait until it has finished");
   PESSOA_CHECK(out.read_manifest(how));
+  // Its files are private in any case, and some network file systems have no modes.
+  if (how == access::write) (void)restrict_to_owner(path);
   return out;
 }
 

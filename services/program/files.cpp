@@ -1,11 +1,12 @@
 #include "services/program/files.hpp"
 
+#include "schema/files/private_directory.hpp"
+
 #include <kj/io.h>
 
 #include <cerrno>
 #include <fcntl.h>
 #include <filesystem>
-#include <sys/stat.h>
 #include <unistd.h>
 
 namespace pessoa::program {
@@ -19,15 +20,8 @@ result<std::string> read_file(const std::string& path, size_t offset) {
 }
 
 result<void> make_directories(const std::string& path) {
-  std::filesystem::path made;
-  for (auto& part : std::filesystem::path{path}) {
-    made /= part;
-    if (::mkdir(made.c_str(), 0700) == 0 || errno == EEXIST) continue;
-    int number = errno;
-    std::error_code ignored; // a directory above may be one where nothing can be made, and be there
-    if (!std::filesystem::is_directory(made, ignored))
-      return file_error("cannot create the directory", made, number);
-  }
+  if (const auto failed = create_private_directories(path))
+    return file_error("cannot create the directory", path, failed.value());
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include "pessoa/streams/topology.hpp"
 #include "schema/base/printable.hpp"
 #include "schema/error_reasons.hpp"
+#include "schema/files/private_directory.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/settings_check.hpp"
 #include "services/streams/simulated_host.hpp"
@@ -63,6 +64,9 @@ result<void> run(const topology& app, const client::cluster& cluster, const sett
   if (!complete) return fail_at_start(complete.error());
   const auto real_disk = simulated != nullptr ? nullptr : persistence::make_posix_storage_env();
   auto& disk = simulated != nullptr ? simulated->disk() : *real_disk;
+  if (const auto state = joined(complete->given.state_dir, '/', complete->of->application()); real_disk)
+    if (const auto trouble = restrict_to_owner(state))
+      complete->given.log("other users may be able to read " + state + ": " + trouble.message());
   const auto created = worker::create(home.core, disk, std::move(*complete));
   if (!created) return fail_at_start(created.error());
   const auto& running = *created;
