@@ -53,6 +53,7 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     controller/controller_history.cpp
     controller/controller_leading.cpp
     controller/controller_load.cpp
+    controller/controller_security.cpp
     controller/controller_membership.cpp
     controller/controller_state.cpp
     controller/controller_state_invariants.cpp

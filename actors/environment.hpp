@@ -175,6 +175,10 @@ struct environment {
   bool balance = true;       // as the controller, this node balances the cluster
   bool balances_load = true; // and not only the counts
   protocol::load_settings load;
+  // For protocol::enforcement_watch. The functions are for any thread.
+  duration enforce_after = std::chrono::hours{25};
+  std::function<duration()> quiet_for = [] { return duration{0}; };
+  std::function<void(std::optional<duration>)> note_time_to_enforce = [](std::optional<duration>) {};
   load_meters meters;
   std::atomic<double> disk_full_in_seconds{-1}; // by the broker's forecast; -1: it foresees none
   protocol::move_budget moves_in, moves_out;    // the broker sets their rate

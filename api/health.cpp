@@ -5,7 +5,9 @@
 #include "protocol/metadata/loss_remedies.hpp"
 #include "protocol/metadata/metadata_image.hpp"
 #include "protocol/metadata/pending_copies.hpp"
+#include "schema/access/security_status.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 
 #include <algorithm>
@@ -308,6 +310,22 @@ void add_copies(const actors::routing_snapshot& routes, std::vector<std::string>
   copied.end();
 }
 
+health_finding permissive_finding(const actors::routing_snapshot& routes) {
+  const auto note = [](const std::string& why, std::string remedy) {
+    return health_finding{joined(permissive_note, ": it still serves clients without a login, ", why),
+                          std::move(remedy), true};
+  };
+  for (const auto& [id, node] : routes.nodes)
+    if (node.registration.security == security_mode::none)
+      return note(joined("and node ", id, " has no secret"),
+                  "restart that node with --secret-file, or remove it");
+  return note(routes.access->relaxed ? "as 'pessoa security relax' has chosen"
+              : routes.feature_level < level_with_safe_defaults
+                  ? "and does not enforce by itself before all nodes are upgraded"
+                  : "until it has long seen none that it would refuse",
+              "when 'pessoa security status' shows no such clients, run 'pessoa security enforce'");
+}
+
 } // namespace
 
 const char* state_of(const actors::node_route& node) {
@@ -400,11 +418,7 @@ health_verdict judge_health(const node_view& view) {
   add_marks(*routes, verdict.reasons);
   add_notes(*routes, verdict.notes);
   add_site_notes(*routes, verdict.notes);
-  if (routes->access->mode == security_mode::permissive)
-    verdict.add(
-        {.message = "the cluster has a secret, but is permissive: it still serves clients without a login",
-         .remedy = "when 'pessoa security status' shows no such clients, run 'pessoa security enforce'",
-         .is_note = true});
+  if (routes->access->mode == security_mode::permissive) verdict.add(permissive_finding(*routes));
   add_transactions(view, verdict.transaction_notes);
   add_bucket_health(view, verdict);
   verdict.transaction_notes.insert(verdict.transaction_notes.end(), view.queue_troubles.begin(),

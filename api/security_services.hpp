@@ -42,8 +42,8 @@ public:
   // Likewise. `synced` is answered when the line is on the disk, or with the reason why it is not.
   virtual void audit_change(const caller& who, const std::string& action,
                             actors::responder_ptr<bool> synced) = 0;
-  // The most recent callers of the events that were tolerated.
-  virtual std::vector<tolerated_caller> tolerated() = 0;
+  // With the most recent callers of the events that were tolerated.
+  virtual node_security_status status(int32_t self) = 0;
 };
 
 } // namespace pessoa::api

@@ -120,7 +120,6 @@ result<void> running_node::open() {
   PESSOA_CHECK(open_bucket());
   PESSOA_CHECK(lock_directory());
   PESSOA_CHECK(bind());
-  if (seams_.warns_if_open) warn_if_exposed();
   while (process_ == 0)
     process_ = seams_.random->next();
   read_pool_ = seams_.make_pool(size_.read_threads, "pessoa-read");
@@ -291,6 +290,7 @@ result<void> running_node::open_stores() {
   env_.fatal = seams_.fatal;
   env_.halt = seams_.halt;
   wire_small_files();
+  if (seams_.security) wire_security();
   return {};
 }
 
@@ -319,10 +319,6 @@ void running_node::wire_small_files() {
     if (other_voters_.exchange(others) != others)
       change_directory([this] { return directory_->set(directory_flag::other_voters, other_voters_); });
   };
-  if (seams_.security)
-    env_.note_security_mode = [this](const actors::routing_snapshot& routes) {
-      follow_security_mode(routes);
-    };
   env_.end_metadata_recovery = [this] {
     change_directory([this] {
       awaits_voters_ = false;
@@ -644,9 +640,9 @@ void running_node::serve(std::function<void(result<void>)> on_ready) {
     serve_rpc(endpoint);
   serve_kafka();
   serve_http();
+  has_served_ = true;
   if (seams_.security && !seams_.security->is_enforcing())
-    seams_.log->warn("security",
-                     "this cluster is permissive: it serves everyone until 'pessoa security enforce'");
+    seams_.log->warn("security", "this cluster is permissive: it serves everyone; 'pessoa status' says why");
   life.unlock();
   on_ready({});
 }

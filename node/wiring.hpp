@@ -86,7 +86,6 @@ struct node_seams {
   std::function<void(const error&)> halt;
   node_release release;                    // the simulator has nodes of two
   std::shared_ptr<node_security> security; // null: the cluster is open
-  bool warns_if_open = false;              // beyond loopback
 };
 
 class running_node {
@@ -158,7 +157,7 @@ private:
   void serve_kafka(kafka_endpoint& endpoint, const kafka_listener_budgets& budgets);
   void serve_http();
   void secure_http(http_handlers& handlers);
-  void warn_if_exposed() const;
+  void wire_security();
   result<void> read_security_mode();
   void follow_security_mode(const actors::routing_snapshot& routes);
   [[nodiscard]] listener_security
@@ -236,6 +235,7 @@ private:
   stage clients_ = stage::serving;                   // likewise; a removed node stops them early
   std::vector<std::function<void()>> after_clients_; // likewise
   std::atomic<bool> listener_ended_{false};          // by a failure of its socket
+  std::atomic<bool> has_served_{false};              // the listeners for clients were started
   std::atomic<bool> stopped_{false};                 // the actors have ended
 };
 

@@ -1,4 +1,4 @@
-// The mode, listeners and pages of a secured node, and the warning of an open one.
+// The mode, listeners and pages of a secured node.
 #include "node/wiring.hpp"
 
 #include "node/front.hpp"
@@ -17,6 +17,15 @@ result<void> running_node::read_security_mode() {
             "If the secret is lost, give all nodes a new one from 'pessoa security secret'"};
   if (seams_.security) seams_.security->set_enforcing(is_secured || directory_->is_fresh());
   return {};
+}
+
+void running_node::wire_security() {
+  env_.note_security_mode = [this](const actors::routing_snapshot& routes) { follow_security_mode(routes); };
+  env_.enforce_after = settings_.enforce_after;
+  env_.quiet_for = [this] { return has_served_ ? seams_.security->quiet_for() : duration{0}; };
+  env_.note_time_to_enforce = [this](std::optional<duration> left) {
+    seams_.security->note_time_to_enforce(left);
+  };
 }
 
 // Metadata from before this life's registration may have an outdated mode.
@@ -59,19 +68,6 @@ void running_node::secure_http(http_handlers& handlers) {
                                 caller_of(api::client_protocol::rpc, from, security_of("http")), nullptr),
         request);
   };
-}
-
-void running_node::warn_if_exposed() const {
-  std::vector<std::string> addresses{rpc_address_, peer_address_};
-  for (const auto& endpoint : rpc_)
-    addresses.push_back(endpoint.address);
-  for (const auto& endpoint : kafka_)
-    addresses.push_back(endpoint.address);
-  const auto exposed = std::ranges::find_if(
-      addresses, [](const auto& at) { return !at.starts_with("127.") && !at.starts_with("[::1]"); });
-  if (!seams_.security && exposed != addresses.end())
-    seams_.log->warn("security", "this cluster is open: anyone who reaches " + *exposed
-                                     + " may read, write and delete everything; --secret-file secures it");
 }
 
 } // namespace pessoa::node

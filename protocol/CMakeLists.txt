@@ -77,6 +77,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/pending_copies.cpp
     metadata/operator_decision.cpp
     metadata/replica_balance.cpp
+    metadata/enforcement_watch.cpp
     metadata/feature_rules.cpp
     metadata/hold_rules.cpp
     metadata/in_sync_rules.cpp
@@ -154,5 +155,6 @@ pessoa_library(pessoa_protocol PLANTED
 # tests/protocol links copies of these with planted bugs, and the linker takes whole objects.
 set_source_files_properties(group/epoch_doubts.cpp group/growth_watch.cpp group/idle_groups.cpp group/partition_starts.cpp
   queue/revived_letters.cpp PROPERTIES UNITY_GROUP planted)
+set_source_files_properties(metadata/enforcement_watch.cpp PROPERTIES UNITY_GROUP planted_enforcement)
 # The simulator has a copy of this one too.
 set_source_files_properties(group/consumer_group.cpp PROPERTIES UNITY_GROUP planted_twice)

@@ -96,7 +96,9 @@ void controller_state::hand_on() {
 }
 
 void controller_state::hear_request(const peer_identity& from, const peer::ask_controller& m) {
-  // It gets no answer.
+  // Reports get no answer.
+  if (const auto* quiet = std::get_if<report_quiet_request>(&m.what))
+    return enforcement_.note_report(from.node, quiet->process, now());
   if (const auto* load = std::get_if<report_load_request>(&m.what))
     return loads_.note_report(load->report, image_, leases_->alive(image_), now());
   auto answer = [peers = env_->peers, to = from.node, id = m.id](const error& refused,

@@ -228,6 +228,7 @@ controller_state::records controller_state::own_work() {
   if (env_->peers == nullptr) return {};
   auto out = change_voters();
   if (out.empty()) out = protocol::release_nodes(image_, timers_.emptied(now()));
+  if (out.empty()) out = enforce_if_quiet();
   // Balancing costs more than the rest, so it runs once per interval.
   if (out.empty() && std::exchange(balance_due_, false)) {
     out = balance();

@@ -36,6 +36,7 @@ void controller_state::start(environment* env, metadata_log opened, cluster_crea
   reconnect_waits_ = protocol::reconnect_waits{env->leader_return_delay};
   reconnect_waits_.note_snapshot(image_, now());
   loads_ = protocol::load_watch{env->load};
+  enforcement_ = protocol::enforcement_watch{env->enforce_after};
   sampled_at_ = now();
   next_sample_ = now() + std::min<duration>(env->load.report_interval(), std::chrono::seconds{1});
   saved_ = {opened.votes->applied().index, opened.votes->applied().nonce};
@@ -118,6 +119,7 @@ void controller_state::tick() {
   }
   expire();
   if (env_->peers != nullptr) sample_load_if_due();
+  if (env_->peers != nullptr) report_quiet_if_due();
   react(consensus_->tick());
 }
 
@@ -337,6 +339,8 @@ std::optional<instant> controller_state::next_deadline() const {
     also(hand_on_from_);
   }
   if (env_->peers != nullptr && !stopping_) also(next_sample_);
+  if (env_->peers != nullptr && (enforcement_.time_left() || protocol::awaits_enforcement(image_)))
+    also(std::max(next_quiet_report_, now()));
   if (foreign_) also(foreign_->deadline);
   if (!sent_.empty() || (!raft().leads() && (proposed_ || !waiting_.empty()))) also(next_expiry_);
   return next;

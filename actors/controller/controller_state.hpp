@@ -15,6 +15,7 @@
 #include "protocol/load/load_watch.hpp"
 #include "protocol/metadata/candidates.hpp"
 #include "protocol/metadata/due_partitions.hpp"
+#include "protocol/metadata/enforcement_watch.hpp"
 #include "protocol/metadata/hold_rules.hpp"
 #include "protocol/metadata/node_timers.hpp"
 #include "protocol/metadata/reconnect_waits.hpp"
@@ -160,6 +161,11 @@ private:
   void send_load_report();
   [[nodiscard]] std::vector<moved_for_load> newest_load_moves() const;
 
+  // -- a permissive cluster begins to enforce (controller_security.cpp) ---
+  void watch_callers();
+  void report_quiet_if_due();
+  records enforce_if_quiet(); // while this node leads
+
   // -- while another one does (controller_following.cpp) ---
   void hand_on();
   void hear_request(const peer_identity& from, const peer::ask_controller& m);
@@ -230,6 +236,9 @@ private:
   instant sampled_at_{}, next_sample_{};
   std::optional<node_id> reported_to_; // has the newest report
   protocol::load_watch loads_;
+
+  protocol::enforcement_watch enforcement_;
+  instant next_quiet_report_{};
 
   struct sent_request {
     node_id to;

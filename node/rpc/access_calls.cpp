@@ -14,9 +14,7 @@ kj::Promise<node_security_status> security_status_of(rpc_caller& caller, node_id
                                                      const actors::routing_snapshot& routes) {
   node_security_status known{node.value(), routes.nodes.at(node).registration.security};
   if (auto* security = caller.to.security(); security != nullptr && node == caller.to.self())
-    return node_security_status{
-        node.value(), security->is_enforcing() ? security_mode::enforcing : security_mode::permissive, true,
-        security->tolerated()};
+    return security->status(node.value());
   const auto link = known.mode != security_mode::none ? caller.others.link_to(node, routes) : nullptr;
   if (!link) return known;
   return caller.others.sessions()

@@ -14,6 +14,10 @@ public:
   virtual int64_t certificate_expiry() = 0;
   // It enforces until it is told otherwise.
   virtual void set_enforcing(bool enforcing) = 0;
+  // Since a caller was last tolerated; duration::max() if none ever was.
+  virtual duration quiet_for() = 0;
+  // For status(): protocol::enforcement_watch::time_left().
+  virtual void note_time_to_enforce(std::optional<duration> left) = 0;
   // Earlier events are not recorded. Once. Error: invalid_config.
   virtual result<void> begin_audit_log() = 0;
   // Ends its threads. Before the loops end, to which they answer.

@@ -155,7 +155,19 @@ public:
 
   [[nodiscard]] bool is_enforcing() const override { return !endpoint_->allows_plaintext(); }
   void set_enforcing(bool enforcing) override { endpoint_->allow_plaintext(!enforcing); }
-  std::vector<tolerated_caller> tolerated() override { return tolerated_.list(clock_->now()); }
+  duration quiet_for() override { return tolerated_.quiet_for(clock_->now()); }
+  void note_time_to_enforce(std::optional<duration> left) override {
+    enforces_in_ms_ = left ? *left / std::chrono::milliseconds{1} : -1;
+  }
+
+  node_security_status status(int32_t self) override {
+    return {.node = self,
+            .mode = is_enforcing() ? security_mode::enforcing : security_mode::permissive,
+            .answered = true,
+            .tolerated = tolerated_.list(clock_->now()),
+            .enforce_after_ms = settings_.enforce_after / std::chrono::milliseconds{1},
+            .enforces_in_ms = enforces_in_ms_};
+  }
 
   result<void> begin_audit_log() override {
     if (settings_.audit_log == "off") return {};
@@ -246,6 +258,7 @@ private:
   std::atomic<size_t> waiting_hashes_{0};
   const std::unique_ptr<clock> clock_ = make_system_clock();
   tolerated_callers tolerated_;
+  std::atomic<int64_t> enforces_in_ms_{-1};
   std::unique_ptr<audit_log> audit_log_;
   std::atomic<bool> has_audit_log_{false};
   std::mutex mutex_; // for the next five

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <optional>
 
 namespace pessoa::node {
 
@@ -15,7 +16,7 @@ public:
     const key seen{who.principal.substr(0, name_bytes_max), std::string{api::host_of(who)}, who.listener,
                    who.client_id.substr(0, name_bytes_max), reason};
     const std::lock_guard lock{mutex_};
-    last_seen_[seen] = now;
+    newest_ = last_seen_[seen] = now;
     if (last_seen_.size() > callers_max)
       last_seen_.erase(
           std::ranges::min_element(last_seen_, {}, [](const auto& each) { return each.second; }));
@@ -30,12 +31,19 @@ public:
     return out;
   }
 
+  // duration::max() before the first caller.
+  duration quiet_for(instant now) {
+    const std::lock_guard lock{mutex_};
+    return newest_ ? std::max(now - *newest_, duration{0}) : duration::max();
+  }
+
 private:
   static constexpr size_t callers_max = 500, name_bytes_max = 256;
   using key = std::array<std::string, 5>; // the texts of a tolerated_caller
 
   std::mutex mutex_;
   std::map<key, instant> last_seen_;
+  std::optional<instant> newest_;
 };
 
 } // namespace pessoa::node

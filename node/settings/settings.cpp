@@ -232,6 +232,14 @@ const std::vector<row>& rows() {
         "The cluster's secret, which turns on TLS, login and access rules. A founding node writes it if it "
         "is missing."},
        set_text<&s::secret_file>},
+      {{"insecure", "switch", "", "off",
+        "Serve beyond loopback without a secret, so that everyone there may read, write and delete. With a "
+        "secret it has no effect."},
+       set_switch<&s::insecure>},
+      {{"enforce-after", "duration", "1s to 365d", "25h",
+        "Time without a client that would be refused, after which a cluster that got its secret later "
+        "enforces it."},
+       set_duration<&s::enforce_after, second_ms, 365 * day_ms>},
       {{"tls-names", "host list", "", "",
         "Further names and addresses in the certificate that a secured node issues itself."},
        set_tls_names},

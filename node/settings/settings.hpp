@@ -79,6 +79,8 @@ struct node_settings {
   std::string oauth_keys, oauth_issuer, oauth_audience;
   std::string audit_log; // empty: in the data directory; or "off"
   bool metrics_open = false;
+  bool insecure = false;                           // it may serve beyond loopback without a secret
+  duration enforce_after = std::chrono::hours{25}; // longer than a day, so that a daily job is seen
   [[nodiscard]] bool is_secured() const { return !secret_file.empty() || !secret.empty(); }
 
   // -- connections ---

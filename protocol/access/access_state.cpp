@@ -123,7 +123,9 @@ void access_state::apply(const access_changed& change) {
     quotas.erase(key);
     if (rate > 0) quotas.emplace(key, rate);
   }
-  if (change.mode != security_mode::none) mode = change.mode;
+  if (change.mode == security_mode::none) return;
+  mode = change.mode;
+  relaxed = change.relaxed;
 }
 
 std::vector<access_changed> access_state::as_changes() const {
@@ -142,7 +144,9 @@ std::vector<access_changed> access_state::as_changes() const {
     last().added.push_back(rule);
   for (const auto& [key, rate] : quotas)
     last().quotas.push_back({key, rate});
-  if (mode != security_mode::none) last().mode = mode;
+  if (mode == security_mode::none) return out;
+  last().mode = mode;
+  out.back().relaxed = relaxed;
   return out;
 }
 

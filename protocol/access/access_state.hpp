@@ -28,6 +28,7 @@ struct access_state {
   std::set<access_rule> rules;
   std::map<quota_key, double> quotas;
   security_mode mode = security_mode::none; // until a node with the secret has registered
+  bool relaxed = false;                     // as in access_changed
 
   friend bool operator==(const access_state&, const access_state&) = default;
 

@@ -77,15 +77,15 @@ struct decider {
   }
   decision operator()(const access_changed& change) const {
     const auto checked = check_access_change(change, image);
-    return checked ? decision{{with_creation_marks(change, image)}, {}, {}}
-                   : decision{{}, {}, checked.error()};
+    return checked ? decision{{access_record(change, image)}, {}, {}} : decision{{}, {}, checked.error()};
   }
   decision operator()(const describe_controller_request&) const {
     decision out;
     out.outcome.quorum = view.quorum;
     return out;
   }
-  // Both concern the controller's memory only.
+  // These concern the controller's memory only.
+  decision operator()(const report_quiet_request& /*request*/) const { return {}; }
   decision operator()(const report_load_request& /*request*/) const { return {}; }
   decision operator()(const describe_load_request& /*request*/) const { return {}; }
   decision operator()(const create_topic_request& request) const {

@@ -684,6 +684,7 @@ uint64_t metadata_image::digest() const {
   for (const auto& [key, rate] : access()->quotas)
     out.add(to_string(key) + std::to_string(rate));
   if (access()->mode != security_mode::none) out.add(static_cast<int64_t>(access()->mode));
+  if (access()->relaxed) out.add(1);
   if (move_settings_ != moves_configured{}) {
     out.add(move_settings_.paused ? 1 : 0);
     out.add(static_cast<int64_t>(move_settings_.bytes_per_second));

@@ -1,5 +1,6 @@
 #include "protocol/metadata/security_rules.hpp"
 
+#include "protocol/metadata/feature_rules.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
 
@@ -11,13 +12,17 @@ result<void> check_access_change(const access_changed& change, const metadata_im
   for (const auto& [id, node] : image.nodes())
     if (change.mode == security_mode::enforcing && node.registration.security == security_mode::none)
       return {ec::denied, joined("node ", id, " has no secret: restart it with --secret-file, or remove it")};
+  // Older nodes would forget the choice.
+  if (change.mode == security_mode::permissive)
+    PESSOA_CHECK(check_level(level_with_safe_defaults, "security can be relaxed", image));
   return image.access()->check(change);
 }
 
-access_changed with_creation_marks(access_changed change, const metadata_image& image) {
+access_changed access_record(access_changed change, const metadata_image& image) {
   const bool can_mark = image.feature_level() >= level_with_safe_defaults;
   for (auto& user : change.users)
     user.created = can_mark && !image.access()->users.contains(user.name) ? image.last().value() + 1 : 0;
+  change.relaxed = change.mode == security_mode::permissive;
   return change;
 }
 

@@ -104,6 +104,8 @@ struct access_changed {
   std::vector<access_rule> added = {}, removed = {};
   std::vector<quota_change> quotas = {};
   security_mode mode = security_mode::none; // none: as it is
+  // With `permissive`: a user has chosen it, so the cluster does not enforce by itself. The controller sets it.
+  bool relaxed = false;
 
   [[nodiscard]] size_t entries() const {
     return users.size() + added.size() + removed.size() + quotas.size();

@@ -16,6 +16,11 @@ struct node_security_status {
   security_mode mode = security_mode::none;
   bool answered = false; // else the mode is that of its last start, and its callers are unknown
   std::vector<tolerated_caller> tolerated = {};
+  int64_t enforce_after_ms = 0; // the node's setting
+  int64_t enforces_in_ms = -1;  // as far as this node goes, unless it tolerates a caller; -1: not by itself
 };
+
+// The beginning of health's note.
+inline constexpr std::string_view permissive_note = "the cluster has a secret, but is permissive";
 
 } // namespace pessoa

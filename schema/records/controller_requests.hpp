@@ -241,6 +241,12 @@ struct describe_load_request {
   friend bool operator==(const describe_load_request&, const describe_load_request&) = default;
 };
 
+// A node of a permissive cluster has long served no caller that enforcing would refuse. It gets no answer.
+struct report_quiet_request {
+  uint64_t process = 0;
+  friend bool operator==(const report_quiet_request&, const report_quiet_request&) = default;
+};
+
 using controller_request =
     std::variant<create_topic_request, alter_topic_request, delete_topic_request, register_node_request,
                  allocate_producer_ids_request, reserve_node_id_request, change_in_sync_request,
@@ -249,7 +255,7 @@ using controller_request =
                  elect_leader_request, check_stop_request, drain_node_request, remove_nodes_request,
                  describe_controller_request, access_changed, change_hold_request, choose_bucket_request,
                  adopt_archive_request, publish_columns_request, report_load_request, describe_load_request,
-                 change_ownership_request>;
+                 change_ownership_request, report_quiet_request>;
 
 // How far a node has stored the metadata log.
 struct quorum_member {

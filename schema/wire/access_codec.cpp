@@ -85,6 +85,7 @@ void write_access_change(const access_changed& change, AccessChange::Builder out
   write_rules(change.removed, out.initRemoved(static_cast<unsigned>(change.removed.size())));
   write_quotas(change.quotas, out.initQuotas(static_cast<unsigned>(change.quotas.size())));
   out.setMode(static_cast<SecurityMode>(change.mode));
+  out.setRelaxed(change.relaxed);
 }
 
 result<access_changed> read_access_change(AccessChange::Reader in) {
@@ -106,6 +107,7 @@ result<access_changed> read_access_change(AccessChange::Reader in) {
   PESSOA_TRY(out.removed, read_rules(in.getRemoved()));
   PESSOA_TRY(out.quotas, read_quotas(in.getQuotas()));
   PESSOA_TRY(out.mode, read_security_mode(in.getMode()));
+  out.relaxed = in.getRelaxed();
   return out;
 }
 
@@ -146,6 +148,8 @@ void write_security_status(const std::vector<node_security_status>& nodes,
     out[n].setNode(nodes[n].node);
     out[n].setMode(static_cast<SecurityMode>(nodes[n].mode));
     out[n].setAnswered(nodes[n].answered);
+    out[n].setEnforceAfterMs(nodes[n].enforce_after_ms);
+    out[n].setEnforcesInMs(nodes[n].enforces_in_ms);
     auto callers = out[n].initTolerated(static_cast<unsigned>(nodes[n].tolerated.size()));
     for (unsigned i = 0; i < callers.size(); ++i) {
       const auto& caller = nodes[n].tolerated[i];
@@ -164,6 +168,8 @@ result<std::vector<node_security_status>> read_security_status(capnp::List<NodeS
   for (auto node : in) {
     PESSOA_TRY(const auto mode, read_security_mode(node.getMode()));
     auto& status = out.emplace_back(node_security_status{node.getNode(), mode, node.getAnswered()});
+    status.enforce_after_ms = node.getEnforceAfterMs();
+    status.enforces_in_ms = node.getEnforcesInMs();
     for (auto caller : node.getTolerated())
       status.tolerated.push_back({access_string(caller.getPrincipal()), access_string(caller.getHost()),
                                   access_string(caller.getListener()), access_string(caller.getClientId()),

@@ -235,6 +235,7 @@ struct request_writer {
   void operator()(const describe_controller_request&) { out.setDescribeController(); }
   void operator()(const report_load_request& r) { write_load_report(r.report, out.initReportLoad()); }
   void operator()(const describe_load_request& /*request*/) { out.setDescribeLoad(); }
+  void operator()(const report_quiet_request& r) { out.setReportQuiet(r.process); }
   void operator()(const access_changed& r) { write_access_change(r, out.initChangeAccess()); }
 };
 
@@ -398,6 +399,8 @@ result<controller_request> read_request(AskController::What::Reader in) {
     PESSOA_TRY(auto report, read_load_report(in.getReportLoad()));
     return controller_request{report_load_request{std::move(report)}};
   }
+  case what::REPORT_QUIET:
+    return controller_request{report_quiet_request{in.getReportQuiet()}};
   case what::DESCRIBE_LOAD:
     return controller_request{describe_load_request{}};
   case what::DELETE_TOPIC: {

@@ -90,3 +90,7 @@ pessoa_test(coordinator_rules SOURCES default_retention_test.cpp growth_rounds_t
   queue_seek_test.cpp LINK pessoa_protocol)
 target_sources(test_coordinator_rules PRIVATE ${planted_doubts} ${planted_growth} ${planted_starts} ${planted_letters}
   ${planted_group} ${planted_idle} ${planted_retention})
+
+pessoa_plant_copy(../../protocol/metadata/enforcement_watch.cpp planted_enforcement)
+pessoa_test(enforcement SOURCES enforcement_watch_test.cpp LINK pessoa_protocol)
+target_sources(test_enforcement PRIVATE ${planted_enforcement})

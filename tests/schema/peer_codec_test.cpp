@@ -78,6 +78,7 @@ std::vector<controller_request> one_of_each_request() {
       report_load_request{some_load(key)},
       describe_load_request{},
       change_ownership_request{key.topic, ownership_action::confirm, "source shop"},
+      report_quiet_request{77},
   };
 }
 

@@ -6,6 +6,7 @@ pessoa_library(pessoa_status PRECOMPILED pessoa_cli_headers
     examination.cpp
     group_findings.cpp
     next_command.cpp
+    security_findings.cpp
     status_formats.cpp
     status_report.cpp
     status_screen.cpp

@@ -1,5 +1,6 @@
 // The findings about the nodes and the bucket.
 #include "pessoa/admin.hpp"
+#include "schema/access/security_status.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/units.hpp"
 #include "services/reports/bucket_json.hpp"
@@ -104,8 +105,11 @@ part_findings examine_cluster(const examination& exam) {
     out.findings.push_back(exam.unexamined(status_part::cluster, "the nodes", info.error(), show_nodes));
   for (const auto& reason : health->reasons)
     add(status_severity::failed, reason, health->nodes_down.empty() ? show_health : show_nodes);
-  for (const auto& note : health->notes)
+  for (const auto& note : health->notes) {
     add(status_severity::warning, note, show_health);
+    // A silent node would delay the answer, and with it the findings above.
+    if (note.starts_with(permissive_note) && silent.empty()) out.add(examine_permissive_cluster(exam));
+  }
   if (health->reasons.empty() && silent.empty()) add_heavy_partitions(exam, out);
   return out;
 }

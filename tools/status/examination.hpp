@@ -75,6 +75,7 @@ std::string counted_things(int64_t count, std::string_view thing);
 void for_each_in_parallel(size_t count, const std::function<void(size_t)>& task);
 
 part_findings examine_cluster(const examination& exam);
+part_findings examine_permissive_cluster(const examination& exam);
 part_findings examine_bucket(const examination& exam);
 part_findings examine_mirrors(const examination& exam, const std::vector<client::topic_info>& topics);
 part_findings examine_connectors(const examination& exam, const std::vector<client::topic_info>& topics);

@@ -54,10 +54,12 @@ program::json status_as_json(const node_statuses& nodes) {
                          {"clientId", each.client_id},
                          {"reason", each.reason},
                          {"ageMs", each.age_ms}});
-    out.push_back({{"node", node.node},
-                   {"mode", std::string{name_of(node.mode)}},
-                   {"answered", node.answered},
-                   {"tolerated", callers}});
+    out.push_back(
+        {{"node", node.node},
+         {"mode", std::string{name_of(node.mode)}},
+         {"answered", node.answered},
+         {"enforcesInMs", node.enforces_in_ms < 0 ? program::json{} : program::json(node.enforces_in_ms)},
+         {"tolerated", callers}});
   }
   return {{"nodes", out}};
 }
@@ -90,8 +92,9 @@ int show_security_status(program::console& term, const mode_options& o,
 int set_security_mode(program::console& term, const client::access_control& control, security_mode mode) {
   if (const auto done = control.change({.users = {}, .mode = mode}); !done)
     return program::fail(term, done.error());
-  term.say(mode == security_mode::enforcing ? "the cluster enforces TLS, login and its rules"
-                                            : "the cluster is permissive: it serves everyone");
+  term.say(mode == security_mode::enforcing
+               ? "the cluster enforces TLS, login and its rules"
+               : "the cluster is permissive: it serves everyone until 'pessoa security enforce'");
   return program::exit_ok;
 }
 
