@@ -1,5 +1,7 @@
 # All of Pessoa's programs in a container, from the packages for this kind of processor. By default it runs a node:
-#   scripts/package && podman build -t pessoa . && podman run -p 127.0.0.1:9092:9092 -p 127.0.0.1:18880:18880 -v pessoa:/var/lib/pessoa pessoa
+#   scripts/package && podman build -t pessoa . && export PESSOA_SECRET=$(podman run --rm pessoa security secret)
+#   podman run -e PESSOA_SECRET -p 127.0.0.1:9092:9092 -p 127.0.0.1:18880:18880 -v pessoa:/var/lib/pessoa pessoa
+# It listens on all addresses of the container, so it needs that secret, or else -e PESSOA_INSECURE=true.
 # On Debian 13, whose packages need its own libraries, add --build-arg DEBIAN=trixie.
 # Where SELinux is enforced, add --security-opt label=disable, or the build may not read the packages.
 ARG DEBIAN=bookworm

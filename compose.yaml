@@ -1,8 +1,14 @@
-# Three nodes with one command line: scripts/package && podman-compose up -d     (or: docker compose up -d)
+# Three secured nodes (docs/security.md). After `scripts/package && podman build -t pessoa .`:
+#   (umask 077; echo PESSOA_SECRET=$(podman run --rm pessoa security secret) >> .env)     # once
+#   podman-compose up -d                                                                  # or: docker compose up -d
+#   export $(grep ^PESSOA_SECRET= .env)                                                   # logs Pessoa's command in
 # On this machine Kafka's clients begin at localhost:9092, and Pessoa's command and clients at localhost:18880.
 # In other containers of this network they begin at node-1:9092 and node-1:18880.
-# To secure it (docs/security.md), give each node PESSOA_SECRET: ${PESSOA_SECRET:?}, with the output of `pessoa security secret` in .env.
-# For a bucket (docs/reference/bucket.md), give each node PESSOA_BUCKET, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the same way.
+# For a cluster that serves everyone who reaches it, replace the secret below by PESSOA_INSECURE: "true".
+# For a bucket (docs/reference/bucket.md), add PESSOA_BUCKET, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY there.
+x-environment: &environment
+  PESSOA_SECRET: ${PESSOA_SECRET:?write it to .env, as the top of compose.yaml shows}
+
 x-node: &node
   image: pessoa
   pull_policy: never
@@ -16,6 +22,7 @@ services:
     # Only here: parallel builds of one tag fail.
     build: {context: ., dockerfile: Containerfile}
     environment:
+      <<: *environment
       PESSOA_ADVERTISE: node-1
       PESSOA_KAFKA_LISTENERS: outside://0.0.0.0:9094?advertise=localhost:9092
       PESSOA_LISTENERS: outside://0.0.0.0:18884?advertise=localhost:18880
@@ -25,6 +32,7 @@ services:
   node-2:
     <<: *node
     environment:
+      <<: *environment
       PESSOA_ADVERTISE: node-2
       PESSOA_KAFKA_LISTENERS: outside://0.0.0.0:9094?advertise=localhost:9093
       PESSOA_LISTENERS: outside://0.0.0.0:18884?advertise=localhost:18890
@@ -34,6 +42,7 @@ services:
   node-3:
     <<: *node
     environment:
+      <<: *environment
       PESSOA_ADVERTISE: node-3
       PESSOA_KAFKA_LISTENERS: outside://0.0.0.0:9094?advertise=localhost:9094
       PESSOA_LISTENERS: outside://0.0.0.0:18884?advertise=localhost:18900

@@ -2,6 +2,7 @@
 pessoa_library(pessoa_node_settings
   SOURCES
     settings/listener_urls.cpp
+    settings/node_exposure.cpp
     settings/node_size.cpp
     settings/settings.cpp
     settings/settings_file.cpp

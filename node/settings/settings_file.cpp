@@ -1,6 +1,7 @@
 // The TOML file of a node's settings: flat, the keys of the table. Read, and written with every setting explained.
 #include "node/settings/settings.hpp"
 #include "node/settings/settings_values.hpp"
+#include "schema/base/units.hpp"
 #include "schema/files/toml_file.hpp"
 #include "schema/topic_config.hpp"
 

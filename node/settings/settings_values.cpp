@@ -13,12 +13,6 @@ error bad(std::string message) { return {ec::invalid_argument, std::move(message
 
 } // namespace
 
-result<bool> parse_switch(std::string_view text) {
-  if (text == "on" || text == "true") return true;
-  if (text == "off" || text == "false") return false;
-  return bad("neither on nor off");
-}
-
 result<uint64_t> parse_count(std::string_view text, uint64_t min, uint64_t max) {
   uint64_t value = 0;
   auto parsed = std::from_chars(text.data(), text.data() + text.size(), value);

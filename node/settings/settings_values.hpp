@@ -6,7 +6,6 @@
 
 namespace pessoa::node {
 
-result<bool> parse_switch(std::string_view text);                                // on, off, true, false
 result<uint64_t> parse_count(std::string_view text, uint64_t min, uint64_t max); // decimal digits
 result<uint64_t> parse_bytes(std::string_view text, uint64_t min,
                              uint64_t max); // 512, 64KiB, 256MiB, 1GiB, 1TiB

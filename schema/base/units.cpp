@@ -140,6 +140,12 @@ result<double> parse_per_second(std::string_view text) {
   return {ec::invalid_argument, "not a rate such as 1000/s or 10k"};
 }
 
+result<bool> parse_switch(std::string_view text) {
+  if (text == "on" || text == "true") return true;
+  if (text == "off" || text == "false") return false;
+  return error{ec::invalid_argument, "neither on nor off"};
+}
+
 bool has_unit(std::string_view text) {
   return std::ranges::any_of(text, [](char c) {
     return static_cast<unsigned char>(c) > ' ' && (c < '0' || c > '9') && c != '.' && c != '+' && c != '-';

@@ -33,6 +33,9 @@ std::string_view without_per_second(std::string_view text);
 // Events per second, which may be a fraction: 1000, 2.5/s, 10k. The units are k, K, M and G, powers of 1000.
 result<double> parse_per_second(std::string_view text);
 
+// on, off, true, false
+result<bool> parse_switch(std::string_view text);
+
 // False if the text has only digits, points, signs and white space. A setting whose name has the unit, such as
 // linger.ms, reads that as Kafka's plain number.
 bool has_unit(std::string_view text);

@@ -42,12 +42,17 @@ result<kj::AutoCloseFd> bind_and_listen(const socket_address& where) {
   if (where.is.ss_family == AF_INET6) {
     // "[::]" takes IPv4 too, whatever the system's default is; a concrete IPv6 address is what it says.
     auto* v6 = reinterpret_cast<const sockaddr_in6*>(&where.is);
-    int only = IN6_IS_ADDR_UNSPECIFIED(&v6->sin6_addr) ? 0 : 1;
+    int only = IN6_IS_ADDR_UNSPECIFIED(&v6->sin6_addr) || IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr) ? 0 : 1;
     if (::setsockopt(raw, IPPROTO_IPV6, IPV6_V6ONLY, &only, sizeof only) != 0) return fail(errno);
   }
   if (::bind(raw, reinterpret_cast<const sockaddr*>(&where.is), where.length) != 0) return fail(errno);
   if (::listen(raw, listen_backlog) != 0) return fail(errno);
   return fd;
+}
+
+bool has_ipv6() {
+  const kj::AutoCloseFd probe{::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+  return probe.get() >= 0 || errno != EAFNOSUPPORT;
 }
 
 } // namespace
@@ -151,7 +156,7 @@ result<std::shared_ptr<listening_socket>> listening_socket_posix::open(const std
                                                                        uint16_t port) {
   auto asked = to_string(host_port{host, port});
   if (host.empty()) return {ec::invalid_argument, "cannot listen on '" + asked + "': the host is missing"};
-  auto found = find_addresses(host, port, AI_PASSIVE);
+  auto found = find_addresses(host == "::" && !has_ipv6() ? "0.0.0.0" : host, port, AI_PASSIVE);
   if (!found) return {ec::disconnected, "cannot listen on " + asked + ": " + found.error().message};
 
   // The first address that can be bound; the first address's reason if none can ("localhost" on a machine
@@ -171,6 +176,9 @@ result<std::shared_ptr<listening_socket>> listening_socket_posix::open(const std
     auto text = address_text(reinterpret_cast<sockaddr*>(&bound), length);
     auto real = parse_host_port(text);
     if (!real) return real.error();
+    if (is_loopback_host(host) && !is_loopback_host(real->host))
+      return {ec::invalid_argument, "cannot listen on " + asked + ": here it means " + real->host
+                                        + ", which is not loopback; name 127.0.0.1"};
     return std::shared_ptr<listening_socket>{
         new listening_socket_posix{std::move(fd).value(), text, real->port}};
   }

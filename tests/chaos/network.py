@@ -61,7 +61,8 @@ def places(count: int) -> list[Place]:
         run(*inside, "ip", "address", "add", f"{host}/24", "dev", "wire0")
         run(*inside, "ip", "link", "set", "wire0", "up")
         run(*inside, "nft", "add table inet cut; add chain inet cut from { type filter hook input priority 0; }")
-        out.append(Place(host, PORT, inside))
+        # Not the flag, which the last release lacks.
+        out.append(Place(host, PORT, (*inside, "env", "PESSOA_INSECURE=true")))
     return out
 
 

@@ -33,6 +33,42 @@ class Steps(CommandWorld, SecuredWorld):
     def topic(self, name):
         return self.ok("topic", "describe", name, "--output", "json").json()
 
+    def test_an_open_node_beyond_loopback_gets_a_secret_or_the_variable(self):
+        proxied = ("--kafka-advertise", "node.invalid")
+        self.assertEqual(self.start_old("data", *proxied).end(), 0)
+        self.fails(2, "--secret-file.*--insecure", "start", "--data", self.path("data"), *proxied)
+        self.env["PESSOA_INSECURE"] = "true"
+        node = self.upgrade(self.start_old("data", *proxied), "data", *proxied)
+        self.assertEqual(os.stat(self.path("data")).st_mode & 0o777, 0o700)
+        del self.env["PESSOA_INSECURE"]
+        self.upgrade(node, "data", *proxied, "--secret-file", self.save("secret", self.ok("security", "secret").out))
+        self.ok("topic", "list")
+
+    def test_a_permissive_cluster_enforces_unless_it_is_relaxed_again(self):
+        secret = ("--secret-file", self.path("secret"))
+
+        def mode():
+            return self.ok("security", "status", "--output", "json", *secret).json()["nodes"][0]["mode"]
+
+        for name, expected in ("left", "enforcing"), ("relaxed", "permissive"):
+            node = self.start_old(name, *secret)
+            self.old("security", "relax", *secret)
+            node = self.upgrade(node, name, *secret)
+            if name == "relaxed":
+                self.ok("security", "relax", *secret)
+            self.upgrade(node, name, *secret, "--enforce-after", "1s")
+            time.sleep(3)
+            self.until(lambda: mode() == expected)  # noqa: B023
+
+    def test_relaxing_waits_for_the_last_node(self):
+        secret = ("--secret-file", self.path("secret"))
+        first = self.start_old("1", *secret)
+        second = self.start_old("2", *secret, "--join", first.at["peer"], new=False)
+        self.upgrade(first, "1", *secret)
+        self.assertIn(b"upgrade node 2 first", self.run_command("security", "relax", *secret).err)
+        self.upgrade(second, "2", *secret)
+        self.ok("security", "relax", *secret)
+
     def test_a_restored_topic_is_given_its_week(self):
         bucket = ("--bucket", self.path("bucket"), "--bucket-interval", "1s")
         os.mkdir(self.path("bucket"))

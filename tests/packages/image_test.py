@@ -8,6 +8,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 import unittest
 
 import yaml
@@ -66,6 +67,30 @@ class Images(unittest.TestCase):
         self.addCleanup(published.server_close)
         self.addCleanup(published.shutdown)
 
+    def secret(self) -> dict[str, str]:
+        at = containers.Container(self.image, (), {}, {})
+        return {"PESSOA_SECRET": self.ok(at, *self.image.entrypoint, "security", "secret").strip()}
+
+    def kcat(self, node: containers.Container) -> list[str]:
+        """The command, as a new user of that cluster."""
+        settings = self.ok(node, "pessoa", "user", "create", "app", "--admin", "--for", "librdkafka").splitlines()
+        authority = self.enterContext(tempfile.NamedTemporaryFile("w", encoding="ascii"))
+        authority.write(self.ok(node, "pessoa", "security", "authority"))
+        authority.flush()
+        logins = [word for line in settings if line.startswith(("sasl.", "security.")) for word in ("-X", line)]
+        return ["kcat", *logins, "-X", f"ssl.ca.location={authority.name}"]
+
+    def test_it_starts_without_a_secret_only_if_it_is_told_to(self) -> None:
+        volumes = {self.volume("data"): self.image.volumes[0]}
+        node = containers.Container(self.image, self.places[0].inside, {}, volumes)
+        refused = subprocess.run(node.words(*self.image.entrypoint, *self.image.command), capture_output=True, text=True,
+                                 timeout=debian_root.PATIENCE, check=False)
+        self.assertEqual(refused.returncode, 2)
+        self.assertRegex(refused.stderr, "PESSOA_SECRET.*PESSOA_INSECURE=true")
+        node = containers.Container(self.image, self.places[0].inside, {"PESSOA_INSECURE": "true"}, volumes)
+        self.start(node, [])
+        self.assertRegex(node.first_line(), "^ready node=1 ")
+
     def test_it_has_the_public_certificate_authorities(self) -> None:
         self.assertGreater(self.image.root.ok("cat", "/etc/ssl/certs/ca-certificates.crt").count("BEGIN CERTIFICATE"), 100)
 
@@ -77,7 +102,8 @@ class Images(unittest.TestCase):
     def test_its_user_is_that_of_the_released_image_and_its_home_is_no_data(self) -> None:
         self.assertEqual(self.image.user, "100:101")
         self.assertEqual(self.image.root.ok("stat", "-c", "%u:%g %U", self.image.volumes[0]), "100:101 pessoa\n")
-        node = containers.Container(self.image, self.places[0].inside, {}, {self.volume("data"): self.image.volumes[0]})
+        secret = self.secret()
+        node = containers.Container(self.image, self.places[0].inside, secret, {self.volume("data"): self.image.volumes[0]})
         self.addCleanup(self.ok, node, "sh", "-c", 'rm -r "$HOME/.config"')
         self.ok(node, "pessoa", "profile", "use", "own", "-b", "localhost")
         self.start(node, [])
@@ -85,7 +111,8 @@ class Images(unittest.TestCase):
         self.ok(node, "pessoa", "topic", "list")
 
     def test_one_container_begins_a_cluster(self) -> None:
-        node = containers.Container(self.image, self.places[0].inside, {}, {self.volume("data"): self.image.volumes[0]})
+        secret = self.secret()
+        node = containers.Container(self.image, self.places[0].inside, secret, {self.volume("data"): self.image.volumes[0]})
         self.start(node, [])
         self.assertRegex(node.first_line(), "^ready node=1 ")
         self.ok(node, "pessoa", "topic", "create", "first")
@@ -93,9 +120,10 @@ class Images(unittest.TestCase):
         # The machine that runs the container: the command's own defaults, and a Kafka client.
         for port in (18880, 9092):
             self.publish(port, self.places[0].host, port)
-        self.assertEqual(self.image.root.ok("pessoa", "consume", "first", "-e"), "record\n")
-        kcat = subprocess.run(["kcat", "-b", "localhost:9092", "-C", "-t", "first", "-o", "beginning", "-e", "-q"], capture_output=True,
-                              timeout=debian_root.PATIENCE, check=False)
+        logged_in = ("env", f"PESSOA_SECRET={secret['PESSOA_SECRET']}", "pessoa")
+        self.assertEqual(self.image.root.ok(*logged_in, "consume", "first", "-e"), "record\n")
+        kcat = subprocess.run([*self.kcat(node), "-b", "localhost:9092", "-C", "-t", "first", "-o", "beginning", "-e", "-q"],
+                              capture_output=True, timeout=debian_root.PATIENCE, check=False)
         self.assertEqual((kcat.returncode, kcat.stdout), (0, b"record\n"), kcat.stderr.decode())
 
     def test_three_nodes_find_each_other_and_come_back(self) -> None:
@@ -106,7 +134,7 @@ class Images(unittest.TestCase):
         with open(self.image.root.at("etc/hosts"), "w", encoding="ascii") as hosts:
             hosts.write("127.0.0.1 localhost\n")
             hosts.writelines(f"{place.host} {name}\n" for name, place in zip(services, self.places, strict=True))
-        nodes = []
+        nodes, secret = [], self.secret()
         for service, place in zip(services.values(), self.places, strict=True):
             self.assertEqual(service["image"], "pessoa")
             # Clients outside get the published address.
@@ -117,7 +145,8 @@ class Images(unittest.TestCase):
             [mount] = service["volumes"]
             volume, path = mount.split(":")
             self.assertIn(volume, compose["volumes"])
-            nodes.append(containers.Container(self.image, place.inside, service["environment"], {self.volume(volume): path}))
+            self.assertRegex(service["environment"]["PESSOA_SECRET"], r"^\$\{PESSOA_SECRET:\?")
+            nodes.append(containers.Container(self.image, place.inside, service["environment"] | secret, {self.volume(volume): path}))
             self.start(nodes[-1], service["command"])
         for node in nodes:
             self.assertRegex(node.first_line(), "^ready ")
@@ -132,11 +161,13 @@ class Images(unittest.TestCase):
             hosts.write("127.0.0.1 localhost\n")
         with open(outside.at("etc/resolv.conf"), "w", encoding="ascii"):
             pass
+        logged_in = ("env", f"PESSOA_SECRET={secret['PESSOA_SECRET']}", "pessoa")
         for partition in "012":
-            outside.ok("pessoa", "produce", "spread", "-p", partition, "-b", "localhost", stdin=partition.encode())
-        self.assertEqual(sorted(outside.ok("pessoa", "consume", "spread", "-e").split()), ["0", "1", "2"])
+            outside.ok(*logged_in, "produce", "spread", "-p", partition, "-b", "localhost", stdin=partition.encode())
+        self.assertEqual(sorted(outside.ok(*logged_in, "consume", "spread", "-e").split()), ["0", "1", "2"])
+        kcat = self.kcat(nodes[0])
         for inside, bootstrap in (((), "localhost:9093"), (self.places[0].inside, f"{self.places[1].host}:9092")):
-            listed = subprocess.run([*inside, "kcat", "-b", bootstrap, "-L"], capture_output=True, text=True,
+            listed = subprocess.run([*inside, *kcat, "-b", bootstrap, "-L"], capture_output=True, text=True,
                                     timeout=debian_root.PATIENCE, check=True).stdout
             wanted = [f"node-{n}:9092" for n in (1, 2, 3)] if inside else [f"localhost:{port}" for port in (9092, 9093, 9094)]
             self.assertEqual(sorted(re.findall(r"broker \d+ at (\S+)", listed)), wanted)

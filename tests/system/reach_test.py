@@ -114,6 +114,7 @@ class Everywhere(World):
             return self.fails(2, pattern, "start", "--data", self.path(str(number)), "--listen", f"{HOST}:0", "--kafka-listen", "off",
                               "--http-listen", "off", *flags)
 
+        self.env["PESSOA_INSECURE"] = "true"
         everywhere = ["--peer-listen", "0.0.0.0:21001"]
         first = self.start(self.path("1"), *everywhere)
         self.ok("topic", "create", "t")

@@ -136,7 +136,8 @@ class Start(World):
                            *[word for pair in at.items() for word in pair])
 
     def test_an_address_that_the_machine_lacks_ends_with_a_status_that_systemd_restarts(self):
-        self.fails(1, "does not have that address", "start", "--new", "--data", self.path("data"), "--listen", "192.0.2.1:0")
+        self.fails(1, "does not have that address", "start", "--new", "--data", self.path("data"), "--listen", "192.0.2.1:0",
+                   "--insecure")
 
     def test_a_directory_as_the_configuration_file_is_named(self):
         self.fails(2, "is a directory", "start", "--config", self.root)

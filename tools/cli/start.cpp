@@ -1,5 +1,6 @@
 // pessoa start: a node in the foreground.
 #include "node/node.hpp"
+#include "node/settings/node_exposure.hpp"
 #include "tools/cli/command/command.hpp"
 
 namespace pessoa::cli {
@@ -8,7 +9,7 @@ namespace {
 
 struct start_flags {
   std::map<std::string, std::string> values; // by setting
-  bool begin_new = false;
+  bool begin_new = false, insecure = false;
   std::vector<std::string> join;
   std::optional<std::string> config;
   bool print_config = false;
@@ -24,12 +25,16 @@ std::string help_of(const node::setting_info& info) {
 
 int start(program::console& term, start_flags& o) {
   if (o.begin_new) o.values["new"] = "on";
+  if (o.insecure) o.values["insecure"] = "on";
   for (auto& address : o.join)
     o.values["join"] += (o.values["join"].empty() ? "" : ",") + address;
   auto loaded = node::load_settings({o.values, term.env(), o.config, o.print_config});
   if (!loaded) return term.usage(loaded.error().message, "pessoa start");
   for (auto& warning : loaded->warnings)
     term.warn(warning);
+  const auto risk = check_exposure(node::exposure_of(loaded->settings), loaded->settings.insecure);
+  if (!risk) return term.fail(risk.error());
+  if (!risk->empty()) term.warn(*risk);
   if (o.print_config) {
     term.write(node::write_settings_file(loaded->given));
     return program::exit_ok;
@@ -53,6 +58,8 @@ void add_start(program::command root, program::invocation& inv) {
   for (auto& info : node::setting_table()) {
     if (info.name == "new") {
       app.add_flag("--new", o->begin_new, std::string{info.about});
+    } else if (info.name == "insecure") {
+      app.add_flag("--insecure", o->insecure, std::string{info.about});
     } else if (info.name == "join") {
       app.add_texts("--join", o->join, help_of(info));
     } else {

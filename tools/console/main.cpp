@@ -1,5 +1,8 @@
 // The program behind `pessoa console` and `pessoa registry`. docs/console.md, docs/reference/registry.md
+#include "schema/base/units.hpp"
+#include "schema/exposure.hpp"
 #include "schema/tls/tls_endpoint.hpp"
+#include "schema/topic_config.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/schemas/schema_options.hpp"
 #include "tools/console/api/dev_commands.hpp"
@@ -85,6 +88,24 @@ std::string why_unsafe(const console_options& o, const session_store& sessions) 
   return encrypted ? "" : "passwords would cross the network without TLS";
 }
 
+exposure exposure_of(const console_options& o, const session_store& sessions) {
+  exposure out{o.served.name,
+               {o.listen.host},
+               why_unsafe(o, sessions),
+               "use a secured cluster, with --tls-cert and --tls-key or an https --public-url"};
+  const auto& [published, allowed_hosts] = o.settings.names;
+  if (published) out.hosts.push_back((published->https ? "https://" : "http://") + published->authority);
+  out.hosts.insert(out.hosts.end(), allowed_hosts.begin(), allowed_hosts.end());
+  return out;
+}
+
+result<bool> is_insecure(const program::console& term, const console_options& o) {
+  const auto text = term.variable("PESSOA_INSECURE");
+  if (o.insecure || text.empty()) return o.insecure;
+  if (auto on = parse_switch(text)) return on;
+  return error{ec::invalid_argument, "PESSOA_INSECURE " + pessoa::quoted(text) + ": give true or false"};
+}
+
 request_handlers make_handlers(program::console& term, const console_options& o, session_store& sessions,
                                bool is_local) {
   if (o.served.kind == service::registry)
@@ -118,17 +139,13 @@ result<int> serve(program::console& term, const console_options& o) {
   PESSOA_TRY(const auto to, program::resolve(o.connection, term));
   PESSOA_TRY(const auto sessions, session_store::make(to, o.served.kind));
   PESSOA_TRY(const auto tls, make_tls(o));
+  PESSOA_TRY(const auto insecure, is_insecure(term, o));
+  const auto served = exposure_of(o, *sessions);
+  PESSOA_TRY(const auto risk, check_exposure(served, insecure));
+  if (!risk.empty()) term.warn(risk);
+  const bool is_local = find_exposed_host(served.hosts) == nullptr && o.settings.names.empty();
   const auto system_network = make_system_network();
   PESSOA_TRY(const auto socket, system_network->listen(o.listen.host, o.listen.port));
-  const bool is_local = is_loopback_address(socket->address()) && o.settings.names.empty();
-  if (const auto danger = is_local ? "" : why_unsafe(o, *sessions); !danger.empty()) {
-    if (!o.insecure)
-      return term.refuse(program::exit_usage,
-                         "the " + std::string{o.served.name} + " is not served beyond loopback: " + danger,
-                         "use a secured cluster, with --tls-cert and --tls-key or an https --public-url; or "
-                         "accept the risk with --insecure");
-    term.warn(danger);
-  }
 
   const program::interrupts signals;
   const auto loop = system_network->make_loop("pessoa-console");
@@ -172,7 +189,8 @@ void add_options(program::command app, program::invocation& inv, const service_d
       "NAME[,NAME...]: further host names that callers may use, with any port");
   app.add_text("--tls-cert", o->certificate_file, "Serve https with this certificate chain, in PEM");
   app.add_text("--tls-key", o->key_file, "Its private key");
-  app.add_flag("--insecure", o->insecure, "Serve beyond loopback without login or without TLS");
+  app.add_flag("--insecure", o->insecure,
+               "Serve beyond loopback without login or without TLS (PESSOA_INSECURE)");
   if (served.kind == service::console) schemas::add_registry_options(app, o->other_registry);
   program::add_connection(app, o->connection);
   app.footer("On a secured cluster everyone logs in as one of its users. The secret or the client settings "

@@ -65,10 +65,6 @@ result<void> allow_hosts(served_names& names, const std::string& list) {
   return {};
 }
 
-bool is_loopback_address(std::string_view address) {
-  return address.starts_with("127.") || address.starts_with("[::1]");
-}
-
 std::optional<response> check_caller(const request& head, const served_names& names,
                                      const service_profile& service) {
   if (!is_own_host(head, names))

@@ -24,9 +24,6 @@ struct served_names {
 // Adds NAME[,NAME...]. Error: invalid_argument.
 result<void> allow_hosts(served_names& names, const std::string& list);
 
-// Of a socket: "127.0.0.1:18883".
-bool is_loopback_address(std::string_view address);
-
 struct service_profile {
   std::string name; // for messages
   std::vector<std::string_view>
