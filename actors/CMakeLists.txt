@@ -45,8 +45,11 @@ pessoa_library(pessoa_actors PLANTED PRECOMPILED pessoa_actor_headers
     broker/restored_log.cpp
     broker/route_book.cpp
     compaction/compactor.cpp
+    compaction/erasure_report.cpp
+    compaction/erasure_watch.cpp
     compaction/floor_survey.cpp
     compaction/floor_watch.cpp
+    compaction/journal_purger.cpp
     controller/controller.cpp
     controller/consensus.cpp
     controller/controller_following.cpp

@@ -39,6 +39,7 @@ class set_aside_store;
 
 namespace pessoa::actors {
 
+class erasure_watch;
 class event_log;
 class floor_survey;
 class node_bucket;
@@ -153,6 +154,8 @@ struct environment {
   std::atomic<bool> compacting{false};
   std::atomic<uint64_t> compactions_begun{0};
   std::shared_ptr<floor_survey> floors; // actors/compaction/floor_survey.hpp; null in tests without groups
+  std::shared_ptr<erasure_watch>
+      erasures; // actors/compaction/erasure_watch.hpp; null in tests without a node
   uint64_t compaction_bytes_per_second = 32u << 20;
   size_t compaction_keys_max = 1u << 20;
   uint64_t disk_reserve_bytes = 0;             // free space that compaction leaves alone

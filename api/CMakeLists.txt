@@ -17,6 +17,8 @@ pessoa_library(pessoa_api
     front_queues.cpp
     front_quota.cpp
     front_columns.cpp
+    compaction_progress.cpp
+    front_compaction.cpp
     front_ownership.cpp
     front_restore.cpp
     groups.cpp

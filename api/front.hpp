@@ -24,6 +24,7 @@
 #include "protocol/queue/requests.hpp"
 #include "protocol/transaction/requests.hpp"
 #include "schema/batch/record_page.hpp"
+#include "schema/records/compaction_progress.hpp"
 #include "schema/seams/io_loop.hpp"
 #include "schema/seams/log_sink.hpp"
 
@@ -317,6 +318,10 @@ public:
   // A writer that names itself as the owner shows one of its transactional ids. Errors: those of protocol::change_ownership().
   kj::Promise<result<controller_outcome>> change_ownership(change_ownership_request request,
                                                            const std::string& transactional_id);
+  // Stores a request for all that is committed now. Errors: those of protocol::request_compaction(), and leader_not_available.
+  kj::Promise<result<controller_outcome>> request_compaction(const topic_id& id);
+  // Of this node's files. For api::gather_compaction_progress(), which has checked the caller's right.
+  virtual kj::Promise<result<compaction_progress>> local_compaction_progress(const topic_id& topic) = 0;
   // Error also: not_found (there is nothing to acknowledge).
   kj::Promise<result<controller_outcome>> acknowledge_recovery();
   // Error also: unsupported_version, with the nodes to upgrade.
@@ -362,7 +367,8 @@ private:
   kj::Promise<result<void>> check_can_grow(const alter_topic_request& request,
                                            std::optional<instant> deadline = {});
   // The partition_bounds of each partition, from its leader.
-  kj::Promise<kj::Array<result<peer::queue_answer>>> find_all_bounds(const actors::topic_route& topic);
+  kj::Promise<kj::Array<result<peer::queue_answer>>> find_all_bounds(const actors::topic_route& topic,
+                                                                     bool confirmed = false);
   kj::Promise<result<controller_outcome>> send_alteration(alter_topic_request request);
 
   // -- delivery of requests that have passed the rules ---

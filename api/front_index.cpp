@@ -96,10 +96,10 @@ kj::Promise<result<job_counts_by_time>> front::count_waiting_jobs(const partitio
       });
 }
 
-kj::Promise<partition_answers> front::find_all_bounds(const actors::topic_route& topic) {
+kj::Promise<partition_answers> front::find_all_bounds(const actors::topic_route& topic, bool confirmed) {
   auto asked = kj::heapArrayBuilder<kj::Promise<result<peer::queue_answer>>>(topic.partitions.size());
   for (int32_t i = 0; i < std::ssize(topic.partitions); ++i)
-    asked.add(send_queue_call({{}, peer::find_bounds{{topic.id, partition_id{i}}}}));
+    asked.add(send_queue_call({{}, peer::find_bounds{{topic.id, partition_id{i}}, confirmed}}));
   return kj::joinPromises(asked.finish());
 }
 

@@ -6,6 +6,7 @@
 
 #include "actors/client_requests.hpp"
 #include "api/health.hpp"
+#include "schema/records/compaction_progress.hpp"
 
 #include <kj/async.h>
 
@@ -39,6 +40,9 @@ public:
   // front::verify_replica on that node.
   virtual kj::Promise<result<actors::verified_log>> verify_replica(node_id node, const partition_key& key,
                                                                    offset from, offset end) = 0;
+  // front::local_compaction_progress on that node, once it has applied `at_least`.
+  virtual kj::Promise<result<compaction_progress>>
+  find_compaction_progress(node_id node, const topic_id& topic, metadata_index at_least) = 0;
   // local_bucket_report() on that node.
   virtual kj::Promise<result<std::shared_ptr<bucket_report>>>
   bucket_reports(node_id node, const std::vector<partition_key>& keys) = 0;

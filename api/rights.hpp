@@ -28,6 +28,7 @@ inline constexpr needs produce{.topic = op::write};
 inline constexpr needs fetch{.topic = op::read};
 inline constexpr needs describe_producers{.topic = op::read};
 inline constexpr needs delete_records{.topic = op::remove};
+inline constexpr needs compact_topic{.topic = op::remove}; // also to see its progress
 inline constexpr needs add_partitions{.topic = op::alter};
 inline constexpr needs see_columns{.topic = op::read};
 inline constexpr needs publish_columns{.topic = op::write};

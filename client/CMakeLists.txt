@@ -76,8 +76,10 @@ pessoa_library(pessoa_client PLANTED
     letter_reader.cpp
     dead_jobs.cpp
     rpc/column_calls.cpp
+    rpc/compaction_calls.cpp
     admin_columns.cpp
     admin_ownership.cpp
+    admin_compaction.cpp
   LINK pessoa_wire)
 # tests/client links a copy with planted bugs in its place.
 set_source_files_properties(core/split_keys.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

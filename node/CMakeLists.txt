@@ -76,6 +76,7 @@ pessoa_library(pessoa_node_rpc
     rpc/relayed_membership.cpp
     rpc/remote_nodes.cpp
     rpc/column_calls.cpp
+    rpc/compaction_calls.cpp
     rpc/restore.cpp
     rpc/session.cpp
     rpc/transactions.cpp

@@ -1,6 +1,7 @@
 #include "node/front.hpp"
 
 #include "actors/archive/node_bucket.hpp"
+#include "actors/compaction/erasure_watch.hpp"
 #include "actors/route_handles.hpp"
 #include "actors/type_ids.hpp"
 #include "api/bridge.hpp"
@@ -343,6 +344,13 @@ kj::Promise<result<actors::verified_log>> front::verify_replica(const partition_
   auto made = bridge<actors::verified_log>(loop_, {ec::not_found, "it was closed meanwhile"});
   caf::anon_send(route->hosted->actor,
                  std::make_shared<actors::verify_command>(actors::verify_command{from, end, 0, made.reply}));
+  return kj::mv(made.promise);
+}
+
+kj::Promise<result<compaction_progress>> front::local_compaction_progress(const topic_id& topic) {
+  auto made = bridge<compaction_progress>(loop_, node_stops);
+  node_.env->reads->post(
+      [env = node_.env, topic, reply = made.reply] { reply->answer(env->erasures->progress(topic)); });
   return kj::mv(made.promise);
 }
 

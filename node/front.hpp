@@ -77,6 +77,8 @@ public:
   kj::Promise<result<actors::verified_log>> verify_replica(const partition_key& key, offset from,
                                                            offset end) override;
 
+  kj::Promise<result<compaction_progress>> local_compaction_progress(const topic_id& topic) override;
+
   [[nodiscard]] std::unique_ptr<api::front> for_member(api::caller member) const override;
   kj::Promise<result<protocol::groups_listed>> groups_of(partition_id partition) override;
   void host_native_member(std::function<void()> on_rebalance) override;

@@ -3,6 +3,7 @@
 #include "actors/archive/bucket.hpp"
 #include "actors/archive/node_bucket.hpp"
 #include "actors/broker/broker.hpp"
+#include "actors/compaction/erasure_watch.hpp"
 #include "actors/compaction/floor_survey.hpp"
 #include "actors/controller/controller.hpp"
 #include "actors/controller/metadata_repair.hpp"
@@ -228,6 +229,7 @@ result<void> running_node::open_stores() {
   env_.events = std::make_shared<actors::event_log>();
   env_.queues = std::make_shared<actors::node_queues>();
   env_.floors = std::make_shared<actors::floor_survey>();
+  env_.erasures = std::make_shared<actors::erasure_watch>(env_, directory_->path());
   env_.self = directory_->identity().node;
   env_.directory = directory_->identity().directory;
   env_.process = process_;

@@ -93,6 +93,7 @@ pessoa_library(pessoa_protocol PLANTED
     metadata/reconnect_waits.cpp
     metadata/recovery_rules.cpp
     metadata/column_rules.cpp
+    metadata/compaction_rules.cpp
     metadata/ownership_rules.cpp
     metadata/restore_rules.cpp
     metadata/term_history.cpp
@@ -103,6 +104,7 @@ pessoa_library(pessoa_protocol PLANTED
     partition/appended_bytes.cpp
     partition/cold_read_pacer.cpp
     partition/compaction.cpp
+    partition/erasure.cpp
     partition/epoch_rules.cpp
     partition/follower_fetches.cpp
     partition/follower_reads.cpp

@@ -113,6 +113,7 @@ pessoa_library(pessoa_wire
     wire/access_codec.cpp
     wire/archive_codec.cpp
     wire/backup_codec.cpp
+    wire/compaction_codec.cpp
     wire/convert.cpp
     wire/metadata_codec.cpp
     wire/metadata_snapshot.cpp

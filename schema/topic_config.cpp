@@ -297,7 +297,7 @@ const std::vector<row>& rows() {
       number<&t::max_compaction_lag_ms, 1, no_maximum>(
           {.name = "max.compaction.lag.ms",
            .type = "ms",
-           .about = "the age at which a record is compacted, however few are new",
+           .about = "the time within which compaction removes a replaced or deleted value from every file",
            .kafka_type = k::int64,
            .broker_name = "log.cleaner.max.compaction.lag.ms"}),
       number<&t::max_message_bytes, 1024, message_bytes_max>(

@@ -5,10 +5,12 @@
 
 #include "schema/base/printable.hpp"
 #include "schema/base/result.hpp"
+#include "schema/compaction_request.hpp"
 #include "schema/ids.hpp"
 #include "schema/schema_guard.hpp"
 #include "schema/topic_ownership.hpp"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -31,6 +33,8 @@ inline constexpr std::string_view more_partitions_setting = "allow.more.partitio
   return name.starts_with("index.keys") || name.starts_with("index.due");
 }
 
+inline constexpr int64_t max_compaction_lag_default_ms = 7LL * 24 * 3600 * 1000;
+
 struct topic_config {
   cleanup_policy cleanup = cleanup_policy::remove;
   int64_t retention_ms = -1;                   // -1: for ever
@@ -48,9 +52,9 @@ struct topic_config {
   int64_t flush_messages = 1;
   int64_t flush_ms = 1000;
   // Of a compacted topic:
-  double min_cleanable_dirty_ratio = 0.5;    // so much of a partition is new before it is compacted again ...
-  int64_t max_compaction_lag_ms = INT64_MAX; // ... or some of it is this old
-  int64_t min_compaction_lag_ms = 0;         // younger records stay
+  double min_cleanable_dirty_ratio = 0.5; // so much of a partition is new before it is compacted again ...
+  int64_t max_compaction_lag_ms = max_compaction_lag_default_ms; // ... or a replaced value has to be gone
+  int64_t min_compaction_lag_ms = 0;                             // younger records stay
   // A record without a value stays that long after compaction has first seen it.
   int64_t delete_retention_ms = 24ll * 3600 * 1000;
   bool allows_more_partitions = false; // although it has records
@@ -82,9 +86,23 @@ struct topic_config {
   topic_ownership ownership = {};
   // Not a setting. With an owner, the topic's name, for the leader's refusals.
   std::string owned_name = {};
+  // Not a setting.
+  compaction_request compaction = {};
 
   [[nodiscard]] bool compacts() const {
     return cleanup == cleanup_policy::compact || cleanup == cleanup_policy::compact_and_remove;
+  }
+  // The time within which a replaced value leaves all files.
+  [[nodiscard]] int64_t erasure_ms() const { return std::max(max_compaction_lag_ms, min_compaction_lag_ms); }
+  // A segment stays open for so long, a closed one waits so long for its round, and so does the journal for its purge. The last
+  // third is for the work itself, and for copies that are made from the log. A long min.compaction.lag.ms leaves no time to share.
+  [[nodiscard]] int64_t erasure_step_ms() const {
+    return std::max({(erasure_ms() - min_compaction_lag_ms) / 3, erasure_ms() / 50, int64_t{1}});
+  }
+  // The default yields to a longer minimum.
+  [[nodiscard]] bool has_contrary_lags() const {
+    return min_compaction_lag_ms > max_compaction_lag_ms
+           && max_compaction_lag_ms != max_compaction_lag_default_ms;
   }
   // Whether records are acknowledged before they are synced. Never where compaction could take away an older record of a key
   // for a newer one that a power cut then takes.

@@ -1,6 +1,7 @@
 #include "actors/broker/broker_state.hpp"
 
 #include "actors/broker/restored_log.hpp"
+#include "actors/compaction/erasure_watch.hpp"
 #include "actors/events.hpp"
 #include "actors/group/group_coordinator.hpp"
 #include "actors/replica/rebuilding.hpp"
@@ -550,6 +551,7 @@ void broker_state::look_after_node() {
   check_set_aside();
   expire_set_aside();
   collect_index_garbage();
+  if (env_->erasures != nullptr) env_->erasures->journal().look();
   postponed_.clear();
   // Each repeat costs the controller a commit. Repeating pending reports could delay all answers beyond their timeout.
   std::erase_if(reports_, [](const auto& report) { return report.second->load(); });

@@ -1,7 +1,9 @@
 #include "actors/compaction/compactor.hpp"
 
+#include "actors/compaction/erasure_watch.hpp"
 #include "actors/verification_request.hpp"
 #include "protocol/hosting/disk_warning.hpp"
+#include "schema/base/joined.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -18,6 +20,16 @@ constexpr duration busy_pause = std::chrono::seconds{1};
 constexpr int held_upkeeps = 4;
 constexpr duration held_pause_max = std::chrono::minutes{2};
 constexpr duration failure_pause = std::chrono::minutes{10};
+
+constexpr duration look_pause_min = std::chrono::milliseconds{100};
+constexpr timestamp any_time{INT64_MAX};
+
+// nullopt: the upkeep and the journal's routine are early enough for the topic's bound.
+std::optional<duration> short_step(const topic_config& config) {
+  if (config.erasure_step_ms() >= journal_purger::interval / std::chrono::milliseconds{1})
+    return std::nullopt;
+  return std::chrono::milliseconds{config.erasure_step_ms()};
+}
 
 duration held_pause(const environment& env) {
   return std::min(held_upkeeps * env.upkeep_interval, held_pause_max);
@@ -84,6 +96,7 @@ public:
     }
     case phase::ending:
       PESSOA_CHECK(log.note_compacted(rules_.end()));
+      log.marks().note_swept(rules_.swept_end(), env_.time->wall());
       PESSOA_PROBE("log_compacted");
       env_.counters->compactions.fetch_add(1, std::memory_order_relaxed);
       completed_ = true;
@@ -139,9 +152,24 @@ private:
   bool completed_ = false;
 };
 
+void compactor::configure(const topic_config& config) {
+  if (!config.compacts()) return;
+  // New settings may have removed an obstacle.
+  if (config.compaction.number() != request_ || requested_at_) {
+    request_ = config.compaction.number();
+    requested_at_ = options_.env->time->now();
+    not_before_.reset();
+  }
+  if (requested_at_ || short_step(config)) wake_within(look_pause_min);
+}
+
 void compactor::go_on(const topic_config& config, offset last_stable, offset cleaned_by_all) {
+  limit_journal(config);
   if (working_ || resting_ || rolling_) return;
-  if (!round_) begin(config, last_stable, cleaned_by_all);
+  if (!round_)
+    look(config, last_stable, cleaned_by_all);
+  else if (requested_at_)
+    report_request(config, last_stable);
   if (!round_ || round_->alone()) return;
   working_ = true;
   options_.env->reads->post([log = options_.log, round = round_, tell = options_.tell]() mutable {
@@ -152,39 +180,69 @@ void compactor::go_on(const topic_config& config, offset last_stable, offset cle
   });
 }
 
+void compactor::look(const topic_config& config, offset last_stable, offset cleaned_by_all) {
+  using step = protocol::request_step;
+  const auto& log = *options_.log;
+  // A follower may lack a marker that its leader has committed.
+  last_stable = std::min(last_stable, log.oldest_open_transaction().value_or(last_stable));
+  const auto next = requested_step(config, last_stable);
+  const auto target = config.compaction.target(log.key().index);
+  requested_end_.reset();
+  if (target && (next == step::compact || next == step::await_age))
+    requested_end_ = protocol::needed_end(*target, measure(config, last_stable));
+  rolling_ = next == step::close_segment && !log.failed() && !is_pausing();
+  if (!rolling_) begin(config, last_stable, cleaned_by_all);
+  if (!config.compacts()) return report_.note_in_time();
+  report_request(config, last_stable);
+  report_delay(config, last_stable);
+  if (round_ || rolling_ || resting_) return;
+  if (const auto pause = request_pause()) wake_within(*pause);
+  if (const auto span = short_step(config)) wake_within(std::max(*span / 2, look_pause_min));
+}
+
 void compactor::begin(const topic_config& config, offset last_stable, offset cleaned_by_all) {
   auto& env = *options_.env;
   auto& log = *options_.log;
   if (!config.compacts()) floors_.name_holders({});
-  if (!config.compacts() || log.failed() || (not_before_ && env.time->now() < *not_before_))
-    return floors_.forget();
+  if (!config.compacts() || log.failed() || is_pausing()) return floors_.forget();
   // A round that is under way goes on: it knows only records from before the hold.
   if (config.held_for_backup) return;
   auto wall = env.time->wall();
-  // A follower may lack a marker that its leader has committed.
-  last_stable = std::min(last_stable, log.oldest_open_transaction().value_or(last_stable));
+  const auto written_by = protocol::compactable_time(config, wall);
   if (!tombstones_) tombstones_ = protocol::kept_tombstones::unknown(wall, config);
   // The coordinators are asked only for a round that would be due without readers.
-  if (!is_due(config, log.backlog(last_stable, wall - config.min_compaction_lag_ms), cleaned_by_all,
-              protocol::no_floor))
-    return wait_for_upkeep();
+  if (!is_due(config, log.backlog(last_stable, written_by), cleaned_by_all, protocol::no_floor)) {
+    obstacle_ = {};
+    return wait_for_upkeep(config);
+  }
   const auto readers = floors_.look({last_stable, cleaned_by_all});
-  if (!readers) return floors_.is_waiting() ? rest(floor_survey::pause(env)) : wait_for_upkeep();
+  if (!readers && floors_.is_waiting()) return rest(floor_survey::pause(env));
+  if (!readers) {
+    obstacle_ = {compaction_obstacle::cause::floors};
+    return wait_for_upkeep(config);
+  }
   name_holders(config, *readers);
   last_stable = std::min(readers->valid_below.last_stable, protocol::jobs_floor(readers->floors));
   cleaned_by_all = readers->valid_below.cleaned_by_all;
   const auto holder = protocol::tombstone_holder(readers->floors, config);
   const auto read_by_all = holder ? holder->at : protocol::no_floor;
-  auto there = log.backlog(last_stable, wall - config.min_compaction_lag_ms);
+  auto there = log.backlog(last_stable, written_by);
   if (!is_due(config, there, cleaned_by_all, read_by_all)) {
     PESSOA_PROBE("compaction_waited_for_reader");
-    not_before_ = env.time->now() + held_pause(env);
-    return wait_for_upkeep();
+    const auto& queue = readers->floors.queue;
+    const bool is_held = queue && queue->at < readers->valid_below.last_stable;
+    obstacle_ = is_held ? compaction_obstacle{compaction_obstacle::cause::queue, queue->reader}
+                        : compaction_obstacle{};
+    not_before_ = env.time->now()
+                  + std::min({held_pause(env), request_pause().value_or(held_pause_max),
+                              short_step(config).value_or(held_pause_max)});
+    return wait_for_upkeep(config);
   }
+  obstacle_ = {};
   if (env.compacting.exchange(true)) return rest(busy_pause);
   floors_.forget();
   protocol::compaction_settings settings{env.compaction_keys_max, config.delete_retention_ms, cleaned_by_all,
-                                         read_by_all};
+                                         read_by_all, log.local_start()};
   reach_ = std::max(reach_, there.end);
   round_ = std::make_shared<round>(
       env,
@@ -195,8 +253,18 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
 bool compactor::is_due(const topic_config& config, const persistence::compaction_backlog& there,
                        offset cleaned_by_all, offset read_by_all) const {
   const auto wall = options_.env->time->wall();
+  const auto swept = std::max(options_.log->marks().swept_time(), there.first_time);
+  if (has_deleted_records(there) && protocol::has_waited_a_step(swept, config, wall)) return true;
+  if (requested_end_ && (there.begin < *requested_end_ ? there.dirty_bytes > 0 : has_deleted_records(there)))
+    return true;
   return (there.clean_bytes > 0 && tombstones_->removable(wall, cleaned_by_all, read_by_all))
          || protocol::compaction_due(there.clean_bytes, there.dirty_bytes, there.oldest, config, wall);
+}
+
+// In a segment that no new record would bring into a round.
+bool compactor::has_deleted_records(const persistence::compaction_backlog& there) const {
+  const auto& log = *options_.log;
+  return there.clean_bytes > 0 && std::max(there.first_base, log.marks().swept_end()) < log.local_start();
 }
 
 void compactor::name_holders(const topic_config& config, const floor_watch::report& readers) {
@@ -214,10 +282,12 @@ void compactor::name_holders(const topic_config& config, const floor_watch::repo
                                               old.dirty_bytes > 0 ? old.end : offset{0}, config, wall));
 }
 
-void compactor::wait_for_upkeep() {
+void compactor::wait_for_upkeep(const topic_config& config) {
   floors_.forget();
   // Only closed segments are compacted, and the record that would close this one may never come.
-  rolling_ = options_.log->roll_due(options_.env->time->wall());
+  const auto wall = options_.env->time->wall();
+  rolling_ = options_.log->roll_due(wall)
+             || protocol::has_waited_a_step(options_.log->backlog(offset{0}, wall).active_time, config, wall);
 }
 
 void compactor::finished(const compaction_done& done) {
@@ -248,6 +318,7 @@ void compactor::retry_later(const error& why) {
   const bool lacks_room = why.code == ec::disk_full;
   env.log->warn("partition", to_string(options_.log->key()) + " cannot be compacted, and is tried again "
                                  + (lacks_room ? "soon: " : "in ten minutes: ") + to_string(why));
+  obstacle_ = {compaction_obstacle::cause::failure, why.message};
   if (why.code == ec::corrupt_data) request_verification(env, options_.replica);
   not_before_ = env.time->now() + (lacks_room ? held_pause(env) : failure_pause);
   round_ = nullptr;
@@ -272,6 +343,93 @@ void compactor::pause_or_end(const result<void>& outcome) {
 void compactor::rest(duration pause) {
   resting_ = true;
   options_.wake(pause);
+}
+
+void compactor::wake_within(duration pause) {
+  constexpr duration early = std::chrono::milliseconds{5}; // a timer may be
+  const auto now = options_.env->time->now();
+  if (alarm_ > now + early && alarm_ <= now + pause) return;
+  alarm_ = now + pause;
+  options_.wake(pause);
+}
+
+// -- the bound, and requests ---
+
+std::optional<duration> compactor::request_pause() const {
+  if (!requested_at_) return std::nullopt;
+  return std::clamp((options_.env->time->now() - *requested_at_) / 4, look_pause_min, held_pause_max);
+}
+
+protocol::log_reach compactor::measure(const topic_config& config, offset last_stable) const {
+  const auto& log = *options_.log;
+  const auto stable = log.backlog(last_stable, any_time);
+  const auto aged =
+      log.backlog(protocol::no_floor, protocol::compactable_time(config, options_.env->time->wall()));
+  return {.local_start = log.local_start(),
+          .log_end = log.log_end(),
+          .swept_end = std::max(stable.first_base, log.marks().swept_end()),
+          .compacted_end = stable.begin,
+          .closed_end = stable.active_base,
+          .stable_end = stable.end,
+          .aged_end = aged.end};
+}
+
+protocol::request_step compactor::requested_step(const topic_config& config, offset last_stable) const {
+  const auto target = config.compaction.target(options_.log->key().index);
+  return target && config.compacts() ? protocol::next_step(*target, measure(config, last_stable))
+                                     : protocol::request_step::done;
+}
+
+// The reason why the log cannot be compacted up to `end`.
+compaction_obstacle compactor::find_obstacle(const topic_config& config, offset last_stable,
+                                             offset end) const {
+  using cause = compaction_obstacle::cause;
+  const auto& log = *options_.log;
+  if (const auto why = log.failed()) return {cause::failure, why->message};
+  if (round_) return {};
+  if (config.held_for_backup) return {cause::backup};
+  const auto reach = measure(config, last_stable);
+  if (obstacle_.why != cause::none || reach.closed_end < end) return obstacle_;
+  if (const auto open = log.oldest_open_transaction();
+      open && reach.stable_end < end && *open < reach.closed_end)
+    return {cause::transaction, joined(*open)};
+  if (reach.stable_end < end) return {cause::uncommitted};
+  return {reach.aged_end < end && !resting_ ? cause::young : cause::none};
+}
+
+void compactor::report_request(const topic_config& config, offset last_stable) {
+  const auto target = config.compaction.target(options_.log->key().index);
+  const auto next = requested_step(config, last_stable);
+  const auto number = config.compaction.number();
+  if (!target || next == protocol::request_step::done) {
+    if (!report_.is_in_bucket()) requested_at_.reset(); // a new leader may not have read the bucket yet
+    const auto end =
+        target ? std::min(target->end, tombstones_ ? tombstones_->end : protocol::no_floor) : offset{0};
+    const bool may_be_held = options_.leads && config.waits_for_groups && end > options_.log->log_start();
+    if (target) report_.note_done(number, may_be_held ? end : offset{0});
+  } else if (next == protocol::request_step::catch_up) {
+    report_.note_pending(number, {compaction_obstacle::cause::behind});
+  } else {
+    report_.note_pending(number, find_obstacle(config, last_stable,
+                                               protocol::needed_end(*target, measure(config, last_stable))));
+  }
+}
+
+void compactor::report_delay(const topic_config& config, offset last_stable) {
+  const auto all = options_.log->backlog(protocol::no_floor, any_time);
+  const auto oldest = all.dirty_bytes > 0 ? all.oldest : all.active_time;
+  if (!protocol::is_overdue(oldest, config, options_.env->time->wall())) return report_.note_in_time();
+  report_.note_overdue(find_obstacle(config, last_stable, all.begin + 1));
+}
+
+// A new record may replace one that the journal has.
+void compactor::limit_journal(const topic_config& config) {
+  const auto span = config.compacts() ? short_step(config) : std::nullopt;
+  if (!span || options_.env->erasures == nullptr) return;
+  auto& journal = options_.env->erasures->journal();
+  if (const auto end = options_.log->log_end(); std::exchange(journalled_end_, end) != end)
+    journal.request(*span);
+  journal.look();
 }
 
 } // namespace pessoa::actors

@@ -53,6 +53,7 @@ void leader_state::start(leader_options options) {
       env_, log_,
       [me = leader_actor{self}](ptr<compaction_done> done) { caf::anon_send(me, std::move(done)); },
       [this](duration pause) { self->delayed_send(self, pause, compact_atom::value); }, replica_, true});
+  compactor_->configure(config_);
   late_sync_.emplace(*env_->reads, log_,
                      [me = leader_actor{self}] { caf::anon_send(me, upkeep_atom::value); });
   reporter_.emplace(env_->open_transactions, leader_->key());
@@ -283,6 +284,7 @@ void leader_state::apply(const topic_config& config, std::shared_ptr<replica_ind
   const bool synced_before = !config_.syncs_later();
   const bool released = config_.held_for_backup && !config.held_for_backup;
   new_config_ = config_ = config;
+  compactor_->configure(config_);
   set_index(std::move(index));
   begin_sweep(std::nullopt);
   if (synced_before) tell_of_late_syncs();
@@ -587,6 +589,8 @@ void leader_state::upkeep() {
 
 void leader_state::compact() {
   leader_->compacted(may_be_in_bucket(*env_, config_, archiver_.get()) ? offset{0} : log_->compacted_end());
+  compactor_->note_bucket(may_be_in_bucket(*env_, config_, archiver_.get())
+                          || log_->local_start() > log_->log_start());
   compactor_->go_on(config_, compactable_end(), leader_->cleaned_by_all());
   next_job();
 }

@@ -61,13 +61,13 @@ void append_letters(const environment& env, const leader_actor& leader, const by
   caf::anon_send(leader, std::move(command));
 }
 
-void find_bounds(const leader_actor& leader, const call_reply& reply) {
+void find_bounds(const leader_actor& leader, bool confirmed, const call_reply& reply) {
   auto to_bounds = [](const partition_status& status) {
     return peer::queue_answer{
         peer::partition_bounds{status.log_start, status.high_watermark, status.local_start}};
   };
   caf::anon_send(leader, std::make_shared<status_query>(
-                             status_query{reply_through<partition_status>(reply, to_bounds)}));
+                             status_query{reply_through<partition_status>(reply, to_bounds), {}, confirmed}));
 }
 
 void list_letters(const environment& env, const leader_actor& leader, const std::string& queue, offset from,
@@ -108,7 +108,8 @@ void serve_call(const environment& env, peer::queue_call call, const call_reply&
   const auto routes = env.routes->load();
   const auto* route = route_of_call(*routes, call);
   if (route == nullptr || route->local == nullptr) return reply->answer(no_receiver());
-  if (std::holds_alternative<peer::find_bounds>(call.what)) return find_bounds(route->local->actor, reply);
+  if (const auto* find = std::get_if<peer::find_bounds>(&call.what))
+    return find_bounds(route->local->actor, find->confirmed, reply);
   if (const auto* count = std::get_if<peer::count_partition_jobs>(&call.what))
     return ask_index<job_counts_by_time>(env, route->local->actor, count->what, reply);
   if (std::holds_alternative<peer::check_partition_keys>(call.what))

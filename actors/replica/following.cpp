@@ -67,7 +67,10 @@ following::following(following_options options)
   if (options_.added) pacer_.emplace(options_.env->moves_in);
 }
 
-void following::begin() { carry_out(rules_.begin(options_.env->time->now())); }
+void following::begin() {
+  compactor_.configure(options_.config);
+  carry_out(rules_.begin(options_.env->time->now()));
+}
 
 void following::hear(const peer::replica_message& word) {
   auto now = options_.env->time->now();
@@ -170,6 +173,7 @@ void following::apply(const topic_config& config, std::shared_ptr<replica_index>
   if (options_.index == nullptr && std::exchange(holds_reports_, false)) ask_again();
   const bool released = options_.config.held_for_backup && !config.held_for_backup;
   new_config_ = options_.config = config;
+  compactor_.configure(config);
   released ? compact() : next_job();
   if (running_ == job::none) late_sync_.look(options_.env->time->now());
 }

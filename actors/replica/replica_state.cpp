@@ -1,6 +1,7 @@
 #include "actors/replica/replica_state.hpp"
 
 #include "actors/archive/bucket_answer.hpp"
+#include "actors/compaction/erasure_watch.hpp"
 #include "actors/index/replica_index.hpp"
 #include "actors/leader/failed_read.hpp"
 #include "actors/leader/leader.hpp"
@@ -501,6 +502,7 @@ void replica_state::close(std::unique_ptr<persistence::partition_log> owned) {
 
 void replica_state::closed(const replica_closed& message) {
   env_->meters.close(key_);
+  if (env_->erasures != nullptr) env_->erasures->forget(key_);
   env_->counters->replicas_open.fetch_sub(1, std::memory_order_relaxed);
   if (failure_) env_->counters->replicas_offline.fetch_sub(1, std::memory_order_relaxed);
   if (!message.outcome)

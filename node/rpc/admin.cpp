@@ -10,6 +10,7 @@
 #include "node/rpc/bucket_restore.hpp"
 #include "node/rpc/call_rights.hpp"
 #include "node/rpc/column_calls.hpp"
+#include "node/rpc/compaction_calls.hpp"
 #include "node/rpc/events.hpp"
 #include "node/rpc/groups.hpp"
 #include "node/rpc/load_call.hpp"
@@ -85,6 +86,12 @@ public:
   }
   kj::Promise<void> changeOwnership(ChangeOwnershipContext context) override {
     return change_ownership(*caller_, context);
+  }
+  kj::Promise<void> compactTopic(CompactTopicContext context) override {
+    return compact_topic(*caller_, context);
+  }
+  kj::Promise<void> compactionProgress(CompactionProgressContext context) override {
+    return tell_compaction_progress(*caller_, context);
   }
   kj::Promise<void> readArchivedColumns(ReadArchivedColumnsContext context) override {
     return read_archived_columns(*caller_, context);

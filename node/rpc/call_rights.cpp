@@ -105,6 +105,8 @@ call_table make_call_table() {
       {"Admin.columns", by_front},
       {"Admin.publishColumns", by_front},
       {"Admin.changeOwnership", by_front},
+      {"Admin.compactTopic", by_front},
+      {"Admin.compactionProgress", by_front},
       {"Admin.readArchivedColumns", by_front},
       {"Admin.listTransactions", filtered},
       {"Admin.describeTransaction", {rights::see_transaction}},

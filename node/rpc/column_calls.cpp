@@ -3,6 +3,7 @@
 #include "api/bucket_restore.hpp"
 #include "api/rights.hpp"
 #include "node/rpc/answer_pending.hpp"
+#include "node/rpc/once_applied.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
 #include "schema/limits.hpp"
@@ -15,32 +16,6 @@
 namespace pessoa::node {
 
 namespace {
-
-// Below the request timeout of clients, so that they get the reason.
-constexpr uint32_t columns_timeout_ms = 20'000;
-
-template <class Context, class Continue>
-kj::Promise<void> once_applied(rpc_caller& caller, Context context, Continue go_on) {
-  const metadata_index at_least{context.getParams().getAtLeast()};
-  if (caller.to.routes()->index >= at_least) return go_on();
-  auto parked = caller.park();
-  if (!parked) return fail(context, parked.error());
-  return caller.to.applied(at_least, columns_timeout_ms)
-      .then([context, go_on](const result<metadata_index>& applied) mutable {
-        return applied ? go_on() : fail(context, applied.error());
-      })
-      .attach(std::move(*parked));
-}
-
-template <class Context>
-auto answer_with_index(Context context) {
-  return [context](const result<controller_outcome>& done) mutable {
-    if (done)
-      context.getResults().setIndex(done->index.value());
-    else
-      refuse(context, done.error());
-  };
-}
 
 void write_archived_columns(const archive_catalog& catalog, const topic_id& after,
                             wire::Admin::ReadArchivedColumnsResults::Builder out) {

@@ -3,6 +3,7 @@
 #include "node/rpc/bucket_calls.hpp"
 #include "node/rpc/requests.hpp"
 #include "node/rpc/translate.hpp"
+#include "schema/wire/compaction_codec.hpp"
 
 namespace pessoa::node {
 
@@ -149,6 +150,20 @@ kj::Promise<result<actors::verified_log>> remote_nodes::verify_replica(node_id n
                                                                        offset{in.getHighWatermark()},
                                                                        in.getBytes(), in.getDigest()};
                                          });
+}
+
+kj::Promise<result<compaction_progress>>
+remote_nodes::find_compaction_progress(node_id node, const topic_id& topic, metadata_index at_least) {
+  auto call = [topic, at_least](wire::Admin::Client admin) {
+    auto request = admin.compactionProgressRequest();
+    wire::write(topic, request.initTopic());
+    request.setAtLeast(at_least.value());
+    return request.send();
+  };
+  return ask_admin<compaction_progress>(node, health_timeout, call,
+                                        [](wire::Admin::CompactionProgressResults::Reader answer) {
+                                          return wire::read_compaction_progress(answer.getProgress());
+                                        });
 }
 
 } // namespace pessoa::node

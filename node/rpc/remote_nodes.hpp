@@ -29,6 +29,8 @@ public:
   replica_statuses(node_id node, const api::replica_queries& queries) override;
   kj::Promise<result<actors::verified_log>> verify_replica(node_id node, const partition_key& key,
                                                            offset from, offset end) override;
+  kj::Promise<result<compaction_progress>> find_compaction_progress(node_id node, const topic_id& topic,
+                                                                    metadata_index at_least) override;
   kj::Promise<result<std::shared_ptr<api::bucket_report>>>
   bucket_reports(node_id node, const std::vector<partition_key>& keys) override;
 

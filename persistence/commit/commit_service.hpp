@@ -116,6 +116,10 @@ public:
   virtual void together(const std::function<void()>& requests) { requests(); }
   // Syncs every segment that leans on the journal, and trims it: before a clean stop. Blocking.
   virtual result<void> flush() = 0;
+  // A purge removes every byte that the journal has now, spares included, while rounds go on. Blocking.
+  virtual void begin_purge() {}
+  // Syncs one log or removes one file. False: the purge is complete. After an error it may be called again. Blocking.
+  virtual result<bool> purge_step() { return false; }
   // A log is about to be closed or deleted: its segments no longer lean on the journal when this returns.
   // Blocking.
   virtual result<void> detach(partition_log& log) = 0;

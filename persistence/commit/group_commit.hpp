@@ -42,6 +42,8 @@ public:
   bool extend(const partition_log& log, const std::vector<frame_input>& frames) override;
   void together(const std::function<void()>& requests) override;
   result<void> flush() override;
+  void begin_purge() override;
+  result<bool> purge_step() override;
   result<void> detach(partition_log& log) override;
   result<void> discard(partition_log& log) override;
   [[nodiscard]] commit_counters counters() const override;

@@ -176,6 +176,16 @@ result<void> group_commit::flush() {
   return journal_->flush();
 }
 
+void group_commit::begin_purge() { journal_->begin_purge(); }
+
+result<bool> group_commit::purge_step() {
+  PESSOA_TRY(const bool has_more, journal_->purge_step());
+  const std::lock_guard lock{recovery_mutex_};
+  if (has_more || recovery_.empty()) return has_more;
+  return error{ec::storage_failed,
+               directory_ + " keeps its files from before this start until all replicas are open"};
+}
+
 result<void> group_commit::detach(partition_log& log) {
   auto handle = log.background_sync();
   if (!handle) return {};

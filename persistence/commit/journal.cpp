@@ -240,7 +240,7 @@ result<void> journal::begin_file() {
     std::lock_guard lock{mutex_};
     header.number = next_number_;
     header.previous_bytes = files_.empty() ? previous_bytes_ : files_.back()->size;
-    if (!spares_.empty()) {
+    if (!spares_.empty() && spares_.back().number >= purge_end_) {
       old = spares_.back();
       spares_.pop_back();
     }
@@ -253,7 +253,8 @@ result<void> journal::begin_file() {
   made->room = old ? old->room : data.size();
   made->last_crc = header.crc;
   auto opened = make_file(data, header.number, old);
-  if (!opened && opened.error().code == ec::disk_full) { // the next attempt needs the name
+  if (!opened && old) (void)env_.remove_file(spare_path(old->number)); // no purge would know of it
+  if (!opened && opened.error().code == ec::disk_full) {               // the next attempt needs the name
     if (auto removed = env_.remove_file(path(header.number)); !removed)
       return error{ec::storage_failed, removed.error().message};
   }
@@ -365,7 +366,7 @@ void journal::write_back_next_logs(file& oldest) {
 
 // Durably and in order: a file that came back after a crash could bring back a deleted log.
 result<void> journal::remove(const file& oldest, bool keep_spare) {
-  bool is_last = false; // only in flush()
+  bool is_last = false; // only in flush() and purge_step()
   {
     std::lock_guard lock{mutex_};
     is_last = files_.size() == 1;
@@ -411,10 +412,48 @@ result<void> journal::flush() {
       files_.back()->open.reset(); // the next round begins another
     }
     PESSOA_TRY(auto more, step(false));
-    if (!more)
-      return error{ec::storage_failed,
-                   directory_ + " is kept for the next start, because a replica could not be opened"};
+    if (!more) return needed_by_next_start();
   }
+}
+
+error journal::needed_by_next_start() const {
+  return {ec::storage_failed,
+          directory_ + " is kept for the next start, because a replica could not be opened"};
+}
+
+// -- purge ---
+
+void journal::begin_purge() {
+  const std::lock_guard write{append_};
+  await_started_append();
+  const std::lock_guard lock{mutex_};
+  purge_end_ = next_number_;
+  if (!files_.empty()) files_.back()->open.reset(); // the next round begins another
+}
+
+result<bool> journal::purge_step() {
+  const std::lock_guard one{trim_};
+  std::unique_lock lock{mutex_};
+  if (!spares_.empty() && spares_.front().number < purge_end_) {
+    const auto number = spares_.front().number;
+    lock.unlock();
+    PESSOA_CHECK(env_.remove_file(spare_path(number)));
+    PESSOA_PROBE("journal_spare_purged");
+    lock.lock();
+    std::erase_if(spares_, [number](const spare& each) { return each.number == number; });
+    return true;
+  }
+  if (files_.empty() || files_.front()->number >= purge_end_) return false;
+  PESSOA_ASSERT(files_.front()->open == nullptr, files_.front()->number);
+  const bool is_last = files_.size() == 1;
+  lock.unlock();
+  // The marker goes with the last file, so no round may begin another meanwhile. None has since the purge began.
+  std::unique_lock write{append_, std::defer_lock};
+  if (is_last) write.lock();
+  PESSOA_PROBE("journal_purged");
+  PESSOA_TRY(const bool has_moved, step(false));
+  if (!has_moved) return needed_by_next_start();
+  return true;
 }
 
 result<void> journal::remove_marker_if_unused() {

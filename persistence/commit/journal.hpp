@@ -72,6 +72,9 @@ public:
   // Syncs every log that leans on it and removes all files. The error of a log that could not be synced, or
   // storage_failed while a file is needed beside those of before; that file stays.
   result<void> flush();
+  // As in commit_service. The files so far take no more records, and are never written over.
+  void begin_purge();
+  result<bool> purge_step();
   // Removes the spares, for a full disk. True if there was one.
   bool remove_spares();
   // The log is synced, and no frame of it will come back from here, or from the files of before (`held_before`), when this
@@ -130,6 +133,7 @@ private:
                                                  const std::optional<spare>& old);
   result<uint64_t> write(std::vector<entry>& round);
   result<bool> step(bool keep_spares);
+  [[nodiscard]] error needed_by_next_start() const;
   void write_back_next_logs(file& oldest);
   result<void> remove(const file& oldest, bool keep_spare);
   [[nodiscard]] std::string path(uint64_t number) const {
@@ -156,6 +160,7 @@ private:
   mutable std::mutex mutex_;                // what follows; never held over I/O
   std::deque<std::unique_ptr<file>> files_; // oldest first
   uint64_t next_number_;
+  uint64_t purge_end_ = 0; // files and spares below this number are to be removed
   uint64_t previous_bytes_;
   uint64_t bytes_ = 0; // on the disk, without spares
   std::vector<spare> spares_;

@@ -31,6 +31,7 @@ inline constexpr std::string_view transactions_suffix = ".txn";
 inline constexpr std::string_view stale_epochs_file = "epochs.stale"; // holds only below the local start
 inline constexpr std::string_view rewrite_folder =
     "compacted"; // new segments that have not replaced the old ones yet
+inline constexpr std::string_view copy_folder = "copy"; // likewise, of a recovery
 
 // No log reaches this offset. Larger numbers in files are damage, and arithmetic below it cannot overflow.
 inline constexpr offset offset_max{INT64_MAX - (int64_t{1} << 33)};

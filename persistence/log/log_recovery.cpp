@@ -119,7 +119,8 @@ result<void> log_recovery::find_segments(const std::vector<std::string>& names,
   for (auto& name : names) {
     if (auto base = parse_file_name(name, segment_suffix)) bases.push_back(*base);
     had_content = had_content || is_made_after_a_segment(name);
-    if (name == rewrite_folder && !has_loss()) PESSOA_CHECK(env_.remove_tree(directory_.path_of(name)));
+    if ((name == rewrite_folder || name == copy_folder) && !has_loss())
+      PESSOA_CHECK(env_.remove_tree(directory_.path_of(name)));
   }
   std::sort(bases.begin(), bases.end());
   if (!has_loss()) {

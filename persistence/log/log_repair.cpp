@@ -103,7 +103,7 @@ result<void> log_repair::copy_to_new_segment(offset base, std::deque<unsynced_fr
   std::vector<frame_input> frames;
   for (auto& frame : unsynced)
     frames.push_back({std::move(frame.batch), frame.view.header.append_time, frame.view.header.durable_end});
-  auto folder = log_.directory.path_of("copy");
+  auto folder = log_.directory.path_of(copy_folder);
   PESSOA_CHECK(env.remove_tree(folder));
   PESSOA_CHECK(env.create_directories(folder));
   auto copy = std::make_shared<segment>(env, folder, log_.directory.key(), base);

@@ -20,6 +20,9 @@ struct compaction_backlog {
   uint64_t clean_bytes = 0;        // before `begin`
   uint64_t dirty_bytes = 0;        // from there to `end`
   timestamp oldest = no_timestamp; // when the first of them was written
+  // Of the whole log, whatever the limits:
+  offset first_base{0}, active_base{0};
+  timestamp first_time = no_timestamp, active_time = no_timestamp; // when these two segments were begun
 };
 
 // Decides which records of a batch stay. A changed batch keeps its base and last offset, leader epoch,

@@ -11,7 +11,7 @@ log_settings log_settings::with(const topic_config& config) const {
   s.segment_bytes = config.segment_bytes;
   // Only closed segments are compacted.
   s.segment_ms =
-      config.compacts() ? std::min(config.segment_ms, config.max_compaction_lag_ms) : config.segment_ms;
+      config.compacts() ? std::min(config.segment_ms, config.erasure_step_ms()) : config.segment_ms;
   s.segment_jitter_ms = config.segment_jitter_ms;
   s.retention_ms = config.removes() ? config.retention_ms : -1;
   s.retention_bytes = config.removes() ? config.retention_bytes : -1;

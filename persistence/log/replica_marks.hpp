@@ -7,6 +7,7 @@
 #include "schema/ids.hpp"
 #include "schema/records/purge_marks.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <mutex>
 
@@ -35,6 +36,14 @@ public:
   // Durable when it returns. Blocking.
   result<void> raise_purged(const purge_marks& to);
 
+  // -- in memory only: at that time a round of compaction left no record below this offset ---
+  [[nodiscard]] offset swept_end() const { return swept_end_.load(); }
+  [[nodiscard]] timestamp swept_time() const { return swept_time_.load(); }
+  void note_swept(offset end, timestamp now) {
+    swept_end_ = std::max(swept_end(), end);
+    swept_time_ = now;
+  }
+
   // -- the folder or a part of it was missing at a start, and the replica has not been in sync since ---
   [[nodiscard]] bool is_recreated() const { return recreated_.load(); }
   // Before the log is opened: marks `directory` if it has no segment. Blocking.
@@ -58,6 +67,8 @@ private:
   std::mutex files_; // held over I/O
   std::atomic<offset> high_watermark_{offset{0}}, saved_{offset{0}}, purged_end_{offset{0}};
   std::atomic<offset> tombstones_end_{offset{0}}, unclassified_end_{offset{0}};
+  std::atomic<offset> swept_end_{offset{0}};
+  std::atomic<timestamp> swept_time_{no_timestamp};
   std::atomic<bool> recreated_{false}, damaged_{false};
 };
 

@@ -72,6 +72,15 @@ std::optional<offset> segment_list::expired_end(const log_settings& settings, ti
 compaction_backlog segment_list::backlog(offset compacted_end, offset limit, timestamp written_by) const {
   compaction_backlog out;
   out.begin = out.end = compacted_end;
+  if (empty()) return out;
+  // A start reads only the last time of a closed segment.
+  const auto begun = [](const segment_facts& facts) {
+    return facts.first_append == no_timestamp ? facts.last_append : facts.first_append;
+  };
+  out.first_base = entries_.front().base();
+  out.first_time = begun(entries_.front().facts);
+  out.active_base = active().base();
+  if (active().facts.size > 0) out.active_time = begun(active().facts);
   for (size_t i = 0; i + 1 < size(); ++i) {
     auto& facts = entries_[i].facts;
     if (facts.end <= out.begin) {
@@ -79,8 +88,7 @@ compaction_backlog segment_list::backlog(offset compacted_end, offset limit, tim
       continue;
     }
     if (facts.end > limit || facts.last_append > written_by) break;
-    if (out.dirty_bytes == 0)
-      out.oldest = facts.first_append == no_timestamp ? facts.last_append : facts.first_append;
+    if (out.dirty_bytes == 0) out.oldest = begun(facts);
     out.dirty_bytes += facts.size;
     out.end = facts.end;
   }

@@ -16,6 +16,7 @@ void metadata_changes::note(const metadata_record& record) {
   if (const auto* r = std::get_if<origins_changed>(&record)) settings.insert(r->topic);
   if (const auto* r = std::get_if<columns_published>(&record)) settings.insert(r->topic);
   if (const auto* r = std::get_if<ownership_changed>(&record)) settings.insert(r->topic);
+  if (const auto* r = std::get_if<compaction_requested>(&record)) settings.insert(r->topic);
   if (const auto* r = std::get_if<partition_resumed>(&record)) settings.insert(r->key.topic);
   if (const auto* r = std::get_if<hold_changed>(&record)) {
     settings.insert(r->added.begin(), r->added.end());

@@ -2,6 +2,7 @@
 
 #include "protocol/metadata/bucket_choice.hpp"
 #include "protocol/metadata/column_rules.hpp"
+#include "protocol/metadata/compaction_rules.hpp"
 #include "protocol/metadata/election_rules.hpp"
 #include "protocol/metadata/feature_rules.hpp"
 #include "protocol/metadata/hold_rules.hpp"
@@ -74,6 +75,9 @@ struct decider {
   }
   decision operator()(const change_ownership_request& request) const {
     return of(change_ownership(request, image));
+  }
+  decision operator()(const compaction_requested& request) const {
+    return of(request_compaction(request, image));
   }
   decision operator()(const access_changed& change) const {
     const auto checked = check_access_change(change, image);

@@ -37,8 +37,8 @@ void erase_topic(std::set<partition_key>& keys, const topic_id& topic) {
 
 void due_partitions::note_record(const metadata_record& record, const metadata_image& before) {
   if (is_record_of<producer_ids_allocated, term_began, node_id_reserved, records_lost, losses_acknowledged,
-                   access_changed, hold_changed, columns_published, ownership_changed, moved_for_load>(
-          record))
+                   access_changed, hold_changed, columns_published, ownership_changed, compaction_requested,
+                   moved_for_load>(record))
     return;
   last_change_ = before.last() + 1;
   if (all_) return;

@@ -457,6 +457,13 @@ result<void> metadata_image::take(const ownership_changed& r, metadata_index /*i
   return {};
 }
 
+result<void> metadata_image::take(const compaction_requested& r, metadata_index /*index*/) {
+  const auto found = topics_.find(r.topic);
+  if (found == topics_.end()) return wrong("topic ", r.topic, " is to be compacted and does not exist");
+  found->second.settings.compaction = r.request;
+  return {};
+}
+
 result<void> metadata_image::take(const topic_restored& r, metadata_index) {
   auto found = topics_.find(r.topic);
   if (found == topics_.end()) return wrong("topic ", r.topic, " is restored and does not exist");
@@ -502,6 +509,7 @@ result<void> metadata_image::take(const topic_config_changed& r, metadata_index)
   const auto& name = found->second.name;
   PESSOA_TRY(auto settings, settings_in_force(name, with_implied_retention(name, r.config, feature_level_)));
   settings.held_for_backup = found->second.settings.held_for_backup;
+  settings.compaction = found->second.settings.compaction;
   settings.note_ownership(found->second.name, found->second.settings.ownership);
   settings.note_partitions(found->second.partitions.size());
   found->second.config = r.config;

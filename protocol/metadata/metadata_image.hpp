@@ -178,6 +178,7 @@ private:
   result<void> take(const partition_resumed& r, metadata_index index);
   result<void> take(const columns_published& r, metadata_index index);
   result<void> take(const ownership_changed& r, metadata_index index);
+  result<void> take(const compaction_requested& r, metadata_index index);
   result<void> take(const topic_restored& r, metadata_index index);
   result<void> take(const topic_deleted& r, metadata_index index);
   result<void> take(const topic_config_changed& r, metadata_index index);

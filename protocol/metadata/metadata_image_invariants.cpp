@@ -37,6 +37,7 @@ std::optional<std::string> metadata_image::check_invariants() const {
       settings->held_for_backup = std::ranges::any_of(
           holds_, [held = id](const auto& each) { return each.second.topics.contains(held); });
     if (settings) settings->note_partitions(topic.partitions.size());
+    if (settings) settings->compaction = topic.settings.compaction;
     if (settings) settings->note_ownership(topic.name, topic.settings.ownership);
     if (!settings || *settings != topic.settings)
       return joined("topic ", pessoa::quoted(topic.name),

@@ -22,6 +22,8 @@ void add_topic(const topic_state& topic, metadata_records& out) {
   if (!topic.columns.empty()) out.emplace_back(columns_published{topic.id, topic.columns.get()});
   if (topic.settings.ownership != topic_ownership{})
     out.emplace_back(ownership_changed{topic.id, topic.settings.ownership});
+  if (topic.settings.compaction.number() > 0)
+    out.emplace_back(compaction_requested{topic.id, topic.settings.compaction});
   for (size_t i = 0; i < topic.partitions.size(); ++i)
     if (topic.partitions[i] != first_state(created.partitions[i], topic.settings))
       out.emplace_back(record_of({topic.id, partition_id{static_cast<int32_t>(i)}}, topic.partitions[i]));

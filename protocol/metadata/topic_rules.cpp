@@ -55,7 +55,7 @@ result<void> check_setting_levels(const std::map<std::string, std::string>& conf
 
 // Earlier releases stored such topics, so a change of their other settings passes.
 result<void> check_compaction_lags(const topic_config& wanted, const topic_config& before) {
-  if (wanted.min_compaction_lag_ms <= wanted.max_compaction_lag_ms
+  if (!wanted.has_contrary_lags()
       || (wanted.min_compaction_lag_ms == before.min_compaction_lag_ms
           && wanted.max_compaction_lag_ms == before.max_compaction_lag_ms))
     return {};

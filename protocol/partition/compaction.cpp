@@ -1,5 +1,6 @@
 #include "protocol/partition/compaction.hpp"
 
+#include "protocol/partition/erasure.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -18,7 +19,7 @@ timestamp later_by(timestamp at, int64_t ms) {
 bool compaction_due(uint64_t clean_bytes, uint64_t dirty_bytes, timestamp oldest, const topic_config& config,
                     timestamp now) {
   if (dirty_bytes == 0) return false;
-  if (oldest != no_timestamp && later_by(oldest, config.max_compaction_lag_ms) <= now) return true;
+  if (has_waited_a_step(oldest, config, now)) return true;
   auto all = static_cast<double>(clean_bytes) + static_cast<double>(dirty_bytes);
   return static_cast<double>(dirty_bytes) >= config.min_cleanable_dirty_ratio * all;
 }
@@ -141,6 +142,7 @@ result<batch_rest> compaction_round::clean_records(const batch_header& header, b
     return horizon && *horizon < now_ && record.at >= settings_.read_by_all;
   };
   auto stays = [&](const stored_record& record) {
+    if (record.at < settings_.local_start) return false;
     if (!record.key) return true;
     if (newest_.superseded(*record.key, record.at)) return false;
     if (!record.tombstone || !horizon || now_ <= *horizon || record.at >= cleaned_by_all_) return true;
@@ -152,6 +154,7 @@ result<batch_rest> compaction_round::clean_records(const batch_header& header, b
   auto keep = [&](const stored_record& record) {
     const bool kept = stays(record);
     if (!kept || !record.tombstone) return kept;
+    tombstones_.end = std::max(tombstones_.end, record.at + 1);
     if (record.key && is_unread(record))
       note_unread_tombstone(record.at, *horizon);
     else

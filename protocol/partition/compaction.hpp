@@ -11,7 +11,8 @@
 // - the place of a batch that its producer may repeat, so that the repetition is known (failures T16);
 // - a marker, like a tombstone, and a producer's newest one until its number expires.
 //
-// Aborted records replace nothing and go. Batches that stay lose their transactional bit, so they need no marker.
+// Aborted records replace nothing and go. So do records below the log start.
+// Batches that stay lose their transactional bit, so they need no marker.
 //
 // Pure. docs/internals/protocols/compaction.md
 #pragma once
@@ -27,7 +28,7 @@
 namespace pessoa::protocol {
 
 // Whether a round is due: enough of the closed segments is new (min.cleanable.dirty.ratio), or some of it,
-// written at `oldest`, has waited for max.compaction.lag.ms.
+// written at `oldest`, has waited for its share of max.compaction.lag.ms.
 [[nodiscard]] bool compaction_due(uint64_t clean_bytes, uint64_t dirty_bytes, timestamp oldest,
                                   const topic_config& config, timestamp now);
 
@@ -51,6 +52,7 @@ struct kept_tombstones {
   std::optional<timestamp> first_horizon; // the earliest of those that are too young
   std::optional<offset> first_expired;    // the lowest of those that wait for another replica
   std::optional<unread_tombstones> unread = {};
+  offset end = no_floor; // none lies at or above it
 
   // For a compacted log whose last round is unknown: any tombstone in it was first seen by `now`.
   static kept_tombstones unknown(timestamp now, const topic_config& config);
@@ -70,6 +72,7 @@ struct compaction_settings {
   int64_t delete_retention_ms = 0;
   offset cleaned_by_all{0};      // every replica has compacted what lies below
   offset read_by_all = no_floor; // the floor of tombstone_holder()
+  offset local_start{0};         // the records below it are deleted, but may still be in the first segment
 };
 
 class compaction_round {
@@ -94,6 +97,10 @@ public:
   [[nodiscard]] const kept_tombstones& tombstones() const { return tombstones_; }
   // Below it the log is compacted after this round.
   [[nodiscard]] offset end() const { return known_end_; }
+  // No record below it is left after this round.
+  [[nodiscard]] offset swept_end() const {
+    return known_end_ > settings_.local_start ? settings_.local_start : offset{0};
+  }
   [[nodiscard]] size_t keys() const { return newest_.size(); }
 
 private:
@@ -109,7 +116,7 @@ private:
   timestamp horizon_; // of tombstones that are seen for the first time
   offset cleaned_by_all_;
   purge_marks purged_;
-  kept_tombstones tombstones_;
+  kept_tombstones tombstones_{{}, {}, {}, offset{0}};
   producer_table producers_;
   key_offsets newest_;
   compaction_settings settings_;

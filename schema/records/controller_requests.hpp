@@ -255,7 +255,7 @@ using controller_request =
                  elect_leader_request, check_stop_request, drain_node_request, remove_nodes_request,
                  describe_controller_request, access_changed, change_hold_request, choose_bucket_request,
                  adopt_archive_request, publish_columns_request, report_load_request, describe_load_request,
-                 change_ownership_request, report_quiet_request>;
+                 change_ownership_request, report_quiet_request, compaction_requested>;
 
 // How far a node has stored the metadata log.
 struct quorum_member {

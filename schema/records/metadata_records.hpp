@@ -5,6 +5,7 @@
 #pragma once
 
 #include "schema/access/access_records.hpp"
+#include "schema/compaction_request.hpp"
 #include "schema/ids.hpp"
 #include "schema/records/log_tip.hpp"
 #include "schema/records/stored_columns.hpp"
@@ -132,6 +133,13 @@ struct ownership_changed {
   topic_id topic;
   topic_ownership ownership;
   friend bool operator==(const ownership_changed&, const ownership_changed&) = default;
+};
+
+// Replaces the topic's request. As a request to the controller, its number must be the next one.
+struct compaction_requested {
+  topic_id topic;
+  compaction_request request;
+  friend bool operator==(const compaction_requested&, const compaction_requested&) = default;
 };
 
 // The restore of the topic has finished.
@@ -364,6 +372,6 @@ using metadata_record =
                  node_marked, records_lost, losses_acknowledged, topic_replicas_changed, node_removed,
                  moves_configured, topic_restored, access_changed, hold_changed, bucket_chosen,
                  origins_changed, partition_resumed, columns_published, partitions_changed, moved_for_load,
-                 ownership_changed>;
+                 ownership_changed, compaction_requested>;
 
 } // namespace pessoa

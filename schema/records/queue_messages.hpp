@@ -87,6 +87,8 @@ struct append_letters {
 };
 struct find_bounds {
   partition_key partition;
+  bool confirmed =
+      false; // at level_with_safe_defaults: no high watermark unless the followers confirm the leader
   friend bool operator==(const find_bounds&, const find_bounds&) = default;
 };
 // The answer to either. After an append it only has the end of that batch as the high watermark, if that is known.

@@ -41,6 +41,7 @@ struct MetadataRecord {
     partitionsChanged @29 :PartitionsChanged;
     movedForLoad @30 :MovedForLoad;
     ownershipChanged @31 :OwnershipChanged;
+    compactionRequested @32 :Client.CompactionRequested;
   }
 }
 

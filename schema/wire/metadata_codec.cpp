@@ -4,6 +4,7 @@
 #include "schema/wire/access_codec.hpp"
 #include "schema/wire/backup_codec.hpp"
 #include "schema/wire/columns_codec.hpp"
+#include "schema/wire/compaction_codec.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata.capnp.h"
 #include "schema/wire/partition_delta_codec.hpp"
@@ -114,6 +115,9 @@ struct writer {
     auto b = out.initColumnsPublished();
     write(r.topic, b.initTopic());
     write_columns(r.columns, b.initColumns());
+  }
+  void operator()(const compaction_requested& r) {
+    write_compaction_requested(r, out.initCompactionRequested());
   }
   void operator()(const ownership_changed& r) {
     const auto& [owner, unchecked, committed_only] = r.ownership;
@@ -426,6 +430,10 @@ result<metadata_record> read_record(MetadataRecord::Reader in) {
   case MetadataRecord::COLUMNS_PUBLISHED: {
     const auto r = in.getColumnsPublished();
     return metadata_record{columns_published{read<topic_id>(r.getTopic()), read_columns(r.getColumns())}};
+  }
+  case MetadataRecord::COMPACTION_REQUESTED: {
+    PESSOA_TRY(auto r, read_compaction_requested(in.getCompactionRequested()));
+    return metadata_record{std::move(r)};
   }
   case MetadataRecord::OWNERSHIP_CHANGED: {
     const auto r = in.getOwnershipChanged();

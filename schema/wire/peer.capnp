@@ -145,6 +145,7 @@ struct AskController {
     describeLoad @28 :Void;
     changeOwnership @29 :ChangeOwnership;
     reportQuiet @30 :UInt64;       # the sender's process; at feature level 6
+    requestCompaction @31 :Client.CompactionRequested;
   }
 }
 struct CreateTopic {
@@ -352,12 +353,13 @@ struct QueueMessage {
     checkKeys @15 :PartitionKey;
     jobCounts @16 :JobCounts;
     misplaced @17 :Int64;          # the offset of a record whose key belongs into another partition; -1: none
-    findFloors @18 :FindFloors;    # these six at feature level 6
+    findFloors @18 :FindFloors;    # these seven at feature level 6
     floors @19 :List(ReaderFloor);
     listLetters @20 :ListLetters;
     findRecordEpoch @21 :FindRecordEpoch;
     letters @22 :LettersListed;
     recordEpoch @23 :Int32;        # -1: the log has no such record
+    findConfirmedBounds @24 :PartitionKey;
   }
 }
 struct ListLetters { partition @0 :PartitionKey; from @1 :Int64; }

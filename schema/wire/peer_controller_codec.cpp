@@ -4,6 +4,7 @@
 #include "schema/wire/access_codec.hpp"
 #include "schema/wire/backup_codec.hpp"
 #include "schema/wire/columns_codec.hpp"
+#include "schema/wire/compaction_codec.hpp"
 #include "schema/wire/convert.hpp"
 #include "schema/wire/metadata_codec.hpp"
 #include "schema/wire/ownership_codec.hpp"
@@ -187,6 +188,9 @@ struct request_writer {
     write(topic, b.initTopic());
     write_columns(columns, b.initColumns());
     b.setReplaces(replaces);
+  }
+  void operator()(const compaction_requested& r) {
+    write_compaction_requested(r, out.initRequestCompaction());
   }
   void operator()(const change_ownership_request& r) {
     const auto& [topic, what, owner] = r;
@@ -377,6 +381,10 @@ result<controller_request> read_request(AskController::What::Reader in) {
     const auto r = in.getPublishColumns();
     return controller_request{
         publish_columns_request{read<topic_id>(r.getTopic()), read_columns(r.getColumns()), r.getReplaces()}};
+  }
+  case what::REQUEST_COMPACTION: {
+    PESSOA_TRY(auto request, read_compaction_requested(in.getRequestCompaction()));
+    return controller_request{std::move(request)};
   }
   case what::CHANGE_OWNERSHIP: {
     const auto r = in.getChangeOwnership();

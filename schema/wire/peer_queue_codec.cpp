@@ -102,7 +102,8 @@ struct queue_writer {
     letters = message.batch;
   }
   void operator()(const peer::find_bounds& message) {
-    write_peer_key(message.partition, out.initFindBounds());
+    write_peer_key(message.partition,
+                   message.confirmed ? out.initFindConfirmedBounds() : out.initFindBounds());
   }
 
   void operator()(const peer::partition_claimed& message) {
@@ -263,6 +264,8 @@ result<peer::queue_request> read_queue_request(QueueMessage::Reader in, bytes ba
     return request{peer::find_record_epoch{read_peer_key(find.getPartition()), offset{find.getRecord()},
                                            leader_epoch{find.getKnownEpoch()}}};
   }
+  case QueueMessage::FIND_CONFIRMED_BOUNDS:
+    return request{peer::find_bounds{read_peer_key(in.getFindConfirmedBounds()), true}};
   case QueueMessage::CHECK_KEYS:
     return request{peer::check_partition_keys{read_peer_key(in.getCheckKeys())}};
   default:
@@ -359,7 +362,8 @@ result<peer::queue_message> read_queue_message(QueueMessage::Reader in, bytes ba
     out.what = read_error(in.getRefused());
     if (std::get<error>(out.what).code == ec::none) return out_of_range("the error of a queue's call");
   } else if (in.which() <= QueueMessage::FIND_BOUNDS || in.isCountJobs() || in.isCheckKeys()
-             || in.isFindFloors() || in.isListLetters() || in.isFindRecordEpoch()) {
+             || in.isFindFloors() || in.isListLetters() || in.isFindRecordEpoch()
+             || in.isFindConfirmedBounds()) {
     PESSOA_TRY(auto request, read_queue_request(in, std::move(batch)));
     out.what = peer::queue_call{from_wire(in.getGroup()), std::move(request)};
   } else {

@@ -50,6 +50,11 @@ struct reports_fixture : api_fixture, api::other_nodes {
                                                                       const api::replica_queries&) override {
     return partition_statuses(other, {});
   }
+  kj::Promise<result<compaction_progress>> find_compaction_progress(node_id other, const topic_id& /*topic*/,
+                                                                    metadata_index /*at_least*/) override {
+    if (other == node_id{3}) return result<compaction_progress>{ec::leader_not_available, "the node is down"};
+    return result<compaction_progress>{compaction_progress{{}, {{partition_id{0}, offset{7}}}}};
+  }
   kj::Promise<result<actors::verified_log>> verify_replica(node_id other, const partition_key&, offset from,
                                                            offset end) override {
     actors::verified_log report{offset{0}, offset{7}, 100, 5};

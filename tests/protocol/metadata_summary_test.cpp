@@ -93,7 +93,7 @@ struct any_records : metadata_fixture {
 
   metadata_record any() {
     auto node = any_node();
-    switch (draw(32)) {
+    switch (draw(33)) {
     case 0:
       return cluster_created{cluster_id{raw_id(9)}, "test", small(6)};
     case 1:
@@ -162,6 +162,8 @@ struct any_records : metadata_fixture {
     case 30:
       return draw(2) == 0 ? ownership_changed{known_topic(), {"source shop", draw(2) == 0, true}}
                           : ownership_changed{known_topic(), {"", false, draw(2) == 0}};
+    case 31:
+      return compaction_requested{known_topic(), {1 + small(3), {{offset{0}, offset{small(9)}}}}};
     default:
       return any_change();
     }

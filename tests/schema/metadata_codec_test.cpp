@@ -87,6 +87,7 @@ std::vector<metadata_record> one_of_each() {
                           {{topic_id{id()}, partition_id{3}}, {63, false, uint64_t{1} << 63U}}}},
       moved_for_load{{topic, partition_id{3}}, node_id{1}, node_id{2}, true, timestamp{77}, "node 1 is busy"},
       ownership_changed{topic, {"source shop", true, true}},
+      compaction_requested{topic, {3, {{offset{1}, offset{7}}, {offset{0}, offset{0}}}}},
   };
 }
 

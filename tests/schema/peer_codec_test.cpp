@@ -79,6 +79,7 @@ std::vector<controller_request> one_of_each_request() {
       describe_load_request{},
       change_ownership_request{key.topic, ownership_action::confirm, "source shop"},
       report_quiet_request{77},
+      compaction_requested{key.topic, {3, {{offset{1}, offset{7}}}}},
   };
 }
 
@@ -125,6 +126,7 @@ std::vector<peer::message> one_of_each_message() {
       peer::queue_message{1, 5, peer::queue_call{"mail", peer::configure_queue{{{"a", "1"}}, true, true}}},
       peer::queue_message{1, 6, peer::queue_call{"mail", peer::append_letters{key, some_batches(100)}}},
       peer::queue_message{1, 7, peer::queue_call{"", peer::find_bounds{key}}},
+      peer::queue_message{1, 7, peer::queue_call{"", peer::find_bounds{key, true}}},
       peer::queue_message{
           1, 9,
           peer::queue_call{"",

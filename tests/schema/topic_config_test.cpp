@@ -41,7 +41,7 @@ TEST_CASE("topic config: the entries of a fresh one are the defaults, in order o
                                               {"leader.rack", ""},
                                               {"local.retention.bytes", "-2"},
                                               {"local.retention.ms", "21600000"},
-                                              {"max.compaction.lag.ms", "9223372036854775807"},
+                                              {"max.compaction.lag.ms", "604800000"},
                                               {"max.message.bytes", "1048588"},
                                               {"message.timestamp.after.max.ms", "3600000"},
                                               {"message.timestamp.before.max.ms", "9223372036854775807"},

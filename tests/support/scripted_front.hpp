@@ -98,6 +98,9 @@ public:
                                                                      const partition_origin&) override {
     return result<std::vector<persistence::lost_offsets>>{ec::election_not_needed, "no damage is scripted"};
   }
+  later<compaction_progress> local_compaction_progress(const topic_id& /*topic*/) override {
+    return result<compaction_progress>{compaction_progress{}};
+  }
   later<actors::verified_log> verify_replica(const partition_key&, offset, offset) override {
     return result<actors::verified_log>{s->replica};
   }

@@ -108,6 +108,16 @@ struct partition_verification {
   std::vector<std::string> problems; // empty: all replicas are intact and equal
 };
 
+// A place that may still have values which were replaced or deleted.
+struct remaining_copy {
+  // "node", "replica", "journal", "set-aside", "backup", "transaction", "min.compaction.lag.ms", "queue", "group" or "bucket"
+  std::string kind;
+  std::string message, remedy;
+};
+struct topic_compaction {
+  std::vector<remaining_copy> remaining; // empty: no file of any node has such a value
+};
+
 // One of the events that a node keeps; docs/reference/command.md lists the kinds.
 struct node_event {
   int32_t recorded_by = -1;
@@ -259,6 +269,11 @@ public:
   // Removes the records below `before` (none: all below the high watermark). Returns the new start of the
   // log. Errors: unknown_topic, unknown_partition, offset_out_of_range (above the high watermark).
   result<int64_t> delete_records(const topic_partition& at, std::optional<int64_t> before) const;
+  // Removes the values that were replaced or deleted before this call from the files of all nodes, however long that takes. It waits
+  // up to `patience` for what is in the way, such as a node that is down; the nodes go on when that has ended. Copies outside the
+  // nodes, such as those of workers, are not looked at. Errors: unknown_topic, invalid_config (not compacted), unsupported_version.
+  [[nodiscard]] result<topic_compaction>
+  compact_topic(std::string_view topic, std::chrono::milliseconds patience = std::chrono::seconds{30}) const;
 
   // -- consumer groups ---
   // In order of id.

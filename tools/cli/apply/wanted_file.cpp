@@ -65,7 +65,7 @@ wanted_topic read_topic(const std::string& name, table_reader& in) {
   for (const auto& [key, given] : in.settings("config"))
     if (const auto value = parse_topic_setting(key, given, all); in.accept(key, value) && !value->empty())
       out.config[key] = *value;
-  if (all.min_compaction_lag_ms > all.max_compaction_lag_ms)
+  if (all.has_contrary_lags())
     in.refuse("min.compaction.lag.ms",
               "min.compaction.lag.ms is above max.compaction.lag.ms: lower the first or raise the second");
   out.lines = in.lines();

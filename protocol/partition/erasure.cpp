@@ -1,0 +1,35 @@
+#include "protocol/partition/erasure.hpp"
+
+#include <cstdlib>
+
+namespace pessoa::protocol {
+
+bool has_waited_a_step(timestamp since, const topic_config& config, timestamp now) {
+  return since != no_timestamp && std::abs(now - since) >= config.erasure_step_ms();
+}
+
+bool is_overdue(timestamp written, const topic_config& config, timestamp now) {
+  // The segment of a record stays open for a step, and only then begins to wait for min.compaction.lag.ms.
+  return written != no_timestamp && now - written > config.erasure_ms()
+         && (now - written - config.min_compaction_lag_ms) / 2 > config.erasure_step_ms();
+}
+
+timestamp compactable_time(const topic_config& config, timestamp now) {
+  return config.min_compaction_lag_ms > 0 ? now - config.min_compaction_lag_ms : timestamp{INT64_MAX};
+}
+
+offset needed_end(const compaction_target& target, const log_reach& log) {
+  // Deleted records share a segment with the first one that is not.
+  return log.swept_end < target.start ? std::max(target.end, log.local_start + 1) : target.end;
+}
+
+request_step next_step(const compaction_target& target, const log_reach& log) {
+  if (log.compacted_end >= target.end && log.swept_end >= target.start) return request_step::done;
+  const auto end = needed_end(target, log);
+  if (log.log_end < end || log.local_start < target.start) return request_step::catch_up;
+  if (log.closed_end < end) return request_step::close_segment;
+  if (log.stable_end < end) return request_step::await_commit;
+  return log.aged_end < end ? request_step::await_age : request_step::compact;
+}
+
+} // namespace pessoa::protocol
