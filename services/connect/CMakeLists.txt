@@ -48,6 +48,7 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/maintenance.cpp
     command/prometheus.cpp
     command/repeat_setting.cpp
+    command/rights.cpp
     command/run.cpp
     command/settings.cpp
     command/snapshot.cpp

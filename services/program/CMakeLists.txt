@@ -18,6 +18,7 @@ pessoa_library(pessoa_program PRECOMPILED pessoa_cli_headers
     console.cpp
     files.cpp
     interrupt.cpp
+    needed_rights.cpp
     options.cpp
     replay_placement.cpp
     profile.cpp

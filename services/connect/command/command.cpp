@@ -1,4 +1,4 @@
-// pessoa connect run|check|list|status|snapshot|acknowledge|reset
+// pessoa connect run|check|rights|list|status|snapshot|acknowledge|reset
 #include "services/connect/command/verbs.hpp"
 
 #include <csignal>
@@ -7,6 +7,11 @@
 namespace pessoa::connect {
 
 namespace {
+
+int refuse_file(program::console& term, const error& why) {
+  term.report_error(why.message + "\n  try: " + why.hint);
+  return program::exit_usage;
+}
 
 void add_verbs(program::command root, program::invocation& inv, const registry& types,
                const extension_reader& read_extensions) {
@@ -22,10 +27,7 @@ void add_verbs(program::command root, program::invocation& inv, const registry& 
         verb.callback([&inv, &types, &read_extensions, o, path, action] {
           inv.run = [&term = inv.term, &types, &read_extensions, o, path, action] {
             const auto config = load_config(*path, types, read_extensions);
-            if (!config) {
-              term.report_error(config.error().message + "\n  try: " + config.error().hint);
-              return static_cast<int>(program::exit_usage);
-            }
+            if (!config) return refuse_file(term, config.error());
             for (const auto& warning : config->warnings)
               term.warn(warning);
             return action(term, *o, *config);
@@ -41,6 +43,16 @@ void add_verbs(program::command root, program::invocation& inv, const registry& 
   run.add_parsed("--http-listen", o->http_address, parse_host_port, "HOST:PORT for Prometheus");
 
   add_with_file("check", "Test settings, connections and rights, and change nothing", check_connectors);
+
+  const auto rights =
+      root.add_subcommand("rights", "Print the rights that a worker needs on a secured cluster");
+  rights.add_text("FILE", *path, "The TOML file with the connectors").required();
+  rights.callback([&inv, &types, &read_extensions, path] {
+    inv.run = [&term = inv.term, &types, &read_extensions, path] {
+      const auto config = load_config(*path, types, read_extensions, client_table::skip);
+      return config ? print_rights(term, *config) : refuse_file(term, config.error());
+    };
+  });
 
   const auto list = root.add_subcommand("list", "All connectors, with the states of their tasks");
   program::add_connection(list, o->connection);

@@ -292,7 +292,7 @@ error config_file::with_path(error why) const {
 }
 
 result<config_file> load_config(const std::string& path, const registry& types,
-                                const extension_reader& read_extensions) {
+                                const extension_reader& read_extensions, client_table client) {
   const auto table = read_toml_file(path);
   if (!table)
     return blocked(table.error().message,
@@ -304,7 +304,7 @@ result<config_file> load_config(const std::string& path, const registry& types,
   if (!path.starts_with("/dev/") && std::filesystem::is_regular_file(path, failure))
     out.path = std::filesystem::absolute(path, failure).string();
   for (const auto& [key, node] : *table)
-    if (key != "source" && key != "sink")
+    if (key != "source" && key != "sink" && (key != "client" || client == client_table::read))
       PESSOA_CHECK(add_worker_setting(path, std::string{key.str()}, node, out));
   for (const auto* section : {"source", "sink"})
     if (const auto* node = table->get(section))

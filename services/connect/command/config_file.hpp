@@ -28,9 +28,13 @@ struct config_file {
 // Reads the settings for schemas and SQL. A program that has none leaves their names to its connectors.
 using extension_reader = std::function<void(settings& given, definition& into)>;
 
+// The table [client] may name secrets, which a command that does not connect need not have.
+enum class client_table : uint8_t { read, skip };
+
 // Errors, with the line: invalid_config; those of reading the file.
 result<config_file> load_config(const std::string& path, const registry& types,
-                                const extension_reader& read_extensions);
+                                const extension_reader& read_extensions,
+                                client_table client = client_table::read);
 
 // `section` is "source" or "sink". Error: invalid_config.
 result<void> add_connector(settings given, const std::string& section, const registry& types,

@@ -25,6 +25,7 @@ int check_connectors(program::console& term, const command_options& o, const con
 int reset_connector(program::console& term, const command_options& o, const config_file& config);
 int request_snapshot(program::console& term, const command_options& o, const config_file& config);
 int acknowledge_loss(program::console& term, const command_options& o, const config_file& config);
+int print_rights(program::console& term, const config_file& config);
 int list_connectors(program::console& term, const command_options& o);
 int show_status(program::console& term, const command_options& o);
 

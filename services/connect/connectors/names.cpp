@@ -23,6 +23,13 @@ std::string fill_name(std::string_view pattern, const std::map<std::string, std:
   return out;
 }
 
+std::string with_wildcard(std::string pattern, const std::string& name) {
+  const auto placeholder = '{' + name + '}';
+  for (auto at = pattern.find(placeholder); at != std::string::npos; at = pattern.find(placeholder, at))
+    pattern.replace(at, placeholder.size(), "*");
+  return pattern;
+}
+
 std::string read_topic_pattern(settings& given, const std::vector<std::string>& placeholders) {
   auto pattern = given.text("topic");
   std::map<std::string, std::string> samples;

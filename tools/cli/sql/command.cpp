@@ -1,7 +1,10 @@
 #include "tools/cli/sql/command.hpp"
 
+#include "schema/internal_topics.hpp"
+#include "schema/topic_config.hpp"
 #include "services/formats/input_source.hpp"
 #include "services/formats/text_encoding.hpp"
+#include "services/program/needed_rights.hpp"
 #include "services/program/values.hpp"
 #include "services/query/stream_schemas.hpp"
 #include "services/sql/parser/parser.hpp"
@@ -21,7 +24,7 @@ constexpr std::chrono::milliseconds progress_interval{200}, registry_retry_inter
 struct sql_options {
   std::optional<std::string> statement, file;
   std::optional<result_format> output;
-  bool has_exact_cells = false, follows = false;
+  bool has_exact_cells = false, follows = false, prints_rights = false;
   types::time_zone zone;
   continuous_options continuous;
   schemas::schema_flags schemas;
@@ -104,6 +107,26 @@ int run_select(const client::cluster& cluster, const query::planned_query& query
   return program::exit_ok;
 }
 
+int print_rights(const sql::statement& statement, const sql_options& o, program::console& term) {
+  program::needed_rights rights;
+  std::vector<std::string> names; // checked, because a quoted one could end with *
+  for (const auto& source : statement.sources)
+    rights.add_input(names.emplace_back(source.topic));
+  if (o.schemas.decode.any() || o.schemas.encode.any()) rights.add_input(std::string{schemas_topic});
+  if (statement.target) {
+    rights.add_output(names.emplace_back(*statement.target));
+    const auto application = names.emplace_back(application_of(o.continuous, *statement.target));
+    rights.add_own(resource_kind::group, application);
+    rights.add_own(resource_kind::topic, application + ".*");
+    rights.add_own(resource_kind::transactional_id, application + ".*");
+  }
+  for (const auto& name : names)
+    if (const auto valid = check_topic_name(name); !valid)
+      return term.usage(valid.error().message, program_name);
+  term.write(rights.text());
+  return program::exit_ok;
+}
+
 int run_statement(program::console& term, const sql_options& o, program::command app) {
   if (o.statement && o.file) return term.usage("give a statement or --file, not both", program_name);
   if (o.statement && o.statement->ends_with(".sql") && o.statement->find(' ') == std::string::npos)
@@ -119,6 +142,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
   continuous.worker.settings.statement = parsed->text;
   if (const auto contradiction = find_contradiction(o, app, target.has_value()))
     return term.usage(*contradiction, program_name);
+  if (o.prints_rights) return print_rights(*parsed, o, term);
   const auto cluster = connect(o.continuous.worker, term);
   if (!cluster) return program::fail(term, cluster.error());
   if (target)
@@ -176,6 +200,8 @@ void add_sql(program::command root, program::invocation& inv) {
   root.add_parsed("--grace", o->continuous.grace, program::parse_duration,
                   "How long continuous windows and joins wait for records that are out of order");
   root.add_text("--name", o->continuous.name, "The application id of an INSERT (sql-TOPIC)");
+  root.add_flag("--rights", o->prints_rights,
+                "Print the rights that the statement needs on a secured cluster, and run nothing");
   schemas::add_decode_option(root, o->schemas.decode);
   schemas::add_encode_options(root, o->schemas.encode);
   schemas::add_registry_options(root, o->schemas.registry);

@@ -31,10 +31,6 @@ constexpr auto quiet_time = 3s, silent_loading_time = 1s, planning_interval_min 
 constexpr std::chrono::milliseconds windowed_row_wait_max = 5s;
 constexpr size_t worker_memory_bytes_min = 16 << 20;
 
-std::string application_of(const continuous_options& options, const std::string& target) {
-  return options.name.value_or("sql-" + target);
-}
-
 bool has_closing_windows(const sql::plan& plan) {
   return plan.window() != nullptr && !plan.revises_results();
 }
@@ -363,6 +359,10 @@ client::result<void> run_with_current_plans(const client::cluster& cluster, quer
 }
 
 } // namespace
+
+std::string application_of(const continuous_options& options, const std::string& target) {
+  return options.name.value_or("sql-" + target);
+}
 
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
                                          continuous_options& options, program::console& term) {

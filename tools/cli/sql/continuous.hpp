@@ -24,6 +24,8 @@ struct continuous_options {
 
 using query_planner = std::function<client::result<query::planned_query>(const continuous_options&)>;
 
+std::string application_of(const continuous_options& options, const std::string& target);
+
 // Sets whether an INSERT is new, and otherwise the rules under which it has begun.
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
                                          continuous_options& options, program::console& term);

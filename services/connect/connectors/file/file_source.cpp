@@ -4,6 +4,7 @@
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/file/file_tracker.hpp"
 #include "services/connect/connectors/names.hpp"
+#include "services/connect/runtime/topic_naming.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -55,7 +56,7 @@ std::map<std::string, file_position> decode_positions(const positions& committed
   return out;
 }
 
-class file_source final : public source {
+class file_source final : public source, public topic_naming {
 public:
   explicit file_source(settings& given) : topic_(read_topic_pattern(given)) {
     for (const auto& pattern : given.texts("paths")) {
@@ -67,6 +68,8 @@ public:
   [[nodiscard]] std::string guarantee() const override {
     return "exactly once, if files are rotated by renaming";
   }
+
+  [[nodiscard]] std::vector<std::string> named_topics() const override { return {topic_}; }
 
   // It scans as a run does, and drops the positions.
   check_report check_all(const check_context& context) override {

@@ -18,6 +18,7 @@
 #include "services/connect/runtime/judging_sink.hpp"
 #include "services/connect/runtime/keyed_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
+#include "services/connect/runtime/topic_naming.hpp"
 #include "services/connect/select/select_setting.hpp"
 #include "services/formats/json_members.hpp"
 #include "services/program/values.hpp"
@@ -73,7 +74,8 @@ error lacks_description(const std::string& topic) {
 class postgres_sink final : public appending_sink,
                             public keyed_sink,
                             public judging_sink,
-                            public describable_sink {
+                            public describable_sink,
+                            public topic_naming {
 public:
   explicit postgres_sink(settings& given)
       : name_(given.name()), login_(given), topics_(given.texts("topics")),
@@ -104,6 +106,10 @@ public:
   }
 
   [[nodiscard]] std::string guarantee() const override { return "exactly once"; }
+  [[nodiscard]] std::vector<std::string> named_topics() const override {
+    if (source_.empty()) return {};
+    return {state_topic_of(source_)};
+  }
   void use_positions(const position_reader& read) override { read_positions_ = read; }
   void use_cluster(const client::cluster& cluster) override {
     if (descriptions_) descriptions_->use_cluster(cluster);

@@ -7,11 +7,14 @@
 #include "schema/error_reasons.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/connectors/built_in.hpp"
+#include "services/connect/connectors/names.hpp"
 #include "services/connect/connectors/postgres/capture_inspection.hpp"
 #include "services/connect/connectors/postgres/change_stream.hpp"
 #include "services/connect/connectors/postgres/record_columns.hpp"
+#include "services/connect/connectors/postgres/table_pattern.hpp"
 #include "services/connect/connectors/postgres/table_snapshot.hpp"
 #include "services/connect/runtime/describing_source.hpp"
+#include "services/connect/runtime/topic_naming.hpp"
 #include "services/program/values.hpp"
 
 #include <algorithm>
@@ -29,12 +32,23 @@ constexpr clock::duration monitor_interval_min = 1s, monitor_interval_max = 30s;
 constexpr int monitor_pause_factor = 100;
 constexpr auto snapshot_poll = 10ms;
 
-class postgres_source final : public source, public describing_source {
+class postgres_source final : public source, public describing_source, public topic_naming {
 public:
   explicit postgres_source(settings& given) : of_(given), slot_(of_.scope.name) {}
 
   [[nodiscard]] std::string guarantee() const override {
     return "exactly once; rows that a migration changes are sent again, with a header";
+  }
+
+  // Only the server knows its search path, which is nearly always `public`. It also refuses what is no table's name.
+  [[nodiscard]] std::vector<std::string> named_topics() const override {
+    std::vector<std::string> topics;
+    for (const auto& given : of_.scope.tables)
+      if (const auto table = table_for_topic(given, ""))
+        topics.push_back(
+            fill_name(of_.scope.topic_pattern, {{"schema", table->schema.empty() ? "public" : table->schema},
+                                                {"table", table->name}}));
+    return topics;
   }
 
   check_report check_all(const check_context& context) override {

@@ -10,6 +10,7 @@
 #include "services/connect/connectors/names.hpp"
 #include "services/connect/connectors/s3/object_reader.hpp"
 #include "services/connect/connectors/s3/reading_plan.hpp"
+#include "services/connect/runtime/topic_naming.hpp"
 
 #include <deque>
 #include <sstream>
@@ -141,7 +142,7 @@ private:
   bool expects_end_ = false;            // that version was read to its end
 };
 
-class s3_source final : public source {
+class s3_source final : public source, public topic_naming {
 public:
   explicit s3_source(settings& given)
       : client_(given), prefix_(given.text("prefix", "")),
@@ -150,7 +151,8 @@ public:
     const bool has_records = given.choice("format", {"values", "json"}) == "json";
     if (given.flag("restore")) {
       if (given.has("format")) given.refuse("format", "cannot stand beside restore");
-      plan_ = make_restore_plan(client_, read_topic_pattern(given, {"topic"}));
+      restore_pattern_ = read_topic_pattern(given, {"topic"});
+      plan_ = make_restore_plan(client_, restore_pattern_);
     } else {
       topic_ = read_topic_pattern(given);
       plan_ = std::make_unique<plain_plan>(topic_, has_records);
@@ -161,6 +163,9 @@ public:
     return "exactly once for each version of an object";
   }
   [[nodiscard]] int32_t tasks() const override { return tasks_; }
+  [[nodiscard]] std::vector<std::string> named_topics() const override {
+    return {topic_.empty() ? with_wildcard(restore_pattern_, "topic") : topic_};
+  }
 
   check_report check_all(const check_context& context) override {
     check_report report;
@@ -301,6 +306,7 @@ private:
   s3_bucket client_;
   std::string prefix_;
   std::string topic_; // empty in a restore
+  std::string restore_pattern_;
   int32_t tasks_;
   std::chrono::milliseconds interval_;
   std::unique_ptr<reading_plan> plan_;
