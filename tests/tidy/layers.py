@@ -37,7 +37,7 @@ SEES: dict[str, set[str]] = {
                                 "services/connect", "services/query", "tools/status"},
     "tools/status": PROGRAM | {"services/streams", "services/reports", "services/connect"},
     "tools/dev": PROGRAM | {"kafka", "node"},
-    "tools/kubernetes": PROGRAM,
+    "tools/kubernetes": PROGRAM | {"node"},
     "tools/cli": PROGRAM | {"kafka", "node", "services/streams", "services/sql", "services/registry", "services/reports",
                             "services/schemas", "services/expressions", "services/backup", "services/mirror", "services/query",
                             "services/connect", "tools/dev", "tools/kubernetes", "tools/status"},

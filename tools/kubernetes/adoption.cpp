@@ -1,6 +1,7 @@
 #include "tools/kubernetes/adoption.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "services/program/values.hpp"
 #include "tools/kubernetes/rules.hpp"
 
@@ -26,21 +27,35 @@ client::result<void> check_selector(release& of, const std::string& kind, const 
                             " --type=json -p '", patch, "'"));
 }
 
-client::result<void> check_settings(const program::json& stateful_set, const wanted_shape& wanted) {
-  for (const auto& container : field_at(stateful_set, {"spec", "template", "spec", "containers"})) {
-    if (text_at(container, {"name"}) != "pessoa") continue;
-    std::map<std::string, std::string> variables;
-    for (const auto& each : field_at(container, {"env"}))
-      variables[text_at(each, {"name"})] = text_at(each, {"value"});
-    std::vector<std::string> arguments;
-    for (const auto& each : field_at(container, {"args"}))
-      arguments.push_back(text_at(each, {}));
-    if (const auto dropped = find_dropped_settings(variables, arguments, wanted.settings); !dropped.empty())
-      return with_remedy(ec::invalid_argument,
-                         "the nodes would lose their settings "
-                             + program::join(std::vector(dropped.begin(), dropped.end()), ", "),
-                         "give them in the value settings, or take them out of the StatefulSet first");
-  }
+client::result<void> check_keeps_settings(const program::json& pod, const wanted_shape& wanted) {
+  const auto& container = find_named(field_at(pod, {"containers"}), "pessoa");
+  std::map<std::string, std::string> variables;
+  for (const auto& each : field_at(container, {"env"}))
+    variables[text_at(each, {"name"})] = text_at(each, {"value"});
+  std::vector<std::string> arguments;
+  for (const auto& each : field_at(container, {"args"}))
+    arguments.push_back(text_at(each, {}));
+  std::set<std::string> names;
+  for (const auto& setting : wanted.settings)
+    names.insert(setting.first);
+  const auto dropped = find_dropped_settings(variables, arguments, names);
+  if (dropped.empty()) return {};
+  return with_remedy(ec::invalid_argument,
+                     "the nodes would lose their settings "
+                         + program::join(std::vector(dropped.begin(), dropped.end()), ", "),
+                     "give them in the value settings, or take them out of the StatefulSet first");
+}
+
+client::result<void> check_keeps_pod(const program::json& pod, const wanted_shape& wanted) {
+  const auto& next = field_at(wanted.stateful_set, {"spec", "template", "spec"});
+  if (const auto missing = find_missing_values(pod, next); !missing.empty())
+    return with_remedy(ec::invalid_argument,
+                       "the nodes' pods would lose what these values keep:"
+                           + indented(program::join(missing, "\n")),
+                       "give these values, and change them in a later upgrade if you like");
+  if (const auto foreign = find_foreign_parts(pod, next); !foreign.empty())
+    return with_remedy(ec::invalid_argument, "the nodes' pods would lose " + program::join(foreign, ", "),
+                       "take that out of the StatefulSet first; the value envFrom can give variables");
   return {};
 }
 
@@ -50,7 +65,9 @@ client::result<void> check_adoption(release& of, const program::json& stateful_s
                                     const wanted_shape& wanted) {
   PESSOA_CHECK(check_selector(of, "services", "/spec/selector"));
   PESSOA_CHECK(check_selector(of, "poddisruptionbudgets", "/spec/selector/matchLabels"));
-  return check_settings(stateful_set, wanted);
+  const auto& pod = field_at(stateful_set, {"spec", "template", "spec"});
+  PESSOA_CHECK(check_keeps_settings(pod, wanted));
+  return check_keeps_pod(pod, wanted);
 }
 
 } // namespace pessoa::kubernetes

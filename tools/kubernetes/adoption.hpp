@@ -5,7 +5,8 @@
 
 namespace pessoa::kubernetes {
 
-// Changes nothing. Error: invalid_argument, if the new pods would lose a setting, or their Service or disruption budget.
+// Changes nothing. Error: invalid_argument, if the new pods would lose a setting, their resources or placement, another
+// part, or their Service or disruption budget.
 client::result<void> check_adoption(release& of, const program::json& stateful_set,
                                     const wanted_shape& wanted);
 

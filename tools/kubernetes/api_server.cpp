@@ -3,7 +3,6 @@
 #include "schema/base/joined.hpp"
 #include "schema/files/small_file.hpp"
 
-#include <algorithm>
 #include <thread>
 
 namespace pessoa::kubernetes {
@@ -37,36 +36,6 @@ client::error refusal_of(const std::string& request, const http_response& respon
 
 } // namespace
 
-const program::json& field_at(const program::json& object, field_path path) {
-  static const program::json missing;
-  const program::json* at = &object;
-  for (const auto* name : path) {
-    const auto found = at->find(name);
-    if (found == at->end()) return missing;
-    at = &*found;
-  }
-  return *at;
-}
-
-std::string text_at(const program::json& object, field_path path) {
-  const auto& field = field_at(object, path);
-  return field.is_string() ? field.get<std::string>() : std::string{};
-}
-
-int32_t number_at(const program::json& object, field_path path) {
-  const auto& field = field_at(object, path);
-  return field.is_number_integer() ? field.get<int32_t>() : 0;
-}
-
-std::string name_of(const program::json& object) { return text_at(object, {"metadata", "name"}); }
-
-bool has_condition(const program::json& object, std::string_view type) {
-  const auto& conditions = field_at(object, {"status", "conditions"});
-  return std::any_of(conditions.begin(), conditions.end(), [type](const program::json& condition) {
-    return text_at(condition, {"type"}) == type && text_at(condition, {"status"}) == "True";
-  });
-}
-
 api_server::api_server(std::string url, std::string namespace_name)
     : url_(std::move(url)), namespace_(std::move(namespace_name)),
       transport_({.user_agent = "pessoa",
@@ -90,6 +59,8 @@ std::string api_server::path_of(std::string_view kind, const std::string& name) 
   const auto* group = kind == "statefulsets" || kind == "deployments" ? "/apis/apps/v1"
                       : kind == "jobs"                                ? "/apis/batch/v1"
                       : kind == "poddisruptionbudgets"                ? "/apis/policy/v1"
+                      : kind == "roles" || kind == "rolebindings"     ? "/apis/rbac.authorization.k8s.io/v1"
+                      : kind == "podmonitors"                         ? "/apis/monitoring.coreos.com/v1"
                                                                       : "/api/v1";
   return joined(group, "/namespaces/", namespace_, '/', kind, name.empty() ? "" : "/", name);
 }
@@ -137,6 +108,17 @@ client::result<void> api_server::merge(std::string_view kind, const std::string&
                                        const program::json& patch) {
   PESSOA_CHECK(send("PATCH", path_of(kind, name), patch));
   return {};
+}
+
+client::result<bool> api_server::replace(std::string_view kind, const program::json& object) {
+  PESSOA_TRY(const auto response, send("PUT", path_of(kind, name_of(object)), object, {http_conflict}));
+  return response.status != http_conflict;
+}
+
+client::result<void> api_server::restore_managers(std::string_view kind, const program::json& former) {
+  auto patch = program::json::object();
+  patch["metadata"]["managedFields"] = field_at(former, {"metadata", "managedFields"});
+  return merge(kind, name_of(former), patch);
 }
 
 client::result<void> api_server::remove(std::string_view kind, const program::json& object,

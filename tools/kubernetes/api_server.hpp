@@ -3,19 +3,11 @@
 
 #include "schema/http/http_transport.hpp"
 #include "services/program/console.hpp"
-#include "services/program/json.hpp"
+#include "tools/kubernetes/objects.hpp"
 
 #include "pessoa/error.hpp"
 
 namespace pessoa::kubernetes {
-
-using field_path = std::initializer_list<const char*>;
-// Null, an empty text or 0 if the object lacks that field.
-const program::json& field_at(const program::json& object, field_path path);
-std::string text_at(const program::json& object, field_path path);
-int32_t number_at(const program::json& object, field_path path);
-std::string name_of(const program::json& object);
-bool has_condition(const program::json& object, std::string_view type);
 
 // Repeats requests for half a minute while the server is unavailable. Errors of all: denied, invalid_argument, disconnected.
 class api_server {
@@ -33,6 +25,10 @@ public:
                                      const std::string& value);
   client::result<void> create(std::string_view kind, const program::json& object);
   client::result<void> merge(std::string_view kind, const std::string& name, const program::json& patch);
+  // False if the object has changed since it was read.
+  client::result<bool> replace(std::string_view kind, const program::json& object);
+  // Gives the fields back to the managers that they have in `former`, or Helm 4 would refuse to change them.
+  client::result<void> restore_managers(std::string_view kind, const program::json& former);
   // These two spare a newer object of the same name, and succeed if the object is gone.
   client::result<void> remove(std::string_view kind, const program::json& object,
                               std::string_view propagation);

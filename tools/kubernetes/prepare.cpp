@@ -1,9 +1,13 @@
-// The hook before an upgrade: refuses what cannot work, removes the nodes beyond the count, and grows the volumes.
+// The hook before an upgrade: refuses what cannot work, creates the secret, removes the nodes beyond the count, and grows the volumes.
 #include "client/access_control.hpp"
+#include "node/settings/settings.hpp"
+#include "schema/access/cluster_secret.hpp"
 #include "schema/base/joined.hpp"
 #include "services/program/values.hpp"
 #include "tools/kubernetes/adoption.hpp"
+#include "tools/kubernetes/leftovers.hpp"
 #include "tools/kubernetes/rules.hpp"
+#include "tools/kubernetes/security.hpp"
 #include "tools/kubernetes/steps.hpp"
 
 #include "pessoa/bucket_admin.hpp"
@@ -16,6 +20,40 @@ namespace {
 
 std::string requested_size(const program::json& claim) {
   return text_at(claim, {"spec", "resources", "requests", "storage"});
+}
+
+// By the node's own rules. It only warns of an unknown variable, but refuses an unknown flag.
+client::result<void> check_settings(const release& of, const wanted_shape& wanted) {
+  node::settings_sources sources{.flags = wanted.settings};
+  sources.flags["data"] = "/var/lib/pessoa/data";
+  if (const auto file = sources.flags.extract("config")) sources.config_file = file.mapped();
+  if (of.is_secured()) sources.environment["PESSOA_SECRET"] = cluster_secret::generate();
+  const auto loaded = node::load_settings(sources);
+  if (loaded) return {};
+  return with_remedy(ec::invalid_argument, "the nodes would not start: " + loaded.error().message,
+                     "mend the value settings or bucket; docs/reference/settings.md lists the settings");
+}
+
+// Helm would delete the nodes, and start empty ones under the new name. A release may have this chart under several aliases.
+client::result<void> check_not_renamed(release& of, const wanted_shape& wanted) {
+  constexpr const char* instance_label = "app.kubernetes.io/instance";
+  const auto alias_of = [](const program::json& object) {
+    return text_at(object, {"metadata", "annotations", "pessoa/chart"});
+  };
+  PESSOA_TRY(const auto others,
+             of.api().list("statefulsets", instance_label,
+                           text_at(wanted.stateful_set, {"metadata", "labels", instance_label})));
+  for (const auto& other : others) {
+    const auto& pod = field_at(other, {"spec", "template", "spec"});
+    if (text_at(other, {"metadata", "labels", "app.kubernetes.io/part-of"}) == "pessoa"
+        && !find_named(field_at(pod, {"containers"}), "pessoa").is_null()
+        && (alias_of(other).empty() || alias_of(other) == alias_of(wanted.stateful_set)))
+      return with_remedy(ec::invalid_argument,
+                         joined("the release's cluster is called ", name_of(other),
+                                ", and an empty one called ", of.name(), " would replace it"),
+                         "set the value fullnameOverride to " + name_of(other));
+  }
+  return {};
 }
 
 // None if the cluster does not answer and need not, so that an upgrade can repair it.
@@ -32,7 +70,8 @@ client::result<std::optional<client::cluster>> reach_cluster(release& of, int32_
     if (std::chrono::steady_clock::now() < deadline) return std::string{"the cluster to answer"};
     auto silence = info.error();
     silence.message = "the cluster does not answer: " + silence.message;
-    silence.hint = "check that its pods run, and that the value secret names its Secret";
+    silence.hint = "check that its pods run, and that the value secret names its Secret; before it can take "
+                   "the value insecure, run 'pessoa security relax'";
     return silence;
   }));
   return reached;
@@ -66,19 +105,25 @@ client::result<void> check_keeps_bucket(const client::cluster& cluster, const wa
 
 // A new node has the secret at once, and cannot join nodes that lack it. They are replaced only when it is ready.
 client::result<void> check_can_join(const release& of, const client::cluster& cluster, int32_t count) {
-  if (of.term().variable("PESSOA_SECRET_FILE").empty()) return {};
+  if (!of.is_secured()) return {};
   const auto nodes = client::access_control{cluster}.status();
   if (!nodes || std::ranges::count(*nodes, security_mode::none, &node_security_status::mode) == 0) return {};
   return with_remedy(ec::invalid_argument, "the cluster cannot get its secret and more nodes in one upgrade",
                      joined("set replicas to ", count, ", and raise it in another upgrade"));
 }
 
-client::result<void> end_earlier_rollouts(release& of) {
+client::result<void> end_earlier_rollouts(release& of, const std::string& spared_revision = {}) {
   return of.wait_until([&]() -> client::result<std::string> {
-    PESSOA_TRY(const auto jobs, of.api().list("jobs", name_label, of.name() + "-rollout"));
-    for (const auto& job : jobs)
-      PESSOA_CHECK(of.api().remove("jobs", job, "Foreground"));
-    return std::string{jobs.empty() ? "" : "the Job of the last upgrade to end"};
+    std::string awaited;
+    for (const auto* part : {"result", "rollout"}) {
+      PESSOA_TRY(const auto jobs, of.api().list("jobs", name_label, joined(of.name(), '-', part)));
+      for (const auto& job : jobs) {
+        if (name_of(job) == of.job_name(part, spared_revision)) continue;
+        PESSOA_CHECK(of.api().remove("jobs", job, "Foreground"));
+        awaited = "the Job of the last upgrade to end";
+      }
+    }
+    return awaited;
   });
 }
 
@@ -155,13 +200,24 @@ client::result<void> resize_cluster(release& of, const client::cluster& cluster,
   });
 }
 
-// Kubernetes changes neither the claim templates of a StatefulSet nor its owner. Helm creates a new one, which adopts the pods.
+// Kubernetes changes neither the claim templates of a StatefulSet nor its owner. A new one adopts the pods.
 client::result<void> orphan_pods(release& of, const program::json& stateful_set) {
   PESSOA_CHECK(of.api().remove("statefulsets", stateful_set, "Orphan"));
   return of.wait_until([&]() -> client::result<std::string> {
-    PESSOA_TRY(const auto left, of.api().get(of.api().path_of("statefulsets", of.name())));
+    PESSOA_TRY(const auto left, of.stateful_set());
     return std::string{left.is_null() ? "" : "the StatefulSet to release its pods"};
   });
+}
+
+// Helm would do this too, unless it is interrupted. Meanwhile nothing would replace a deleted pod.
+client::result<void> create_again(release& of, const program::json& former, const std::string& size) {
+  auto next = former;
+  next.erase("status");
+  for (const auto* field : {"uid", "resourceVersion", "creationTimestamp", "generation", "managedFields"})
+    next["metadata"].erase(field);
+  next["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"] = size;
+  PESSOA_CHECK(of.api().create("statefulsets", next));
+  return of.api().restore_managers("statefulsets", former);
 }
 
 // A request may also fall, to end an expansion that the storage driver cannot make.
@@ -217,6 +273,15 @@ client::result<void> check_same_class(const program::json& claim_template,
       joined("set storage.class to \"", text_at(claim_template, {"spec", "storageClassName"}), '"'));
 }
 
+client::result<void> provide_secret(release& of, const wanted_shape& wanted,
+                                    const program::json& stateful_set,
+                                    const std::optional<client::cluster>& cluster) {
+  if (!wanted.creates_secret) return {};
+  PESSOA_TRY(const bool is_missing, needs_new_secret(of, stateful_set, cluster));
+  if (!is_missing) return {};
+  return create_secret(of);
+}
+
 client::result<void> prepare_objects(release& of, const wanted_shape& wanted,
                                      const program::json& stateful_set, const program::json& state) {
   PESSOA_TRY(const auto claims, of.claims());
@@ -232,14 +297,17 @@ client::result<void> prepare_objects(release& of, const wanted_shape& wanted,
   if (size < size_before) PESSOA_CHECK(check_not_smaller(claims, wanted.storage));
   if (!templates.empty()) PESSOA_CHECK(check_same_class(templates.front(), claims, wanted, !is_installed));
   if (!is_installed && !stateful_set.is_null()) PESSOA_CHECK(check_adoption(of, stateful_set, wanted));
-  // Moves can outlast Helm, which then would not create the StatefulSet again.
+  // Moves can outlast Helm, which then would not lower the count of the new StatefulSet.
   const bool recreates = !stateful_set.is_null() && (changes_size || !is_installed);
   if (recreates && count > wanted.replicas)
     return with_remedy(ec::invalid_argument,
                        joined("the cluster has ", count, " nodes, and cannot shrink while ",
                               is_installed ? "its volumes grow" : "the chart adopts it"),
                        joined("set replicas to ", count, ", and lower it in another upgrade"));
-  if (!is_installed && stateful_set.is_null()) PESSOA_CHECK(check_kept_claims(of, claims, wanted.replicas));
+  if (!is_installed && stateful_set.is_null()) {
+    PESSOA_CHECK(check_not_renamed(of, wanted));
+    PESSOA_CHECK(check_kept_claims(of, claims, wanted.replicas));
+  }
   // Ready pods that do not answer mean a wrong or forgotten secret, with which no new pod would start.
   const bool must_answer = number_at(stateful_set, {"status", "readyReplicas"}) > 0
                            || (is_installed && count > std::min<int64_t>(*stored, wanted.replicas));
@@ -253,29 +321,38 @@ client::result<void> prepare_objects(release& of, const wanted_shape& wanted,
     if (wanted.replicas > count) PESSOA_CHECK(check_can_join(of, *cluster, count));
   }
 
+  PESSOA_CHECK(provide_secret(of, wanted, stateful_set, cluster));
   PESSOA_CHECK(end_earlier_rollouts(of));
+  if (is_installed) PESSOA_CHECK(remember_objects(of, state));
   if (!is_installed) PESSOA_CHECK(forget_rollback(of));
   PESSOA_CHECK(resize_claims(of, claims, wanted.storage, size < size_before));
   if (is_installed)
     PESSOA_CHECK(cluster ? resize_cluster(of, *cluster, static_cast<int32_t>(*stored), wanted)
                          : store_count(of, wanted.replicas));
   if (recreates) PESSOA_CHECK(orphan_pods(of, stateful_set));
+  if (recreates && is_installed) PESSOA_CHECK(create_again(of, stateful_set, wanted.storage));
   return {};
+}
+
+// The objects have changed already, and their rollout runs. A Job cannot change, so this one makes room for the next.
+client::result<void> prepare_beside_rollout(release& of, const wanted_shape& wanted,
+                                            const std::string& revision) {
+  PESSOA_CHECK(provide_secret(of, wanted, program::json{}, std::nullopt));
+  PESSOA_CHECK(end_earlier_rollouts(of, revision));
+  PESSOA_TRY(const auto own, of.api().get(of.api().path_of("jobs", of.name() + "-prepare")));
+  if (own.is_null()) return {};
+  return of.api().remove("jobs", own, "Background");
 }
 
 } // namespace
 
-client::result<void> prepare(release& of, const wanted_shape& wanted) {
-  auto& api = of.api();
-  PESSOA_TRY(const auto stateful_set, api.get(api.path_of("statefulsets", of.name())));
-  PESSOA_TRY(const auto state, api.get(api.path_of("configmaps", of.state_name())));
-  const auto prepared = prepare_objects(of, wanted, stateful_set, state);
-  if (prepared || stateful_set.is_null() || !state.is_null()) return prepared;
-  // The failed release names the live objects, although Helm has not touched them.
-  auto refusal = prepared.error();
-  refusal.hint += "; then run 'helm upgrade --install' again, and not 'helm uninstall', which would delete "
-                  "the running nodes";
-  return refusal;
+client::result<void> prepare(release& of, const wanted_shape& wanted, const std::string& revision) {
+  PESSOA_CHECK(check_settings(of, wanted));
+  PESSOA_TRY(const auto run_as, of.find_occasion(revision));
+  if (run_as == occasion::plain_apply) return prepare_beside_rollout(of, wanted, revision);
+  PESSOA_TRY(const auto stateful_set, of.stateful_set());
+  PESSOA_TRY(const auto state, of.api().get(of.api().path_of("configmaps", of.state_name())));
+  return prepare_objects(of, wanted, stateful_set, state);
 }
 
 } // namespace pessoa::kubernetes

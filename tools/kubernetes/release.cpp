@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/printable.hpp"
+#include "schema/files/small_file.hpp"
 #include "tools/kubernetes/rules.hpp"
 
 namespace pessoa::kubernetes {
@@ -17,6 +18,10 @@ release::release(program::console& term, api_server api, std::string name,
     : term_(term), api_(std::move(api)), name_(std::move(name)), timeout_(timeout) {}
 
 std::string release::pod_name(int32_t ordinal) const { return joined(name_, '-', ordinal); }
+
+std::string release::job_name(std::string_view part, const std::string& revision) const {
+  return joined(name_, '-', part, '-', revision);
+}
 
 std::optional<int32_t> release::ordinal_of(const client::node_info& node) const {
   const auto ordinal = ordinal_in(node.peer, name_);
@@ -34,6 +39,32 @@ client::result<std::vector<program::json>> release::claims() {
   return own;
 }
 
+client::result<program::json> release::stateful_set() {
+  return api_.get(api_.path_of("statefulsets", name_));
+}
+
+// The mark is a hook that only a rollback runs.
+client::result<occasion> release::find_occasion(const std::string& revision) {
+  const auto job = job_name("rollout", revision);
+  PESSOA_TRY(const auto mark, api_.get(api_.path_of("configmaps", name_ + "-rollback")));
+  if (text_at(mark, {"data", job.c_str()}).empty()) return occasion::upgrade;
+  PESSOA_TRY(const auto rollout, api_.get(api_.path_of("jobs", job)));
+  return rollout.is_null() || is_applied_by_helm(rollout) ? occasion::rollback : occasion::plain_apply;
+}
+
+client::result<void> release::store_entries(std::string_view kind, const std::string& name,
+                                            std::string_view prefix,
+                                            const std::map<std::string, std::string>& entries) {
+  PESSOA_TRY(const auto object, api_.get(api_.path_of(kind, name)));
+  auto patch = program::json::object();
+  const auto& stored = field_at(object, {"data"});
+  for (auto entry = stored.begin(); entry != stored.end(); ++entry)
+    if (entry.key().starts_with(prefix)) patch["data"][entry.key()] = nullptr;
+  for (const auto& [key, value] : entries)
+    patch["data"][joined(prefix, key)] = value;
+  return api_.merge(kind, name, patch);
+}
+
 client::result<client::cluster> release::connect_to_pods(int32_t count) const {
   std::string addresses;
   for (int32_t ordinal = 0; ordinal < std::min(count, 5); ++ordinal)
@@ -46,6 +77,9 @@ client::result<client::cluster> release::connect_to(const std::string& addresses
   program::connection_options options;
   options.bootstrap = addresses;
   PESSOA_TRY(auto to, program::resolve(options, term_));
+  if (const auto secret = read_small_file(secret_file());
+      is_secured() && !secret && secret.error().code == ec::not_found)
+    to.settings.clear();
   const auto attempt = [&to] {
     auto settings = program::settings_for(to);
     settings.set("socket.connection.setup.timeout.ms", "3000").value();
@@ -70,9 +104,17 @@ client::result<void> release::wait_until(const std::function<client::result<std:
     if (timeout_ && std::chrono::steady_clock::now() - began >= *timeout_)
       return with_remedy(ec::timed_out, joined("waited ", timeout_->count() / 1000, " s for ", awaited),
                          "mend the cause and upgrade again, or raise the value upgrade.timeout");
-    if (!signals_.wait_for(std::chrono::seconds{1}))
-      return with_remedy(ec::shutting_down, "stopped while waiting for " + awaited, "upgrade again");
+    PESSOA_CHECK(pause(std::chrono::seconds{1}, awaited));
   }
+}
+
+client::result<void> release::pause(std::chrono::seconds time, const std::string& awaited) const {
+  if (signals_.wait_for(time)) return {};
+  return with_remedy(ec::shutting_down, "stopped while waiting for " + awaited, "upgrade again");
+}
+
+bool is_applied_by_helm(const program::json& object) {
+  return !text_at(object, {"metadata", "annotations", "meta.helm.sh/release-name"}).empty();
 }
 
 std::string trouble_of_pod(const program::json& pod) {

@@ -1,7 +1,9 @@
-// The Job after an upgrade: replaces the nodes' pods, and then starts the Deployments.
+// The Job after an upgrade: replaces the nodes' pods.
 #include "schema/base/joined.hpp"
 #include "services/program/values.hpp"
+#include "tools/kubernetes/leftovers.hpp"
 #include "tools/kubernetes/rules.hpp"
+#include "tools/kubernetes/security.hpp"
 #include "tools/kubernetes/steps.hpp"
 
 #include <algorithm>
@@ -18,6 +20,19 @@ const program::json& node_container(const program::json& pod) {
   for (const auto& container : field_at(pod, {"status", "containerStatuses"}))
     if (text_at(container, {"name"}) == "pessoa") return container;
   return pod;
+}
+
+// A quota or a policy may refuse the pod. Only an event tells that.
+std::string why_not_created(release& of, const program::json& stateful_set, const std::string& pod) {
+  const auto events = of.api().get(joined(of.api().path_of("events"),
+                                          "?fieldSelector=reason%3DFailedCreate,involvedObject.uid%3D",
+                                          text_at(stateful_set, {"metadata", "uid"})));
+  if (!events) return {};
+  std::string reason;
+  for (const auto& event : field_at(*events, {"items"}))
+    if (const auto message = text_at(event, {"message"}); message.find(pod + ' ') != std::string::npos)
+      reason = ": " + message;
+  return reason;
 }
 
 class pod_replacer {
@@ -135,7 +150,7 @@ client::result<std::string> pod_replacer::replace_if_safe(int32_t ordinal, bool 
 
 client::result<std::string> pod_replacer::advance() {
   using kind = rollout_step::kind;
-  PESSOA_TRY(const auto stateful_set, of_.api().get(of_.api().path_of("statefulsets", of_.name())));
+  PESSOA_TRY(const auto stateful_set, of_.stateful_set());
   if (stateful_set.is_null()
       || number_at(stateful_set, {"status", "observedGeneration"})
              < number_at(stateful_set, {"metadata", "generation"}))
@@ -157,7 +172,10 @@ client::result<std::string> pod_replacer::advance() {
   }
   if (step.action == kind::wait_for_pod) {
     if (!replacements_.empty()) settled_at_ = now + ready_time_min;
-    return joined(of_.pod_name(step.ordinal), " to be ready", trouble_of_pod(pods_[step.ordinal]));
+    const auto name = of_.pod_name(step.ordinal);
+    const auto& pod = pods_[step.ordinal];
+    return joined(name, " to be ready",
+                  pod.is_null() ? why_not_created(of_, stateful_set, name) : trouble_of_pod(pod));
   }
   if (now < settled_at_) return std::string{"the new pod to stay ready"};
   if (step.action == kind::replace_if_safe) return replace_if_safe(step.ordinal, allows_pause_ || count < 3);
@@ -168,7 +186,7 @@ client::result<std::string> pod_replacer::advance() {
 
 // Helm lowers the count without the hook before it, if that is switched off or its Job is deleted.
 client::result<std::string> check_no_stranded_member(release& of) {
-  PESSOA_TRY(const auto stateful_set, of.api().get(of.api().path_of("statefulsets", of.name())));
+  PESSOA_TRY(const auto stateful_set, of.stateful_set());
   const auto count = number_at(stateful_set, {"spec", "replicas"});
   const auto cluster = of.connect_to_pods(count);
   const auto info = cluster ? cluster->info() : cluster.error();
@@ -197,56 +215,15 @@ client::result<std::string> await_volumes(release& of) {
   return std::string{};
 }
 
-client::result<std::string> await_deployment(release& of, const std::string& name) {
-  PESSOA_TRY(const auto deployment, of.api().get(of.api().path_of("deployments", name)));
-  const auto& status = field_at(deployment, {"status"});
-  const auto wanted = number_at(deployment, {"spec", "replicas"});
-  if (!deployment.is_null()
-      && number_at(status, {"observedGeneration"}) >= number_at(deployment, {"metadata", "generation"})
-      && number_at(status, {"replicas"}) == wanted && number_at(status, {"updatedReplicas"}) == wanted
-      && number_at(status, {"availableReplicas"}) == wanted)
-    return std::string{};
-  PESSOA_TRY(const auto pods, of.api().list("pods", name_label, name));
-  std::string trouble;
-  for (const auto& pod : pods)
-    if (trouble.empty()) trouble = trouble_of_pod(pod);
-  return joined(name, " to be available", trouble);
-}
-
-// Helm forgets a Deployment that a failed upgrade has added, so its worker would run for ever.
-client::result<void> remove_leftover(release& of, const std::string& name) {
-  PESSOA_TRY(const auto deployment, of.api().get(of.api().path_of("deployments", name)));
-  if (deployment.is_null()) return {};
-  of.term().say("removing " + name + ", which the values no longer have");
-  return of.api().remove("deployments", deployment, "Background");
-}
-
 } // namespace
 
-client::result<void> roll(release& of, bool allows_pause) {
+client::result<void> roll(release& of, bool allows_pause, const deployment_rights& rights) {
+  PESSOA_CHECK(remove_leftovers(of));
+  if (of.is_secured()) provide_logins_early(of, rights);
   for (pod_replacer replacer{of, allows_pause}; !replacer.is_finished();)
     PESSOA_CHECK(of.wait_until([&] { return replacer.advance(); }));
   PESSOA_CHECK(of.wait_until([&] { return check_no_stranded_member(of); }));
   return of.wait_until([&] { return await_volumes(of); });
-}
-
-client::result<void> start_deployments(release& of, const std::vector<std::string>& names) {
-  constexpr std::string_view key_prefix = "start.";
-  PESSOA_TRY(const auto state, of.api().get(of.api().path_of("configmaps", of.state_name())));
-  auto patch = program::json::object();
-  const auto& stored = field_at(state, {"data"});
-  for (auto entry = stored.begin(); entry != stored.end(); ++entry) {
-    if (!entry.key().starts_with(key_prefix)) continue;
-    const auto name = entry.key().substr(key_prefix.size());
-    if (std::ranges::count(names, name) == 0) PESSOA_CHECK(remove_leftover(of, name));
-    patch["data"][entry.key()] = nullptr;
-  }
-  for (const auto& name : names)
-    patch["data"][joined(key_prefix, name)] = "yes";
-  PESSOA_CHECK(of.api().merge("configmaps", of.state_name(), patch));
-  for (const auto& name : names)
-    PESSOA_CHECK(of.wait_until([&] { return await_deployment(of, name); }));
-  return {};
 }
 
 } // namespace pessoa::kubernetes

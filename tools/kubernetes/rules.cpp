@@ -36,7 +36,8 @@ std::optional<double> parse_quantity(const std::string& text) {
   if (parsed.ec != std::errc{} || !std::isfinite(number) || number <= 0) return std::nullopt;
   const std::string_view unit{parsed.ptr, text.data() + text.size()};
   if (unit.empty()) return number;
-  if (unit == "m") return std::round(number / 1000);
+  // Kubernetes writes 1.1Gi with this unit too, and such a size is rounded as the others are.
+  if (unit == "m") return number < 1e9 ? number / 1000 : std::round(number / 1000);
   const bool is_binary = unit.substr(1) == "i";
   const auto power = std::string_view{is_binary ? "KMGTPE" : "kMGTPE"}.find(unit.front());
   if (power == std::string_view::npos || (unit.size() > 1 && !is_binary)) return std::nullopt;
@@ -50,9 +51,9 @@ bool is_earlier_release(const std::string& version, const std::string& than) {
 std::set<std::string> find_dropped_settings(const std::map<std::string, std::string>& variables,
                                             const std::vector<std::string>& arguments,
                                             const std::set<std::string>& wanted) {
-  static const std::set<std::string> of_the_chart{"advertise", "bucket",     "data",           "host",
-                                                  "join",      "new",        "peer-advertise", "rejoin",
-                                                  "secret",    "secret-file"};
+  static const std::set<std::string> of_the_chart{"advertise", "bucket", "data",       "host",
+                                                  "insecure",  "join",   "new",        "peer-advertise",
+                                                  "rejoin",    "secret", "secret-file"};
   constexpr std::string_view prefix = "PESSOA_",
                              usual_names = "pessoa,pessoa.$(POD_NAMESPACE),$(DOMAIN),$(DOMAIN).cluster.local";
   std::set<std::string> dropped;

@@ -13,7 +13,7 @@ namespace pessoa::kubernetes {
 
 // N, if `name` is "PREFIX-N", alone or as the first label of an address.
 std::optional<int32_t> ordinal_in(std::string_view name, std::string_view prefix);
-// The bytes of a Kubernetes quantity, such as "20Gi".
+// The bytes or CPUs of a Kubernetes quantity, such as "20Gi" or "500m".
 std::optional<double> parse_quantity(const std::string& text);
 // Compares major and minor numbers only, because data formats do not change within those.
 bool is_earlier_release(const std::string& version, const std::string& than);

@@ -3,6 +3,9 @@
 # The image with its tag, such as registry.example.com/pessoa:0.7.0. Required.
 image: ""
 imagePullSecrets: []
+# The name of the nodes, with which the names of all objects begin. By default the release's; as a dependency, RELEASE-pessoa.
+# It cannot change later.
+fullnameOverride: ""
 
 # Nodes. Lowering the count first moves the data away.
 replicas: 3
@@ -16,15 +19,39 @@ storage:
   size: 20Gi # can grow, but not shrink
   class: ""
 
-# A Secret with the key "secret", which turns on TLS, logins and access rules.
+# Your own Secret with the key "secret". Otherwise the chart uses the Secret with the nodes' name, and creates it if it is missing.
 secret: ""
+# Leaves the cluster without TLS and logins, open to every pod.
+insecure: false
 
 # More settings of the nodes, such as auto-create: "on".
 settings: {}
+# These five are for the nodes. The last two replace the chart's, which prefer different zones and machines.
 resources:
   requests: {cpu: "1", memory: 1Gi}
+envFrom: []
+priorityClassName: ""
+affinity: {}
+topologySpreadConstraints: []
+
+# These five are for all pods.
 nodeSelector: {}
 tolerations: []
+podLabels: {}
+podAnnotations: {}
+# null removes a key. On OpenShift, the chart leaves out these three ids.
+podSecurityContext:
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  runAsNonRoot: true
+  seccompProfile: {type: RuntimeDefault}
+
+# For the Jobs that install and upgrade.
+jobResources:
+  requests: {cpu: 50m, memory: 64Mi}
+  limits: {cpu: "1", memory: 512Mi}
 # For a role that gives access to the bucket.
 serviceAccountAnnotations: {}
 clusterDomain: cluster.local
@@ -44,7 +71,7 @@ external:
   # Pod N serves Pessoa's clients on this port + 2N, and Kafka's on the next one.
   firstNodePort: 30880
   annotations: {} # {ordinal} works in the values
-  insecure: false # allows access without a secret
+  insecure: false # allows access to an open cluster
 
 bucket:
   url: "" # such as s3://events/prod?region=eu-west-1
@@ -64,6 +91,7 @@ console:
   tlsSecret: "" # of the type kubernetes.io/tls
   insecure: false # allows a console without logins or without HTTPS
   args: []
+  resources: {}
 
 # The same values as the console.
 registry:
@@ -72,9 +100,10 @@ registry:
   tlsSecret: ""
   insecure: false
   args: []
+  resources: {}
 
 # NAME: {config: a connector file}, and NAME: {sql: INSERT INTO ...}. Both also take replicas, args, resources,
-# envSecret (its keys become variables) and loginSecret (with the key "settings"; otherwise they log in with the cluster's secret).
+# envSecret (its keys become variables) and loginSecret (with the key "settings"; otherwise each gets a user with only its rights).
 connectors: {}
 queries: {}
 

@@ -1,4 +1,12 @@
-{{/* The nodes have the release's name and the selector of the plain manifests, so that the chart can adopt those. */}}
+{{/* The nodes have the release's name and the selector of the plain manifests, so that the chart can adopt those. A parent chart takes that name for itself. */}}
+{{- define "pessoa.name" -}}
+{{ .Values.fullnameOverride | default (ternary (printf "%s-%s" .Release.Name .Chart.Name) .Release.Name (contains "/charts/" .Template.BasePath)) }}
+{{- end }}
+
+{{/* The name of the cluster's Secret; empty for an open cluster. */}}
+{{- define "pessoa.secret" -}}
+{{ if not .Values.insecure }}{{ .Values.secret | default (include "pessoa.name" .) }}{{ end }}
+{{- end }}
 
 {{/* Takes the root and the name of the part. */}}
 {{- define "pessoa.labels" -}}
@@ -8,28 +16,52 @@ app.kubernetes.io/instance: {{ $root.Release.Name | quote }}
 app.kubernetes.io/part-of: pessoa
 {{- end }}
 
-{{/* Takes the root and the name of the object. */}}
+{{/* Takes the root, the name of the object, and any number of dictionaries with its annotations. */}}
 {{- define "pessoa.metadata" -}}
 name: {{ index . 1 | quote }}
 namespace: {{ (index . 0).Release.Namespace | quote }}
 labels:
   {{- include "pessoa.labels" . | nindent 2 }}
+{{- $annotations := dict }}
+{{- range slice . 2 }}{{ $annotations = merge $annotations . }}{{ end }}
+{{- with $annotations }}
+annotations: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/*
+The annotations of the nodes' objects, as JSON. Helm counts running nodes as its own even if their adoption is refused, and would delete
+them with the release. Where the chart is only rendered, nothing is found here, and nothing uninstalls.
+*/}}
+{{- define "pessoa.keptIfAdopted" -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "pessoa.name" .) }}
+{{- $adopts := and $live (not (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $live)) }}
+{{- if $adopts }}{"helm.sh/resource-policy": "keep"}{{ else }}{}{{ end }}
+{{- end }}
+
+{{/* Takes the root, the name of the part, and dictionaries with more labels and with annotations. */}}
+{{- define "pessoa.podMetadata" -}}
+{{- $values := (index . 0).Values -}}
+labels: {{ merge (include "pessoa.labels" . | fromYaml) (index . 2) $values.podLabels | toJson }}
+{{- with merge (dict) (index . 3) $values.podAnnotations }}
+annotations: {{ toJson . }}
+{{- end }}
 {{- end }}
 
 {{- define "pessoa.domain" -}}
-{{ .Release.Name }}.{{ .Release.Namespace }}.svc
+{{ include "pessoa.name" . }}.{{ .Release.Namespace }}.svc
 {{- end }}
 
 {{/* The Services of the first nodes, whose addresses survive restarts. */}}
 {{- define "pessoa.bootstrap" -}}
 {{- range $ordinal := until (int (min .Values.replicas 3)) -}}
-{{ if $ordinal }},{{ end }}{{ $.Release.Name }}-{{ $ordinal }}.{{ $.Release.Namespace }}.svc:18880
+{{ if $ordinal }},{{ end }}{{ include "pessoa.name" $ }}-{{ $ordinal }}.{{ $.Release.Namespace }}.svc:18880
 {{- end -}}
 {{- end }}
 
-{{/* A Job cannot change, so each upgrade has its own. The revision is constant where the chart is only rendered. */}}
-{{- define "pessoa.rolloutJob" -}}
-{{ .Release.Name }}-rollout-{{ list .Release.Revision .Chart.Version .Values | toJson | sha256sum | trunc 8 }}
+{{/* A Job cannot change, so each upgrade has its own, whose name ends with this. Helm's revision is constant where the chart is only rendered. */}}
+{{- define "pessoa.revision" -}}
+{{ list .Release.Revision .Chart.Version .Values | toJson | sha256sum | trunc 8 }}
 {{- end }}
 
 {{/* Kubernetes expands $(NAME) in arguments and variables. */}}
@@ -41,13 +73,13 @@ labels:
 {{- define "pessoa.pod" -}}
 # Service links would set variables that begin with PESSOA_, which a node reads as settings.
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 10001
-  runAsGroup: 10001
-  fsGroup: 10001
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+{{- /* OpenShift assigns the ids, and refuses others. */}}
+{{- $assignsIds := .Capabilities.APIVersions.Has "security.openshift.io/v1" }}
+{{- $context := dict }}
+{{- range $key, $value := .Values.podSecurityContext }}
+{{- if not (or (kindIs "invalid" $value) (and $assignsIds (eq (toJson $value) "10001"))) }}{{ $_ := set $context $key $value }}{{ end }}
+{{- end }}
+securityContext: {{ toJson $context }}
 {{- with .Values.imagePullSecrets }}
 imagePullSecrets: {{ toJson . }}
 {{- end }}
@@ -68,9 +100,41 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{- define "pessoa.smallResources" -}}
-resources:
-  requests: {cpu: 50m, memory: 64Mi}
+{{/* The nodes' settings from the values, as a JSON dictionary of texts. */}}
+{{- define "pessoa.settings" -}}
+{{- $settings := dict }}
+{{- range $key, $value := .Values.settings }}
+{{- /* YAML reads on and off as booleans, and Helm prints large numbers with an exponent. */}}
+{{- if kindIs "bool" $value }}{{ $value = ternary "on" "off" $value }}{{ end }}
+{{- if not (kindIs "string" $value) }}{{ $value = int64 $value | toString }}{{ end }}
+{{- $_ := set $settings $key $value }}
+{{- end }}
+{{- with .Values.bucket.url }}{{ $_ := set $settings "bucket" . }}{{ end }}
+{{- toJson $settings }}
+{{- end }}
+
+{{/* The objects that some templates render, as a JSON list. Takes the root and the names of the files. */}}
+{{- define "pessoa.rendered" -}}
+{{- $root := first . }}
+{{- $objects := list }}
+{{- range $file := rest . }}
+{{- range regexSplit "(?m)^---$" (include (printf "%s/%s" $root.Template.BasePath $file) $root) -1 }}
+{{- $object := fromYaml . }}
+{{- with $object.Error }}{{ fail (printf "%s: %s" $file .) }}{{ end }}
+{{- if $object.kind }}{{ $objects = append $objects $object }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toJson $objects }}
+{{- end }}
+
+{{/* The objects that the values can add or change, without the texts of their files. The rollout removes what only earlier revisions have. */}}
+{{- define "pessoa.objects" -}}
+{{- $objects := list }}
+{{- range $object := include "pessoa.rendered" (list . "nodes.yaml" "services.yaml" "servers.yaml" "workers.yaml" "logins.yaml" "apply.yaml" "pod-monitor.yaml") | fromJsonArray }}
+{{- range $key, $_ := $object.data }}{{ $_ := set $object.data $key "" }}{{ end }}
+{{- if $object.metadata.namespace }}{{ $objects = append $objects $object }}{{ end }}
+{{- end }}
+{{- toJson $objects }}
 {{- end }}
 
 {{/* These three take the name of the cluster's Secret, which may be empty. A file, unlike a variable, follows a rotation. */}}
@@ -98,15 +162,17 @@ resources:
 
 {{/* A service account with a Role. Takes a dictionary: root, name, rules, and annotations. */}}
 {{- define "pessoa.account" -}}
-{{- $metadata := include "pessoa.metadata" (list .root .name) }}
-{{- with .annotations }}
-{{- $metadata = printf "%s\nannotations: %s" $metadata (toJson .) }}
-{{- end -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  {{- $metadata | nindent 2 }}
+  {{- include "pessoa.metadata" (list .root .name (.annotations | default dict)) | nindent 2 }}
 ---
+{{ include "pessoa.role" (merge (dict "account" .name) .) }}
+{{- end }}
+
+{{/* A Role of a service account. Takes the same dictionary, with account. */}}
+{{- define "pessoa.role" -}}
+{{- $metadata := include "pessoa.metadata" (list .root .name (.annotations | default dict)) -}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -119,25 +185,5 @@ kind: RoleBinding
 metadata:
   {{- $metadata | nindent 2 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ quote .name }}}
-subjects: [{kind: ServiceAccount, name: {{ quote .name }}, namespace: {{ quote .root.Release.Namespace }}}]
-{{- end }}
-
-{{/* The names of all Deployments, as a JSON list. */}}
-{{- define "pessoa.deployments" -}}
-{{- $names := list }}
-{{- range $server := list "console" "registry" }}
-{{- if (index $.Values $server).enabled }}{{ $names = append $names (printf "%s-%s" $.Release.Name $server) }}{{ end }}
-{{- end }}
-{{- range $name, $_ := .Values.connectors }}{{ $names = append $names (printf "%s-connector-%s" $.Release.Name $name) }}{{ end }}
-{{- range $name, $_ := .Values.queries }}{{ $names = append $names (printf "%s-query-%s" $.Release.Name $name) }}{{ end }}
-{{- toJson $names }}
-{{- end }}
-
-{{/* The variables of a Deployment's container. Takes the root and its name. */}}
-{{- define "pessoa.clientEnv" -}}
-{{- $root := index . 0 -}}
-- {name: PESSOA_BOOTSTRAP, value: {{ include "pessoa.bootstrap" $root | quote }}}
-# The container waits for this key, which the rollout adds once the topics exist. A worker would create them with other settings.
-- name: MAY_START
-  valueFrom: {configMapKeyRef: {name: {{ $root.Release.Name }}-state, key: start.{{ index . 1 }}}}
+subjects: [{kind: ServiceAccount, name: {{ quote .account }}, namespace: {{ quote .root.Release.Namespace }}}]
 {{- end }}

@@ -1,7 +1,9 @@
-{{- $name := .Release.Name }}
+{{- $name := include "pessoa.name" . }}
+{{- $secret := include "pessoa.secret" . }}
+{{- $kept := include "pessoa.keptIfAdopted" . | fromJson }}
 {{- $namespace := .Release.Namespace }}
 {{- $domain := include "pessoa.domain" . }}
-{{- $settings := deepCopy .Values.settings }}
+{{- $settings := include "pessoa.settings" . | fromJson }}
 {{- $findsZone := and (eq .Values.spread "zones") (not $settings.rack) }}
 {{- $tlsNames := list }}
 {{- range $host := list $name (printf "%s-bootstrap" $name) "$(POD_NAME)" }}
@@ -9,27 +11,16 @@
 {{- end }}
 {{- $tlsNames = concat $tlsNames (list (printf "$(POD_NAME).%s" $domain)) (compact (list (get $settings "tls-names"))) }}
 {{- $_ := unset $settings "tls-names" }}
-{{- if and .Values.podMonitor.enabled .Values.secret (not (hasKey $settings "metrics-open")) }}
+{{- if and .Values.podMonitor.enabled $secret (not (hasKey $settings "metrics-open")) }}
 {{- $_ := set $settings "metrics-open" "on" }}
 {{- end }}
-{{- with .Values.bucket.url }}
-{{- $_ := set $settings "bucket" . }}
+{{- if .Values.insecure }}
+{{- $_ := set $settings "insecure" "true" }}
 {{- end -}}
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  {{- include "pessoa.metadata" (list . (printf "%s-state" $name)) | nindent 2 }}
-data:
-  # The hook in prepare.yaml lowers this before it removes nodes.
-  replicas: {{ int .Values.replicas | quote }}
----
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  {{- include "pessoa.metadata" (list . $name) | nindent 2 }}
-  {{- with .Values.serviceAccountAnnotations }}
-  annotations: {{ toJson . }}
-  {{- end }}
+  {{- include "pessoa.metadata" (list . $name $kept .Values.serviceAccountAnnotations) | nindent 2 }}
 automountServiceAccountToken: false
 {{- if $findsZone }}
 ---
@@ -39,6 +30,9 @@ metadata:
   name: pessoa-zones.{{ $name }}.{{ $namespace }}
   labels:
     {{- include "pessoa.labels" (list . $name) | nindent 4 }}
+  {{- with $kept }}
+  annotations: {{ toJson . }}
+  {{- end }}
 rules:
   - {apiGroups: [""], resources: [nodes], verbs: [get, list]}
 ---
@@ -48,6 +42,9 @@ metadata:
   name: pessoa-zones.{{ $name }}.{{ $namespace }}
   labels:
     {{- include "pessoa.labels" (list . $name) | nindent 4 }}
+  {{- with $kept }}
+  annotations: {{ toJson . }}
+  {{- end }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pessoa-zones.{{ $name }}.{{ $namespace }}}
 subjects: [{kind: ServiceAccount, name: {{ quote $name }}, namespace: {{ quote $namespace }}}]
 {{- end }}
@@ -55,7 +52,7 @@ subjects: [{kind: ServiceAccount, name: {{ quote $name }}, namespace: {{ quote $
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  {{- include "pessoa.metadata" (list . $name) | nindent 2 }}
+  {{- include "pessoa.metadata" (list . $name $kept) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
@@ -64,7 +61,7 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  {{- include "pessoa.metadata" (list . $name) | nindent 2 }}
+  {{- include "pessoa.metadata" (list . $name $kept (dict "pessoa/chart" .Chart.Name)) | nindent 2 }}
 spec:
   serviceName: {{ quote $name }}
   replicas: {{ int .Values.replicas }}
@@ -76,16 +73,18 @@ spec:
     matchLabels: {app.kubernetes.io/name: {{ quote $name }}}
   template:
     metadata:
-      labels:
-        {{- include "pessoa.labels" (list . $name) | nindent 8 }}
-      annotations:
-        kubectl.kubernetes.io/default-container: pessoa
+      {{- include "pessoa.podMetadata" (list . $name dict (dict "kubectl.kubernetes.io/default-container" "pessoa")) | nindent 6 }}
     spec:
       {{- include "pessoa.pod" . | nindent 6 }}
       serviceAccountName: {{ quote $name }}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 300
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
       topologySpreadConstraints:
+        {{- with .Values.topologySpreadConstraints }} {{ toJson . }}
+        {{- else }}
         {{- range $key := list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
         - topologyKey: {{ $key }}
           maxSkew: 1
@@ -93,7 +92,10 @@ spec:
           labelSelector:
             matchLabels: {app.kubernetes.io/name: {{ quote $name }}}
         {{- end }}
+        {{- end }}
       affinity:
+        {{- with .Values.affinity }} {{ toJson . }}
+        {{- else }}
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
@@ -101,11 +103,12 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: {app.kubernetes.io/name: {{ quote $name }}}
+        {{- end }}
       {{- if $findsZone }}
       initContainers:
         - name: rack
           {{- include "pessoa.container" . | nindent 10 }}
-          {{- include "pessoa.smallResources" . | nindent 10 }}
+          resources: {{ toJson .Values.resources }}
           command: [bash, -c, 'pessoa kubernetes rack "$MACHINE" > /tmp/rack']
           env:
             - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
@@ -122,20 +125,20 @@ spec:
             - |
               {{- .Files.Get "files/start-node.sh" | replace "$" "$$" | trim | nindent 14 }}
           env:
-            {{- include "pessoa.env" .Values.secret | nindent 12 }}
+            {{- include "pessoa.env" $secret | nindent 12 }}
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: NODE_COUNT, valueFrom: {configMapKeyRef: {name: {{ $name }}-state, key: replicas}}}
             - {name: DOMAIN, value: {{ $domain }}}
             - {name: DNS_CACHE_SECONDS, value: {{ int .Values.dnsCacheSeconds | quote }}}
             # Below the root of the volume, which may have files of its own.
             - {name: PESSOA_DATA, value: /var/lib/pessoa/data}
-            - {name: PESSOA_HOST, value: 0.0.0.0}
             # Clients get the node's own Service, whose address no DNS cache can outdate.
             - {name: PESSOA_ADVERTISE, value: "$(POD_NAME).{{ $namespace }}.svc"}
             - {name: PESSOA_PEER_ADVERTISE, value: "$(POD_NAME).{{ $domain }}"}
             - {name: PESSOA_TLS_NAMES, value: {{ join "," $tlsNames | quote }}}
             {{- if not (or $findsZone $settings.rack) }}
-            - {name: PESSOA_RACK, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             {{- end }}
             {{- if .Values.external.enabled }}
             - {name: EXTERNAL_HOST, value: {{ quote .Values.external.host }}}
@@ -148,11 +151,11 @@ spec:
             - {name: AWS_SECRET_ACCESS_KEY, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: secret-access-key}}}
             {{- end }}
             {{- range $key, $value := $settings }}
-            {{- /* YAML reads on and off as booleans, and Helm prints large numbers with an exponent. */}}
-            {{- if kindIs "bool" $value }}{{ $value = ternary "on" "off" $value }}{{ end }}
-            {{- if not (kindIs "string" $value) }}{{ $value = int64 $value | toString }}{{ end }}
             - {name: PESSOA_{{ upper $key | replace "-" "_" | replace "." "_" }}, value: {{ include "pessoa.literal" $value }}}
             {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{ toJson . }}
+          {{- end }}
           ports:
             - {name: rpc, containerPort: 18880}
             - {name: peer, containerPort: 18881}
@@ -175,10 +178,10 @@ spec:
             timeoutSeconds: 2
           resources: {{ toJson .Values.resources }}
           volumeMounts:
-            {{- include "pessoa.mounts" .Values.secret | nindent 12 }}
+            {{- include "pessoa.mounts" $secret | nindent 12 }}
             - {name: data, mountPath: /var/lib/pessoa}
       volumes:
-        {{- include "pessoa.volumes" .Values.secret | nindent 8 }}
+        {{- include "pessoa.volumes" $secret | nindent 8 }}
         {{- if $findsZone }}
         - name: token
           projected:

@@ -1,35 +1,37 @@
 {{- /*
-After Helm has changed the objects: replaces the nodes, applies the file, and starts the Deployments.
+After Helm has changed the objects: removes leftovers, replaces the nodes, applies the file, and starts the Deployments with their logins.
 This Job is no hook, because Helm runs those only after the Deployments are ready. A hook reports its result.
 */ -}}
-{{- $name := printf "%s-rollout" .Release.Name }}
-{{- $job := include "pessoa.rolloutJob" . }}
+{{- $nodes := include "pessoa.name" . }}
+{{- $name := printf "%s-rollout" $nodes }}
+{{- $job := printf "%s-%s" $name (include "pessoa.revision" .) }}
+{{- $secret := include "pessoa.secret" . }}
+{{- $workers := include "pessoa.workers" . | fromJsonArray }}
 {{- define "pessoa.rolloutRules" -}}
-- {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ quote .Release.Name }}], verbs: [get]}
-- {apiGroups: [""], resources: [configmaps], resourceNames: [{{ .Release.Name }}-state], verbs: [get, patch]}
+{{- $name := include "pessoa.name" . }}
+{{- $names := list (printf "%s-state" $name) }}
+{{- range include "pessoa.objects" . | fromJsonArray }}{{ $names = append $names .metadata.name }}{{ end -}}
+- {apiGroups: [""], resources: [configmaps, services, serviceaccounts], resourceNames: {{ uniq $names | toJson }}, verbs: [get, update, patch]}
+- {apiGroups: [apps], resources: [statefulsets, deployments], resourceNames: {{ prepend (include "pessoa.deployments" . | fromJsonArray) $name | toJson }}, verbs: [get, update, patch]}
+- {apiGroups: [policy], resources: [poddisruptionbudgets], resourceNames: [{{ quote $name }}], verbs: [get, update]}
+- {apiGroups: [""], resources: [secrets], resourceNames: [{{ $name }}-logins], verbs: [get, patch, delete]}
 - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
 - {apiGroups: [""], resources: [pods/eviction, events], verbs: [create]}
-- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list]}
-- {apiGroups: [apps], resources: [deployments], verbs: [get, delete]}
+- {apiGroups: [""], resources: [persistentvolumeclaims, events], verbs: [list]}
 - {apiGroups: [batch], resources: [jobs], verbs: [get]}
+# For the leftovers of a failed upgrade, whose names this one cannot know.
+- {apiGroups: [""], resources: [configmaps, services], verbs: [get, delete]}
+- {apiGroups: [apps], resources: [deployments], verbs: [get, delete]}
+- {apiGroups: [rbac.authorization.k8s.io], resources: [roles, rolebindings], resourceNames: [{{ $name }}-monitor], verbs: [get, delete]}
 {{- end }}
 {{- include "pessoa.account" (dict "root" . "name" $name "rules" (include "pessoa.rolloutRules" .)) }}
-{{- if .Values.apply.file }}
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  {{- include "pessoa.metadata" (list . (printf "%s-apply" .Release.Name)) | nindent 2 }}
-data: {{ merge (dict "apply.toml" .Values.apply.file) .Values.apply.files | toJson }}
 ---
 # Only a rollback runs this revision's Job again. Its file is then outdated, and could prune newer topics.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "pessoa.metadata" (list . (printf "%s-rollback" .Release.Name)) | nindent 2 }}
-  annotations: {helm.sh/hook: pre-rollback}
+  {{- include "pessoa.metadata" (list . (printf "%s-rollback" $nodes) (dict "helm.sh/hook" "pre-rollback" "helm.sh/hook-weight" "-1")) | nindent 2 }}
 data: { {{- $job }}: "yes"}
-{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -44,81 +46,49 @@ spec:
   podFailurePolicy:
     rules: [{action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}]
   template:
-    metadata:
-      labels:
-        {{- include "pessoa.labels" (list . $name) | nindent 8 }}
-    spec:
-      {{- include "pessoa.pod" . | nindent 6 }}
-      serviceAccountName: {{ $name }}
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 5
-      initContainers:
-        - name: nodes
-          {{- include "pessoa.container" . | nindent 10 }}
-          {{- include "pessoa.smallResources" . | nindent 10 }}
+    {{- include "pessoa.jobPod" (list . $name $name) | nindent 4 }}
+      containers:
+        - name: rollout
+          {{- include "pessoa.jobContainer" . | nindent 10 }}
+          {{- include "pessoa.jobCommand" (list . (.Files.Get "files/roll-out.sh")) | nindent 10 }}
           args:
-            - kubernetes
-            - roll
-            - {{ quote .Release.Name }}
+            {{- include "pessoa.stepArgs" . | nindent 12 }}
             - --timeout={{ .Values.upgrade.timeout }}
-            {{- if .Values.upgrade.allowPause }}
-            - --allow-pause
-            {{- end }}
           env:
-            {{- include "pessoa.env" .Values.secret | nindent 12 }}
-          volumeMounts:
-            {{- include "pessoa.mounts" .Values.secret | nindent 12 }}
-        {{- with .Values.apply }}
-        {{- if .file }}
-        - name: apply
-          {{- include "pessoa.container" $ | nindent 10 }}
-          {{- include "pessoa.smallResources" $ | nindent 10 }}
-          command: [bash, -c, 'if [ -n "$IS_ROLLBACK" ]; then echo "a rollback applies no file"; else exec pessoa "$@"; fi', pessoa]
-          args:
-            - apply
-            - /etc/pessoa-apply/apply.toml
-            - --bootstrap={{ include "pessoa.bootstrap" $ }}
+            {{- include "pessoa.env" $secret | nindent 12 }}
+            - {name: ROLL_FLAGS, value: "{{ if .Values.upgrade.allowPause }}--allow-pause{{ end }}"}
             {{- /* The cluster's DNS can give the address of a deleted Service for 30 s. */}}
-            - --wait=1m
-            {{- if .allowDestructive }}
-            - --allow-destructive
+            {{- $flags := printf "--bootstrap=%s --wait=1m" (include "pessoa.bootstrap" .) }}
+            {{- with .Values.apply }}
+            - {name: APPLY_FLAGS, value: "{{ if .file }}{{ $flags }}{{ if .allowDestructive }} --allow-destructive{{ end }}{{ if .prune }} --prune{{ end }}{{ end }}"}
             {{- end }}
-            {{- if .prune }}
-            - --prune
-            {{- end }}
-          env:
-            {{- include "pessoa.env" $.Values.secret | nindent 12 }}
-            - {name: IS_ROLLBACK, valueFrom: {configMapKeyRef: {name: {{ $.Release.Name }}-rollback, key: {{ $job }}, optional: true}}}
-          {{- with .secret }}
+          {{- with .Values.apply.secret }}
           envFrom: [{secretRef: {name: {{ quote . }}}}]
           {{- end }}
           volumeMounts:
-            {{- include "pessoa.mounts" $.Values.secret | nindent 12 }}
+            {{- include "pessoa.mounts" $secret | nindent 12 }}
+            {{- if .Values.apply.file }}
             - {name: apply, mountPath: /etc/pessoa-apply, readOnly: true}
-        {{- end }}
-        {{- end }}
-      containers:
-        - name: deployments
-          {{- include "pessoa.container" . | nindent 10 }}
-          {{- include "pessoa.smallResources" . | nindent 10 }}
-          args:
-            - kubernetes
-            - start-deployments
-            - {{ quote .Release.Name }}
-            - --timeout={{ .Values.upgrade.timeout }}
-            {{- range include "pessoa.deployments" . | fromJsonArray }}
-            - --deployment={{ . }}
+            {{- end }}
+            {{- range $workers }}
+            - {name: {{ .name }}, mountPath: /etc/pessoa-workers/{{ .name }}, readOnly: true}
             {{- end }}
       volumes:
-        {{- include "pessoa.volumes" .Values.secret | nindent 8 }}
+        {{- include "pessoa.volumes" $secret | nindent 8 }}
         {{- if .Values.apply.file }}
-        - {name: apply, configMap: {name: {{ .Release.Name }}-apply}}
+        - {name: apply, configMap: {name: {{ $nodes }}-apply}}
+        {{- end }}
+        {{- range $workers }}
+        - {name: {{ .name }}, configMap: {name: {{ .name }}}}
         {{- end }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "pessoa.metadata" (list . (printf "%s-result" .Release.Name)) | nindent 2 }}
+  name: {{ $nodes }}-result-{{ include "pessoa.revision" . }}
+  namespace: {{ quote .Release.Namespace }}
+  labels:
+    {{- include "pessoa.labels" (list . (printf "%s-result" $nodes)) | nindent 4 }}
   annotations:
     helm.sh/hook: post-install,post-upgrade,post-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -128,16 +98,8 @@ spec:
   podFailurePolicy:
     rules: [{action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}]
   template:
-    metadata:
-      labels:
-        {{- include "pessoa.labels" (list . (printf "%s-result" .Release.Name)) | nindent 8 }}
-    spec:
-      {{- include "pessoa.pod" . | nindent 6 }}
-      serviceAccountName: {{ $name }}
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 5
+    {{- include "pessoa.jobPod" (list . (printf "%s-result" $nodes) $name) | nindent 4 }}
       containers:
         - name: result
-          {{- include "pessoa.container" . | nindent 10 }}
-          {{- include "pessoa.smallResources" . | nindent 10 }}
+          {{- include "pessoa.jobContainer" . | nindent 10 }}
           args: [kubernetes, wait, {{ $job }}]

@@ -1,8 +1,9 @@
-{{- $name := .Release.Name -}}
+{{- $name := include "pessoa.name" . }}
+{{- $kept := include "pessoa.keptIfAdopted" . | fromJson -}}
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "pessoa.metadata" (list . $name) | nindent 2 }}
+  {{- include "pessoa.metadata" (list . $name $kept) | nindent 2 }}
 spec:
   clusterIP: None
   # A node is ready only once it has found the others, and it serves clients while its replicas catch up.
@@ -18,7 +19,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "pessoa.metadata" (list . (printf "%s-bootstrap" $name)) | nindent 2 }}
+  {{- include "pessoa.metadata" (list . (printf "%s-bootstrap" $name) $kept) | nindent 2 }}
 spec:
   selector: {app.kubernetes.io/name: {{ quote $name }}}
   ports: [{name: kafka, port: 9092}]
@@ -28,7 +29,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "pessoa.metadata" (list $ $pod) | nindent 2 }}
+  {{- include "pessoa.metadata" (list $ $pod $kept) | nindent 2 }}
 spec:
   publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: {{ $pod }}}
@@ -43,10 +44,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "pessoa.metadata" (list $ (printf "%s-external" $pod)) | nindent 2 }}
-  {{- with .annotations }}
-  annotations: {{ toJson . | replace "{ordinal}" (toString $ordinal) }}
-  {{- end }}
+  {{- include "pessoa.metadata" (list $ (printf "%s-external" $pod) $kept (toJson .annotations | replace "{ordinal}" (toString $ordinal) | fromJson)) | nindent 2 }}
 spec:
   type: {{ .type }}
   publishNotReadyAddresses: true

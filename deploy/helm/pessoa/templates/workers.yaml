@@ -1,17 +1,13 @@
 {{- /* Connectors and continuous queries. */ -}}
-{{- range $kind, $workers := dict "connector" .Values.connectors "query" .Values.queries }}
-{{- range $key, $worker := $workers }}
-{{- $name := printf "%s-%s-%s" $.Release.Name $kind $key }}
-{{- $isQuery := eq $kind "query" }}
-{{- $file := ternary "query.sql" "connect.toml" $isQuery }}
-{{- $text := ternary $worker.sql $worker.config $isQuery }}
-{{- $secret := ternary "" $.Values.secret (not (empty $worker.loginSecret)) }}
+{{- range $worker := include "pessoa.workers" . | fromJsonArray }}
+{{- $name := $worker.name }}
+{{- $isQuery := eq $worker.kind "query" }}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "pessoa.metadata" (list $ $name) | nindent 2 }}
-data: {{ dict $file $text | toJson }}
+data: {{ dict $worker.file $worker.text | toJson }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -28,42 +24,35 @@ spec:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
   template:
     metadata:
-      labels:
-        {{- include "pessoa.labels" (list $ $name) | nindent 8 }}
-        app.kubernetes.io/component: {{ $kind }}
-      annotations:
-        checksum/file: {{ sha256sum $text | quote }}
+      {{- include "pessoa.podMetadata" (list $ $name (dict "app.kubernetes.io/component" $worker.kind) (dict "checksum/file" (sha256sum $worker.text))) | nindent 6 }}
     spec:
       {{- include "pessoa.pod" $ | nindent 6 }}
       automountServiceAccountToken: false
       containers:
-        - name: {{ $kind }}
+        - name: {{ $worker.kind }}
           {{- include "pessoa.container" $ | nindent 10 }}
-          {{- if $worker.resources }}
-          resources: {{ toJson $worker.resources }}
-          {{- else }}
-          {{- include "pessoa.smallResources" $ | nindent 10 }}
+          {{- include "pessoa.clientResources" $worker | nindent 10 }}
+          {{- if not $isQuery }}
+          {{- include "pessoa.listeningCommand" (list "--http-listen" 18882) | nindent 10 }}
           {{- end }}
           args:
             {{- if $isQuery }}
             - sql
-            - --file=/etc/pessoa-worker/{{ $file }}
+            - --file=/etc/pessoa-worker/{{ $worker.file }}
             - --state-dir=/tmp/state
             {{- else }}
             - connect
             - run
-            - /etc/pessoa-worker/{{ $file }}
-            - --http-listen=0.0.0.0:18882
+            - /etc/pessoa-worker/{{ $worker.file }}
+            {{- end }}
+            {{- if $worker.loginSecret }}
+            - --client-settings=/etc/pessoa-login/settings
             {{- end }}
             {{- range $worker.args }}
             - {{ include "pessoa.literal" . }}
             {{- end }}
           env:
-            {{- include "pessoa.env" $secret | nindent 12 }}
-            {{- include "pessoa.clientEnv" (list $ $name) | nindent 12 }}
-            {{- if $worker.loginSecret }}
-            - {name: PESSOA_CLIENT_SETTINGS, value: /etc/pessoa-login/settings}
-            {{- end }}
+            {{- include "pessoa.clientEnv" (list $ $name $worker) | nindent 12 }}
           {{- with $worker.envSecret }}
           envFrom: [{secretRef: {name: {{ quote . }}}}]
           {{- end }}
@@ -75,16 +64,9 @@ spec:
             timeoutSeconds: 5
           {{- end }}
           volumeMounts:
-            {{- include "pessoa.mounts" $secret | nindent 12 }}
+            {{- include "pessoa.clientMounts" (list $ $name $worker) | nindent 12 }}
             - {name: file, mountPath: /etc/pessoa-worker, readOnly: true}
-            {{- if $worker.loginSecret }}
-            - {name: login, mountPath: /etc/pessoa-login, readOnly: true}
-            {{- end }}
       volumes:
-        {{- include "pessoa.volumes" $secret | nindent 8 }}
+        {{- include "pessoa.clientVolumes" (list $ $name $worker) | nindent 8 }}
         - {name: file, configMap: {name: {{ $name }}}}
-        {{- with $worker.loginSecret }}
-        - {name: login, secret: {secretName: {{ quote . }}, defaultMode: 288}}
-        {{- end }}
-{{- end }}
 {{- end }}

@@ -1,0 +1,91 @@
+#include "tools/kubernetes/access_rules.hpp"
+
+#include "client/rule_text.hpp"
+#include "schema/access/scram.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
+
+#include <algorithm>
+
+namespace pessoa::kubernetes {
+
+namespace {
+
+// A new salt would end the user's connections.
+user_change stable_user(const std::string& deployment, const std::string& secret_key) {
+  user_change user{user_of(deployment), user_change::action::put, false};
+  const auto password = password_of(deployment, secret_key);
+  const auto salt = hmac(digest_kind::sha256, password, "salt");
+  for (const auto kind : scram_digests)
+    user.verifiers.at(static_cast<size_t>(kind)) = verifier_of_salted(
+        kind, pbkdf2(kind, password, salt, scram_iterations_min), salt, scram_iterations_min);
+  return user;
+}
+
+} // namespace
+
+std::string user_of(const std::string& deployment) { return joined(user_prefix, deployment); }
+
+std::string password_of(const std::string& deployment, const std::string& secret_key) {
+  return to_hex(hmac(digest_kind::sha256, secret_key, "pessoa chart password " + deployment));
+}
+
+result<std::vector<access_rule>> rules_for(const std::string& deployment,
+                                           const program::needed_rights& rights) {
+  std::vector<access_rule> rules;
+  for (const auto& each : rights.all()) {
+    if (const auto star = each.pattern.find('*');
+        star != std::string::npos && star + 1 != each.pattern.size())
+      return error{ec::invalid_argument,
+                   joined(deployment, " uses the topics ", each.pattern,
+                          ", but an access rule takes only a name or a prefix: name the topics in one of "
+                          "these ways, or give the worker a loginSecret")};
+    rules.push_back(client::rule_for(user_of(deployment), each.operation, each.kind, each.pattern));
+  }
+  return rules;
+}
+
+result<std::vector<access_changed>> plan_users(const deployment_rights& wanted, const std::string& secret_key,
+                                               const std::vector<user_change>& users,
+                                               const std::vector<access_rule>& rules) {
+  std::vector<access_changed> changes;
+  std::set<std::string> staying;
+  for (const auto& [deployment, rights] : wanted) {
+    if (rights.all().empty()) continue;
+    const auto& user = *staying.insert(user_of(deployment)).first;
+    PESSOA_TRY(auto needed, rules_for(deployment, rights));
+    auto surplus = client::user_removal(user, rules).removed;
+    std::erase_if(surplus,
+                  [&needed](const access_rule& rule) { return std::ranges::count(needed, rule) > 0; });
+    std::erase_if(needed, [&rules](const access_rule& rule) { return std::ranges::count(rules, rule) > 0; });
+    changes.push_back({{stable_user(deployment, secret_key)}, std::move(needed), std::move(surplus)});
+  }
+  for (const auto& user : users)
+    if (user.name.starts_with(user_prefix) && !staying.contains(user.name))
+      changes.push_back(client::user_removal(user.name, rules));
+  return changes;
+}
+
+std::vector<std::string> find_holders(const std::vector<node_security_status>& nodes,
+                                      const std::set<std::string>& own_addresses,
+                                      std::chrono::milliseconds since_logins) {
+  std::map<std::string, int64_t> ages_ms;
+  for (const auto& node : nodes)
+    for (const auto& each : node.tolerated) {
+      const std::chrono::milliseconds age_max =
+          own_addresses.contains(each.host) ? since_logins : recent_time;
+      if (each.age_ms > age_max.count()) continue;
+      const auto line =
+          joined(each.principal, " at ", each.host, each.client_id.empty() ? "" : " with the client id ",
+                 each.client_id, ": ", each.reason);
+      auto& age_ms = ages_ms.try_emplace(printable(line), each.age_ms).first->second;
+      age_ms = std::min(age_ms, each.age_ms);
+    }
+  std::vector<std::string> holders;
+  holders.reserve(ages_ms.size());
+  for (const auto& [line, age_ms] : ages_ms)
+    holders.push_back(joined(line, " (", age_ms / 1000, " s ago)"));
+  return holders;
+}
+
+} // namespace pessoa::kubernetes
