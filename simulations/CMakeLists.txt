@@ -96,6 +96,7 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/backup_client.cpp
     workload/column_publishers.cpp
     workload/compacted_topic.cpp
+    workload/erasure_client.cpp
     workload/key_clients.cpp
     workload/key_operations.cpp
     workload/lease_clients.cpp

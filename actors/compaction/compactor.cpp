@@ -197,7 +197,7 @@ void compactor::look(const topic_config& config, offset last_stable, offset clea
   report_delay(config, last_stable);
   if (round_ || rolling_ || resting_) return;
   if (const auto pause = request_pause()) wake_within(*pause);
-  if (const auto span = short_step(config)) wake_within(std::max(*span / 2, look_pause_min));
+  if (const auto span = short_step(config)) watch_bound(*span);
 }
 
 void compactor::begin(const topic_config& config, offset last_stable, offset cleaned_by_all) {
@@ -422,13 +422,32 @@ void compactor::report_delay(const topic_config& config, offset last_stable) {
   report_.note_overdue(find_obstacle(config, last_stable, all.begin + 1));
 }
 
+void compactor::watch_bound(duration step) {
+  const auto& log = *options_.log;
+  const auto& erasures = options_.env->erasures;
+  const auto is_purged =
+      erasures != nullptr ? erasures->journal().is_complete(journal_purge_) : result<bool>{true};
+  const compaction_target bounds{log.local_start(), log.log_end()};
+  if (log.compacted_end() >= bounds.end && !has_deleted_records(log.backlog(offset{0}, any_time)) && is_purged
+      && *is_purged)
+    idle_at_ = bounds;
+  else
+    wake_within(std::max(step / 2, look_pause_min));
+}
+
+void compactor::end_idleness() {
+  if (idle_at_ == compaction_target{options_.log->local_start(), options_.log->log_end()}) return;
+  idle_at_.reset();
+  wake_within(look_pause_min);
+}
+
 // A new record may replace one that the journal has.
 void compactor::limit_journal(const topic_config& config) {
   const auto span = config.compacts() ? short_step(config) : std::nullopt;
   if (!span || options_.env->erasures == nullptr) return;
   auto& journal = options_.env->erasures->journal();
   if (const auto end = options_.log->log_end(); std::exchange(journalled_end_, end) != end)
-    journal.request(*span);
+    journal_purge_ = journal.request(*span);
   journal.look();
 }
 

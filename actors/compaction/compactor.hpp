@@ -41,6 +41,10 @@ public:
   void configure(const topic_config& config);
   void note_bucket(bool may_have_records) { report_.note_bucket(may_have_records); }
 
+  // After the log may have changed. Cheap.
+  void note_use() {
+    if (idle_at_) end_idleness();
+  }
   void woken() { resting_ = false; }
   // At upkeep, and when it is woken: goes on with a round, begins one that is due, or closes an old segment. Leaves records above
   // the last stable offset, tombstones above `cleaned_by_all`, and what groups and queues still need.
@@ -67,6 +71,8 @@ private:
   void report_request(const topic_config& config, offset last_stable);
   void report_delay(const topic_config& config, offset last_stable);
   void limit_journal(const topic_config& config);
+  void watch_bound(duration step);
+  void end_idleness();
   void wake_within(duration pause);
   [[nodiscard]] bool is_pausing() const { return not_before_ && options_.env->time->now() < *not_before_; }
   // A quarter of the age of the request that waits; nullopt without one.
@@ -94,8 +100,10 @@ private:
   compaction_obstacle obstacle_;                        // that the last attempt to begin a round has met
   int64_t request_ = 0;                                 // the number of the newest one
   std::optional<instant> requested_at_;                 // while it is not done
-  std::optional<offset> requested_end_; // a round is due while the log is not compacted up to it
-  offset journalled_end_ = no_offset;   // a purge of the records below it is requested
+  std::optional<offset> requested_end_;      // a round is due while the log is not compacted up to it
+  offset journalled_end_ = no_offset;        // a purge of the records below it is requested
+  uint64_t journal_purge_ = 0;               // its number
+  std::optional<compaction_target> idle_at_; // the log's bounds, while a short bound has nothing to remove
   instant alarm_ = instant::min();
 };
 

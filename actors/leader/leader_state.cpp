@@ -477,6 +477,7 @@ void leader_state::perform(answer_fetch& answer) {
 // -- the log: one job at a time ---
 
 void leader_state::next_job() {
+  compactor_->note_use();
   if (used_since_upkeep_ && !std::exchange(upkeep_requested_, true))
     env_->upkeeps.request(leader_->key(), env_->time->now() + env_->upkeep_interval);
   if (commits_ > 0 && !waiting_.empty() && may_write_on() && env_->commits->extend(*log_, waiting_))

@@ -273,6 +273,7 @@ void following::note_loss(offset from, offset committed_end) {
 // -- the log: one job at a time ---
 
 void following::next_job() {
+  compactor_.note_use();
   if (auto& env = *options_.env; used_since_upkeep_ && !std::exchange(upkeep_requested_, true))
     env.upkeeps.request(log().key(), env.time->now() + env.upkeep_interval);
   if (running_ != job::none || failure_) return;

@@ -438,6 +438,7 @@ result<bool> journal::purge_step() {
     const auto number = spares_.front().number;
     lock.unlock();
     PESSOA_CHECK(env_.remove_file(spare_path(number)));
+    PESSOA_CHECK(env_.sync_directory(directory_));
     PESSOA_PROBE("journal_spare_purged");
     lock.lock();
     std::erase_if(spares_, [number](const spare& each) { return each.number == number; });

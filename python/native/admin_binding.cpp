@@ -57,6 +57,10 @@ void bind_topics(nb::class_<connection>& type) {
       .def("set_owner", admin_method<std::string, std::string>(&admin::set_owner))
       .def("set_committed_only", admin_method<std::string, bool>(&admin::set_committed_only))
       .def("list_topics", admin_method(&admin::list_topics))
+      .def("compact_topic",
+           [](const connection& c, const std::string& topic, double patience) {
+             return call_admin(c, &admin::compact_topic, topic, to_timeout(patience));
+           })
       .def("delete_records",
            [](const connection& c, const partition_name& at, std::optional<int64_t> before) {
              return call_admin(c, &admin::delete_records, to_partition(at), before);

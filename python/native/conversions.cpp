@@ -328,6 +328,12 @@ nb::object to_python(const client::partition_verification& verified) {
   return construct("Verification", verified.replicas, verified.bytes, verified.problems);
 }
 
+nb::object to_python(const client::remaining_copy& copy) {
+  return construct("RemainingCopy", copy.kind, copy.message, copy.remedy);
+}
+
+nb::object to_python(const client::topic_compaction& done) { return construct("Compaction", done.remaining); }
+
 nb::object to_python(const client::node_event& event) {
   return construct("Event", event.recorded_by, event.time_ms, event.index, event.kind, event.from_metadata,
                    event.node, event.topic, event.partition, event.epoch, event.records, event.text);

@@ -100,6 +100,8 @@ nb::object to_python(const client::bucket_node& node);
 nb::object to_python(const client::bucket_partition& partition);
 nb::object to_python(const client::bucket_status& status);
 nb::object to_python(const client::partition_verification& verified);
+nb::object to_python(const client::remaining_copy& copy);
+nb::object to_python(const client::topic_compaction& done);
 nb::object to_python(const client::node_event& event);
 nb::object to_python(const client::event_position& position);
 nb::object to_python(const client::event_page& page);

@@ -47,6 +47,13 @@ class Admin:
         """Removes the records below an offset, or all. Returns the new start of the log."""
         return await self._result(self._native.delete_records(partition, before))
 
+    async def compact_topic(self, topic: str, *, patience: float = 30) -> t.Compaction:
+        """Erases the values that were replaced or deleted so far from the nodes' files, however long that takes.
+
+        Waits up to `patience` seconds for what is in the way, such as a node that is down, and then names it in the result.
+        """
+        return await self._result(self._native.compact_topic(topic, patience))
+
     async def columns(self, topic: str) -> t.PublishedColumns | None:
         """The published description of the topic's columns. A schema in the registry is not looked at."""
         return await self._result(self._native.columns(topic))

@@ -34,6 +34,7 @@ class Admin:
     describe_topic = blocking(aio.Admin.describe_topic)
     list_topics = blocking(aio.Admin.list_topics)
     delete_records = blocking(aio.Admin.delete_records)
+    compact_topic = blocking(aio.Admin.compact_topic)
     columns = blocking(aio.Admin.columns)
     publish_columns = blocking(aio.Admin.publish_columns)
     set_owner = blocking(aio.Admin.set_owner)

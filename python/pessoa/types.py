@@ -495,6 +495,19 @@ class BucketStatus:
 
 
 @dataclass(frozen=True)
+class RemainingCopy:
+    """A place that may still have values which were replaced or deleted. docs/reference/command.md lists the kinds."""
+    kind: str
+    message: str
+    remedy: str
+
+
+@dataclass(frozen=True)
+class Compaction:
+    remaining: list[RemainingCopy]  # empty if no file of any node has such a value
+
+
+@dataclass(frozen=True)
 class Verification:
     replicas: int  # that were read to their end
     bytes: int

@@ -29,6 +29,7 @@
 #include "simulations/workload/column_publishers.hpp"
 #include "simulations/workload/compacted_topic.hpp"
 #include "simulations/workload/connect_application.hpp"
+#include "simulations/workload/erasure_client.hpp"
 #include "simulations/workload/group_churn.hpp"
 #include "simulations/workload/kafka_cluster.hpp"
 #include "simulations/workload/key_operations.hpp"
@@ -158,6 +159,8 @@ const named_list& checkers() {
         {timed_jobs::check, timed_jobs::about},
         {table_reader::group_check, table_reader::group_about},
         {slow_worker::check, slow_worker::about},
+        {erasure_client::bound_check, erasure_client::bound_about},
+        {erasure_client::request_check, erasure_client::request_about},
         {"one_owner", "a second process on a data directory is refused, and changes nothing"},
         {"starts_stay", "a log's start offset never falls below one that was reported"},
         {"offsets_hold", "an offset holds one record for ever"},

@@ -69,6 +69,8 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     to_create_.emplace_back(lease_clients::topic);
   }
   if (what_.timed_workers > 0) to_create_.emplace_back(timed_jobs::topic);
+  if (what_.erasers > 0)
+    to_create_.insert(to_create_.end(), {erasure_client::bounded_topic, erasure_client::requested_topic});
   if (!what_.has_transactions()) return;
   to_create_.insert(to_create_.end(), {kept_topic, compacted_transactions_topic, trimmed_topic});
   if (what_.backups > 0) to_create_.emplace_back(trimmed_log::topic);
@@ -144,6 +146,7 @@ void clients::create_topic(size_t index) {
   if (auto own = streams_ ? stream_application::topic_settings(topic.name) : std::nullopt)
     topic.config = *own;
   if (auto own = tables_ ? table_application::topic_settings(topic.name) : std::nullopt) topic.config = *own;
+  if (auto own = erasure_client::topic_settings(topic.name)) topic.config = *own;
   if (connectors_ && topic.name == connect_application::topic())
     topic.config = connect_application::topic_settings();
   auto& in = *processes_.front();
@@ -292,6 +295,11 @@ void clients::work() {
     publishers_ = std::make_unique<column_publishers>(in, topics_.front());
     in.connect([this] { publishers_->start(); });
   }
+  if (what_.erasers > 0) {
+    auto& in = add("eraser", {{"compression.type", "none"}, {"acks", "all"}, {"enable.idempotence", "true"}});
+    eraser_.emplace(in);
+    in.connect([this] { eraser_->start(); });
+  }
   if (what_.claimants > 0)
     rivals_.emplace(
         world_, [this](const std::string& name) { return settings_of(name); }, what_.partitions);
@@ -338,6 +346,7 @@ void clients::change_names() {
 void clients::calm() {
   calm_since_ = world_.now();
   if (queue_) queue_->calm();
+  if (eraser_) eraser_->calm();
   // A slow reader that rewinds would never reach the new records.
   for (auto& one : readers_)
     if (what_.expect.recovery_within) one->stop_rewinding();
@@ -406,6 +415,7 @@ void clients::stop() {
   if (accounts_) accounts_->stop();
   if (leases_) leases_->stop();
   if (timers_) timers_->stop();
+  if (eraser_) eraser_->stop();
 }
 
 std::optional<std::string> clients::open() const {
@@ -419,6 +429,7 @@ std::optional<std::string> clients::open() const {
   if (auto unread = accounts_ ? accounts_->open() : std::nullopt) return unread;
   if (auto unanswered = leases_ ? leases_->open() : std::nullopt) return unanswered;
   if (auto waiting = timers_ ? timers_->open() : std::nullopt) return waiting;
+  if (auto unsearched = eraser_ ? eraser_->open() : std::nullopt) return unsearched;
   for (const auto& one : compacted_)
     if (auto job = one->open_job()) return job;
   size_t records = foreign_->open();
@@ -440,9 +451,12 @@ void clients::end() {
   if (connectors_) connectors_->end();
   for (auto& one : compacted_)
     one->end();
+  if (eraser_) eraser_->end();
   foreign_.reset();
   for (auto& process : processes_)
     process->end();
+  if (eraser_) own_records_ += eraser_->acknowledged();
+  eraser_.reset();
   backups_.reset();
   mirrors_.reset();
   if (queue_) own_records_ += queue_->acknowledged_records();

@@ -9,6 +9,7 @@
 #include "simulations/workload/column_publishers.hpp"
 #include "simulations/workload/compacted_topic.hpp"
 #include "simulations/workload/connect_application.hpp"
+#include "simulations/workload/erasure_client.hpp"
 #include "simulations/workload/foreign_clients.hpp"
 #include "simulations/workload/group_churn.hpp"
 #include "simulations/workload/key_clients.hpp"
@@ -117,6 +118,7 @@ private:
   std::optional<key_clients> accounts_;
   std::optional<lease_clients> leases_;
   std::optional<timed_jobs> timers_;
+  std::optional<erasure_client> eraser_;
   uint64_t own_records_ = 0; // of the workloads that keep no history, once they have gone
   std::vector<std::string> to_create_;
   std::string cluster_id_; // that clients insist on; empty: any

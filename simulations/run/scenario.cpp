@@ -287,6 +287,7 @@ const std::vector<client_count>& client_counts() {
       {"lease_clients", &scenario::lease_clients, 20},
       {"timed_workers", &scenario::timed_workers, 1},
       {"slow_readers", &scenario::slow_readers, 1},
+      {"erasers", &scenario::erasers, 1},
       {"mirrors", &scenario::mirrors, 1},
       {"backups", &scenario::backups, 1},
       {"kafka_old_transactors", &scenario::kafka_old_transactors, 20},

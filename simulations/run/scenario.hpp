@@ -87,6 +87,7 @@ struct scenario {
   int32_t lease_clients = 0;   // of a topic with index.keys and a short retention
   int32_t timed_workers = 0;   // of a topic with index.due, and its writer
   int32_t slow_readers = 0;    // a group and a queue, each with a compacted topic and its writer
+  int32_t erasers = 0;         // a client with two tables, whose replaced values it searches for on the disks
   // Data directories that are driven alone, one after the other; then there is nothing else of all this.
   int64_t directories = 0, first_directory = 0;
   bool final_crash = true;                                        // before the last look

@@ -39,8 +39,8 @@ storage_outcome run_storage_seed(uint64_t seed) {
 storage_world::storage_world(uint64_t seed)
     : random(seed), disk_random(seed ^ 0x6469736bull), schedule(seed ^ 0x7363686564ull),
       habits(seed ^ 0x6861626974ull), lookups(seed ^ 0x6c6f6f6bull), evictions(seed ^ 0x6576696374ULL),
-      buffering(seed ^ 0x627566666572ULL), losses(seed ^ 0x6c6f73736573ULL), manner(draw_habit(habits)),
-      disk(disk_random, draw_disk(disk_random, manner)) {
+      purges(seed ^ 0x7075726765ULL), buffering(seed ^ 0x627566666572ULL), losses(seed ^ 0x6c6f73736573ULL),
+      manner(draw_habit(habits)), disk(disk_random, draw_disk(disk_random, manner)) {
   settings.journal_from_logs = 1 + random.below(5);
   settings.journal_bytes_max = 3000 + random.below(40'000);
   settings.reserve_bytes = 2000;
@@ -54,6 +54,7 @@ storage_world::storage_world(uint64_t seed)
   with_deletions = random.below(2) == 0;
   with_cuts_in_recovery = random.below(2) == 0;
   with_evictions = evictions.below(4) == 0;
+  with_purges = purges.below(4) == 0;
   with_writer = buffering.below(2) == 0;
   settings.write_behind_bytes_max = 5000 + buffering.below(40'000);
   settings.write_behind_delay = std::chrono::milliseconds{1 + buffering.below(20'000)};
@@ -262,6 +263,8 @@ crash_kind storage_world::draw_crash() {
 }
 
 void storage_world::act() {
+  if (with_purges && purges.below(20) == 0) service->begin_purge();
+  if (with_purges && purges.below(3) == 0) (void)service->purge_step();
   auto& log = logs[random.below(logs.size())];
   if (log.waits) {
     if (habits.below(8) == 0) open_again(log);

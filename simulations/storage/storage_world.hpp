@@ -159,6 +159,7 @@ struct storage_world {
   seeded_random habits;
   seeded_random lookups; // what is asked beside records, and the wall clock's jumps
   seeded_random evictions;
+  seeded_random purges;
   seeded_random buffering;
   seeded_random losses;
   habit manner;
@@ -167,7 +168,7 @@ struct storage_world {
   persistence::commit_settings settings;
   persistence::log_settings log_options;
   bool with_errors = false, with_full_disk = false, with_flip = false, with_deletions = false,
-       with_cuts_in_recovery = false, with_evictions = false, with_writer = false;
+       with_cuts_in_recovery = false, with_evictions = false, with_writer = false, with_purges = false;
 
   std::unique_ptr<persistence::data_directory> directory;
   std::unique_ptr<persistence::log_extents> extents;

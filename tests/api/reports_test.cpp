@@ -1,4 +1,5 @@
 // Reports that node 1 gathers from scripted nodes 2 and 3, without any protocol.
+#include "api/compaction_progress.hpp"
 #include "api/replica_statuses.hpp"
 #include "api/reports.hpp"
 #include "api/verification.hpp"
@@ -96,6 +97,14 @@ TEST_CASE_METHOD(reports_fixture, "reports: verification names the replicas that
   REQUIRE(report.problems.size() == 1);
   CHECK_THAT(report.problems[0], Catch::Contains("nodes 1,2 against 3"));
   CHECK(get(api::verify_partition(node, *this, "t", partition_id{2})).error().code == ec::unknown_partition);
+}
+
+TEST_CASE_METHOD(reports_fixture, "reports: a silent node keeps a compaction from being complete", "[api]") {
+  const auto progress =
+      get(api::gather_compaction_progress(node, *this, node.routes()->find("t")->id)).value();
+  REQUIRE(progress.remnants.size() == 1);
+  CHECK(progress.remnants[0].message == "node 3 has not answered: the node is down");
+  CHECK(progress.tombstones_end.at(partition_id{0}) == offset{7});
 }
 
 TEST_CASE_METHOD(reports_fixture, "reports: verification compares what follows an earlier compaction",

@@ -348,6 +348,39 @@ TEST_CASE_METHOD(journal_fixture, "commit: a nearly full disk gets the spare jou
   CHECK_FALSE(service->refusing());
 }
 
+TEST_CASE_METHOD(journal_fixture, "commit: a purge leaves no old byte in the journal, and loses nothing",
+                 "[persistence][commit][journal]") {
+  settings.journal_bytes_max = 40'000;
+  start(6);
+  while (std::ranges::none_of(journal_files(), [](auto& name) { return is_spare_journal_file(name); }))
+    round(2);
+  const auto old_files = journal_files();
+  const auto old_end = logs[0]->log_end();
+  service->begin_purge();
+  round(); // must not be written over a spare
+  while (service->purge_step().value()) {
+  }
+  REQUIRE(journal_files().size() == 1);
+  CHECK(std::ranges::count(old_files, journal_files()[0]) == 0);
+  const auto content = *disk.content("data/journal/" + journal_files()[0]);
+  const auto has_batch = [&](offset at) {
+    const auto batch = make_batch(at, leader_epoch{0});
+    return !std::ranges::search(content, batch.view()).empty();
+  };
+  CHECK(has_batch(old_end));
+  for (offset at{0}; at < old_end; at = at + 1)
+    CHECK_FALSE(has_batch(at));
+
+  service->begin_purge();
+  while (service->purge_step().value()) {
+  }
+  CHECK(journal_files().empty());
+  crash();
+  start(6);
+  for (auto& log : logs)
+    CHECK(log->log_end() == old_end + 1);
+}
+
 TEST_CASE_METHOD(journal_fixture, "commit: the journal gives up its space before a write is refused",
                  "[persistence][commit][journal][disk_full]") {
   start(2);

@@ -27,6 +27,7 @@ pessoa_test(protocol
     hold_rules_test.cpp
     restore_rules_test.cpp
     column_rules_test.cpp
+    erasure_test.cpp
     ownership_rules_test.cpp
     group_member_test.cpp
     group_members_test.cpp

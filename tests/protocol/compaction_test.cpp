@@ -231,10 +231,21 @@ TEST_CASE("compaction: a round is due when enough is new, or something has waite
   CHECK(compaction_due(1000, 1, old, config, now));
   config.min_cleanable_dirty_ratio = 1;
   CHECK_FALSE(compaction_due(1000, 1, old, config, now));
-  config.max_compaction_lag_ms = 1001;
+  config.max_compaction_lag_ms = 3003;
   CHECK_FALSE(compaction_due(1000, 1, old, config, now));
-  config.max_compaction_lag_ms = 1000;
+  config.max_compaction_lag_ms = 3000;
   CHECK(compaction_due(1000, 1, old, config, now));
+}
+
+TEST_CASE("compaction: records below the log start go, although nothing has replaced them",
+          "[protocol][compaction]") {
+  compacted_log log;
+  log.append({{"a", "deleted"}});
+  log.append({{"b", "deleted"}, {"c", "kept"}});
+  log.compacted = log.settings.local_start = offset{2};
+  log.compact();
+  REQUIRE(log.content().size() == 1);
+  CHECK(log.content().contains(2));
 }
 
 TEST_CASE("compaction: a kept tombstone makes a round due once it can be removed", "[protocol][compaction]") {

@@ -25,6 +25,7 @@ NOT_NEEDED = {"consumer::error": "a loop raises its error", "consumer::internals
 RESULTS = {"topic_info": "Topic", "topic_origin": "TopicOrigin", "partition_info": "Partition", "topic_description": "TopicDescription",
            "partition_description": "PartitionDescription", "transaction_info": "Transaction", "group_info": "Group",
            "group_member": "GroupMember", "group_description": "GroupDescription", "partition_verification": "Verification",
+           "remaining_copy": "RemainingCopy", "topic_compaction": "Compaction",
            "node_event": "Event", "event_page": "EventPage", "actor_info": "Actor", "decision": "Decision", "move_info": "Move",
            "removal_info": "Removal", "move_report": "MoveReport", "node_info": "Node", "cluster_info": "ClusterInfo",
            "cluster_health": "Health", "statistics": "ProducerStats", "user_info": "User", "acl_rule": "Rule", "access_verdict": "Verdict",

@@ -38,7 +38,8 @@ ROWS = {
                                "listArchives", "readCatalog", "readArchivedPartitions", "readArchivedGroups", "adoptArchive",
                                "rehearseArchive", "readSignsOfLife", "checkArchivedChains", "electFromBucket", "acceptLoss",
                                "readArchivedColumns", "listGroupOffsets"), "alter C"), "cutPartition": "describe T",
-              "columns": "read T", "publishColumns": "write T", "changeOwnership": "write T", "deleteTopic": "delete T"},
+              "columns": "read T", "publishColumns": "write T", "changeOwnership": "write T",
+              **dict.fromkeys(("deleteTopic", "compactTopic", "compactionProgress"), "delete T")},
 }
 
 
@@ -68,6 +69,7 @@ def parameters(method, topic):
         **dict.fromkeys(("describeTopic", "deleteTopic"), {"name": "orders"}),
         **dict.fromkeys(("deleteRecords", "verifyPartition", "movePartition", "electLeader", "electFromBucket", "acceptLoss"), named),
         **dict.fromkeys(("verifyReplica", "restoreBatches", "cutPartition", "columns", "publishColumns"), {"topic": topic}),
+        **dict.fromkeys(("compactTopic", "compactionProgress"), {"topic": topic}),
         "changeOwnership": {"topic": topic, "action": "share"},
         "changeHold": {"action": "renew"},
         "purgeBucket": {"folder": "B" * 21 + "A"},

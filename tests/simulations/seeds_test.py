@@ -31,6 +31,8 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "fence_in_part", "changed_partition_not_due", "replace_another_publisher", "snapshot_without_descriptions",
                   "owned_topic_takes_plain_batches", "any_transaction_is_the_owners", "claim_checks_once",
                   "unread_tombstones_go", "compaction_passes_jobs", "open_jobs_hold_nothing",
+                  "purge_spares_the_newest_file", "journal_outlasts_the_bound", "idle_table_sleeps_on", "round_waits_the_whole_bound",
+                  "deleted_records_stay", "request_ignores_the_journal", "request_ignores_the_open_segment",
                   "committed_only_serves_aborted", "committed_only_serves_open",
                   "ignore_the_start_count", "elect_the_first_witness", "truncate_without_setting_aside", "first_election_by_majority",
                   "follow_any_history", "late_down_hits_next_process", "store_a_moved_commit", "found_by_majority",

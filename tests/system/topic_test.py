@@ -51,7 +51,7 @@ class Topic(World):
         self.assertEqual([row for row in rows if "*" in row],
                          ["retention.bytes 1GB * changed from unlimited", "retention.ms 3d * changed from unlimited",
                           "segment.bytes 256MiB * changed from 1GiB"])
-        self.assertIn("max.compaction.lag.ms unlimited", rows)
+        self.assertIn("max.compaction.lag.ms 7d", rows)
         self.fails(2, "retention.ms='1GiB' is not .* such as .*7d", "topic", "alter", "t", "-c", "retention.ms=1GiB")
 
     def test_compression_type_takes_every_codec_with_a_warning(self):

@@ -99,6 +99,8 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     topic/topic_alter.cpp
     topic/description_file.cpp
     topic/topic_columns.cpp
+    topic/topic_compact.cpp
+    topic/worker_copies.cpp
     topic/copy_order.cpp
     topic/copy_target.cpp
     topic/copy_writer.cpp

@@ -106,6 +106,7 @@ void add_topic(program::command root, program::invocation& inv) {
   add_topic_move(app, inv);
   add_topic_elect(app, inv);
   add_topic_accept_loss(app, inv);
+  add_topic_compact(app, inv);
   add_topic_truncate(app, inv);
   add_topic_delete(app, inv);
   add_produce(app, inv);

@@ -12,6 +12,7 @@ namespace pessoa::cli {
 
 void add_topic_alter(program::command topic, program::invocation& inv);
 void add_topic_columns(program::command topic, program::invocation& inv);
+void add_topic_compact(program::command topic, program::invocation& inv);
 void add_topic_copy(program::command topic, program::invocation& inv);
 void add_topic_create(program::command topic, program::invocation& inv);
 void add_topic_truncate(program::command topic, program::invocation& inv);
