@@ -92,6 +92,20 @@ class Steps(CommandWorld, SecuredWorld):
         self.ok("apply", self.save("wanted.toml", '[topics.left]\n[topics.named]\nconfig.retention.ms = "7d"\n'))
         self.assertEqual([self.topic(name)["config"]["retention.ms"] for name in ("left", "named")], ["-1", "604800000"])
 
+    def test_a_table_keeps_an_unlimited_lag_and_is_compacted_on_request_after_the_last_node(self):
+        first = self.start_old("1")
+        second = self.start_old("2", "--join", first.at["peer"], new=False)
+        self.old("topic", "create", "left", *TABLE)
+        self.old("topic", "create", "history", *TABLE)
+        self.old("topic", "alter", "history", "-c", "max.compaction.lag.ms=unlimited")
+        self.old("produce", "left", "-k", "ana", stdin=b"old\nnew\n")
+        self.upgrade(first, "1")
+        self.fails(1, "node 2", "topic", "compact", "left")
+        self.upgrade(second, "2")
+        self.assertEqual([self.topic(name)["config"]["max.compaction.lag.ms"] for name in ("left", "history")], ["604800000", str(2**63 - 1)])
+        self.ok("topic", "compact", "left")
+        self.assertEqual(self.ok("consume", "left", "-e").out, b"new\n")
+
     def test_a_key_outlives_the_upgrade_if_its_retention_was_raised(self):
         node = self.start_old("data", "--upkeep-interval", "1d")
         for topic in "left", "raised":

@@ -23,6 +23,18 @@ def test_a_record_arrives_as_it_was_sent(cluster, name):
     assert records[0].key == b"42" and pickle.loads(pickle.dumps(records)) == records
 
 
+def test_a_table_is_compacted_on_request(cluster, name):
+    admin = cluster.admin()
+    admin.create_topic(name, 1, config={"cleanup.policy": "compact", "min.compaction.lag.ms": 86_400_000})
+    with cluster.producer() as producer:
+        for value in "old", "new":
+            producer.send(name, value, key="ana").result()
+    assert [each.kind for each in admin.compact_topic(name, patience=0).remaining] == ["min.compaction.lag.ms"]
+    admin.alter_topic(name, config={"min.compaction.lag.ms": 0})
+    assert admin.compact_topic(name).remaining == []
+    assert [record.value for record in cluster.consumer(name).until_end()] == [b"new"]
+
+
 def test_a_producer_follows_the_partitioner_of_a_table(cluster, name):
     cluster.admin().create_topic(name, 4, config={"cleanup.policy": "compact"})
 

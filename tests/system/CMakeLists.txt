@@ -3,7 +3,7 @@ find_program(PESSOA_PYTHON python3 REQUIRED)
 add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
 set(files apply backup_queues bucket_catalogs bucket_command bucket_unsaved
-  cluster cold_reads compaction consume coordinator csv_types dev events expressions files formats group_lag group_list hints http index kafka kill leases listeners lost_files machine manual
+  cluster cold_reads compaction consume coordinator csv_types dev erasure events expressions files formats group_lag group_list hints http index kafka kill leases listeners lost_files machine manual
   monitoring names offsets queue queue_command queue_dead queue_metrics reach reader_floors records recover rejoin settings_doc settings_files start streams tables topic tutorial)
 foreach(file ${files})
   add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)

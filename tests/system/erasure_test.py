@@ -1,0 +1,238 @@
+"""A value that was replaced or deleted leaves every file of every node. Nothing here is compressed, so a search finds it."""
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import time
+import unittest
+
+from tier import long_test
+from world import BINARY, PATIENCE, World, find_files
+
+TABLE = ("-c", "cleanup.policy=compact")
+PAIRS = ("-f", "%k=%v\\n", "-Z", "GONE")
+
+
+class Disks(World):
+    def write(self, topic, *records):
+        self.ok("produce", topic, *PAIRS, stdin="".join(f"{each}\n" for each in records).encode())
+
+    def files_with(self, text):
+        for _ in range(100):
+            try:
+                return sorted(str(path.relative_to(self.root)) for path in find_files(pathlib.Path(self.root), "**")
+                              if not path.is_dir() and text in path.read_bytes())
+            except FileNotFoundError:  # its bytes may be in a file that was not listed
+                pass
+        self.fail("the files never stand still")
+
+    def await_gone(self, text):
+        self.nodes[-1].until(lambda: not self.files_with(text))
+        self.assertEqual(self.files_with(text), [])
+
+    def spawn(self, *arguments, stdin=subprocess.DEVNULL):
+        process = subprocess.Popen([BINARY, *arguments], stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=self.env)
+        self.addCleanup(lambda: (process.kill(), process.communicate(timeout=PATIENCE)))
+        return process
+
+    def remaining(self, topic, *flags):
+        told = self.fails(1, "may be left", "topic", "compact", topic, "--wait", "0s", "--output", "json", *flags).json()
+        self.assertFalse(told["ok"])
+        return told["remaining"]
+
+    def assert_names(self, topic, kind, words):
+        """Returns the remedy."""
+        remaining = self.remaining(topic)
+        self.assertEqual([each["kind"] for each in remaining], [kind], remaining)
+        self.assertIn(words, remaining[0]["message"])
+        return remaining[0]["remedy"]
+
+    def follow(self, remedy):
+        self.ok(*re.search(r"'pessoa (.*)'", remedy)[1].split())
+
+
+class ThreeNodes(Disks):
+    def setUp(self):
+        super().setUp()
+        self.start_three_nodes()
+        self.running = dict(enumerate(self.nodes, start=1))
+
+    def create_under_load(self, *settings):
+        self.ok("topic", "create", "users", "-p", "2", *TABLE, "-c", "index.keys=true", *settings)
+        pathlib.Path(self.path("load")).write_text("".join(f"busy{i % 50}=load {i}\n" for i in range(100_000)))
+        self.load = self.spawn("produce", "users", self.path("load"), *PAIRS, "--rate", "300")
+        self.write("users", "ana=secret-deleted", "rui=secret-replaced", "eva=kept-value")
+        for number in "123":
+            self.assertTrue([path for path in self.files_with(b"secret-deleted") if path.startswith(number + "/journal/")])
+
+    def delete(self):
+        self.write("users", "ana=GONE", "rui=new")
+
+    def leader(self):
+        return self.ok("topic", "describe", "users", "--output", "json").json()["partitions"][0]["leader"]
+
+    def restart(self, number):
+        old, bootstrap = self.running[number], self.env["PESSOA_BOOTSTRAP"]
+        self.running[number] = self.start(self.path(str(number)), "--listen", old.rpc, "--peer-listen", old.at["peer"], new=False)
+        self.env["PESSOA_BOOTSTRAP"] = bootstrap
+
+    def assert_rest_is_kept(self):
+        self.assertIsNone(self.load.poll())
+        self.assertEqual([self.ok("get", "users", key).out for key in ("eva", "rui")], [b"kept-value\n", b"new\n"])
+        self.assertEqual(self.run_command("get", "users", "ana").status, 4)
+        self.assertEqual({path[0] for path in self.files_with(b"kept-value")}, set("123"))
+
+    def test_a_value_is_gone_after_the_bound(self):
+        self.create_under_load("-c", "max.compaction.lag.ms=5s")
+        self.delete()
+        deadline = time.monotonic() + 5
+        self.await_gone(b"secret-")
+        self.assertLess(time.monotonic(), deadline + PATIENCE / 6)  # far less than an upkeep; the simulator checks the exact bound
+        self.assert_rest_is_kept()
+
+    def test_a_value_is_gone_after_the_command(self):
+        self.create_under_load()
+        self.delete()
+        self.assertEqual(self.ok("topic", "compact", "users", "--output", "json").json(), {"topic": "users", "ok": True, "remaining": []})
+        self.assertEqual(self.files_with(b"secret-"), [])
+        self.assert_rest_is_kept()
+
+    @long_test
+    def test_the_bound_holds_across_a_kill_of_the_leader(self):
+        self.create_under_load("-c", "max.compaction.lag.ms=5s")
+        self.delete()
+        leader = self.leader()
+        self.running[leader].end(signal.SIGKILL)
+        self.restart(leader)
+        self.await_gone(b"secret-")
+        self.assert_rest_is_kept()
+
+    @long_test
+    def test_the_command_waits_for_a_leader_that_is_killed(self):
+        self.create_under_load()
+        self.delete()
+        leader = self.leader()
+        command = self.spawn("topic", "compact", "users")
+        self.running[leader].end(signal.SIGKILL)
+        self.restart(leader)
+        out, err = command.communicate(timeout=PATIENCE)
+        if command.returncode != 0:  # the leader had records of the load that were not committed
+            folders = re.findall(r"aside in (\S+)", out.decode())
+            self.assertEqual(2 * len(folders), len(out.splitlines()), (out, err))
+            for folder in folders:
+                shutil.rmtree(folder)
+            self.ok("topic", "compact", "users")
+        self.assertEqual(self.files_with(b"secret-"), [])
+        self.assert_rest_is_kept()
+
+    @long_test
+    def test_a_node_that_is_down_is_named_and_compacts_when_it_is_back(self):
+        self.create_under_load()
+        self.delete()
+        self.running[3].end(signal.SIGKILL)
+        self.assert_names("users", "node", "node 3 has not answered")
+        self.assertEqual({path[0] for path in self.files_with(b"secret-")}, {"3"})
+        self.running[1].end(signal.SIGKILL)
+        self.restart(1)
+        self.restart(3)
+        self.await_gone(b"secret-")
+        self.assert_rest_is_kept()
+
+    @long_test
+    def test_a_node_whose_replica_has_moved_away_purges_its_journal(self):
+        self.ok("topic", "create", "users", "-p", "1", "-r", "1", *TABLE)
+        self.write("users", "ana=secret-moved")
+        before = self.leader()
+        self.ok("topic", "move", "users", "-p", "0", "--to", str(before % 3 + 1))
+        self.nodes[0].until(lambda: self.leader() != before)
+        self.write("users", "ana=GONE")
+        self.assertTrue([path for path in self.files_with(b"secret-") if path.startswith(f"{before}/journal/")])
+        self.ok("topic", "compact", "users")
+        self.assertEqual(self.files_with(b"secret-"), [])
+
+
+class OneNode(Disks):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start(None, "--offsets-partitions", "1")
+        self.ok("topic", "create", "users", "-p", "1", *TABLE)
+        self.write("users", "ana=secret-value", "eva=kept-value")
+
+    def test_a_topic_that_is_not_compacted_is_refused(self):
+        self.ok("topic", "create", "events")
+        self.fails(2, "is not compacted.*copy the others", "topic", "compact", "events")
+        self.fails(4, "nowhere", "topic", "compact", "nowhere")
+
+    def test_truncated_records_go_too(self):
+        self.ok("topic", "truncate", "users", "--yes")
+        self.assertTrue(self.files_with(b"secret-"))
+        self.ok("topic", "compact", "users")
+        self.assertEqual(self.files_with(b"-value"), [])
+
+    def test_a_minimum_lag_is_named(self):
+        self.ok("topic", "alter", "users", "-c", "min.compaction.lag.ms=30d")
+        self.write("users", "ana=new")
+        self.follow(self.assert_names("users", "min.compaction.lag.ms", "users[0] on node 1"))
+        self.await_gone(b"secret-")  # by the request that has failed
+
+    def test_a_group_that_holds_a_tombstone_is_named(self):
+        self.ok("consume", "users", "-g", "copier", "-o", "start", "-e")
+        self.write("users", "eva=newer")
+        self.ok("topic", "compact", "users")
+        self.write("users", "ana=GONE")
+        remedy = self.assert_names("users", "group", "copier")
+        self.assertEqual(self.files_with(b"secret-"), [])
+        self.follow(remedy)
+        self.ok("topic", "compact", "users")
+
+    def test_files_that_were_set_aside_are_named(self):
+        replica = os.listdir(self.path("data", "topics"))[0]
+        folder = self.path("data", "set-aside", replica + ".1")
+        shutil.copytree(self.path("data", "topics", replica), folder)
+        self.assert_names("users", "set-aside", folder)
+        shutil.rmtree(folder)
+        self.ok("topic", "compact", "users")
+
+    @long_test
+    def test_a_queue_is_named_by_the_command_and_by_status(self):
+        self.ok("queue", "create", "mail", "--from", "users")
+        self.write("users", "ana=new")
+        remedy = self.assert_names("users", "queue", "mail")
+        self.ok("topic", "alter", "users", "-c", "max.compaction.lag.ms=1s")
+
+        def is_overdue():
+            return b"users[0] on node 1 is overdue" in b" ".join(self.run_command("status").out.split())
+        self.node.until(is_overdue)
+        self.assertTrue(is_overdue())
+        self.follow(remedy)
+        self.await_gone(b"secret-")
+        self.node.until(lambda: not is_overdue())
+        self.assertFalse(is_overdue())
+
+    @long_test
+    def test_an_open_transaction_is_named_and_its_aborted_records_go(self):
+        writer = self.spawn("produce", "users", *PAIRS, "--atomic", "--transactional-id", "load", stdin=subprocess.PIPE)
+        writer.stdin.write(b"rui=secret-aborted\n")
+        writer.stdin.flush()
+        self.node.until(lambda: self.files_with(b"secret-aborted"))
+        self.write("users", "ana=new")
+        self.assert_names("users", "transaction", "open since offset 2")
+        self.ok("txn", "abort", "load", "--yes")
+        self.ok("topic", "compact", "users")
+        self.assertEqual(self.files_with(b"secret-"), [])
+
+    @long_test
+    def test_queries_and_sinks_are_named(self):
+        self.ok("topic", "create", "orders", "-p", "1", *TABLE)
+        self.write("orders", '1={"land":"pt"}')
+        self.ok("sql", "INSERT INTO lands SELECT land, count(*) AS n FROM orders GROUP BY land", "-e", "--state-dir", self.path("state"))
+        self.ok("lake", "run", "orders", "--to", self.path("lake"), "-e")
+        self.assertEqual(sorted(each["kind"] for each in self.remaining("orders")), ["lake", "worker"])
+        self.assert_names("lands", "worker", "sql-lands")
+        self.ok("topic", "compact", "users")
+
+
+if __name__ == "__main__":
+    unittest.main()
