@@ -36,7 +36,7 @@ FOREIGN_SOURCES = ["scripts/interop", *KAFKA_MESSAGES, *(f"tests/interop/{folder
 # One suite for each foreign client and server, with what it uses beside the node. The longest starts first.
 REQUIRED_SUITES = {
     "kubernetes": ["tests/kubernetes", "tests/chaos/judge.py", "deploy", "Containerfile", "examples/shop", *WORKERS,
-                   *built("pessoa-console", "python/package")],
+                   *built("pessoa-console", "python/package"), "scripts/build-release", "docs/releases.md"],
     "kcat": ["tests/interop/kcat_test.py"],
     "confluent": ["tests/interop/confluent_test.py"],
     "kafka_python_3": ["tests/interop/kafka_python_3_test.py"],

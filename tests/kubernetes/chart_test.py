@@ -13,14 +13,14 @@ ROOT = Path(__file__).resolve().parents[2]
 CHART = ROOT / "deploy/helm/pessoa"
 
 
-def template(values, name="pessoa"):
-    return subprocess.run(["helm", "template", name, CHART, "--namespace=streams", "--values=-"],
+def template(values, name="pessoa", *flags):
+    return subprocess.run(["helm", "template", name, CHART, "--namespace=streams", "--values=-", *flags],
                           input=json.dumps({"image": "pessoa:1", **values}), capture_output=True, text=True, timeout=60)
 
 
 class Chart(unittest.TestCase):
-    def render(self, **values):
-        done = template(values)
+    def render(self, *flags, **values):
+        done = template(values, "pessoa", *flags)
         self.assertEqual(done.returncode, 0, done.stderr)
         return {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(done.stdout) if each}
 
@@ -31,9 +31,12 @@ class Chart(unittest.TestCase):
         for values, words in (({"image": ""}, "set the value image"), ({"replica": 5}, "replica"), ({"replicas": 0}, "replicas"),
                               ({"storage": {"size": "20GB"}}, "size"), ({"settings": {"data": "/x"}}, "remove settings.data"),
                               ({"external": {"enabled": True}}, "needs external.host"),
-                              ({"external": {"enabled": True, "host": "h"}}, "set secret"),
-                              ({"secret": "s", "external": {"enabled": True, "host": "h", "type": "LoadBalancer"}}, "{ordinal}"),
-                              ({"secret": "s", "console": {"enabled": True}}, "console.tlsSecret"),
+                              ({"insecure": True, "external": {"enabled": True, "host": "h"}}, "remove insecure"),
+                              ({"insecure": True, "secret": "s"}, "remove insecure"),
+                              ({"settings": {"insecure": True}}, "settings.insecure"),
+                              ({"podLabels": {"app.kubernetes.io/name": "x"}}, "remove it from podLabels"),
+                              ({"external": {"enabled": True, "host": "h", "type": "LoadBalancer"}}, "{ordinal}"),
+                              ({"console": {"enabled": True}}, "console.tlsSecret"),
                               ({"queries": {"totals": {"config": "x"}}}, "sql"), ({"apply": {"prune": True}}, "need apply.file")):
             with self.subTest(values):
                 done = template(values)
@@ -44,11 +47,38 @@ class Chart(unittest.TestCase):
     def test_chart_renders_the_values_of_the_manual_without_a_secret_of_its_own(self):
         blocks = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/kubernetes.md").read_text(), re.S)
         values = {key: value for block in blocks if "namespace:" not in block for key, value in yaml.safe_load(block).items()}
-        objects = self.render(secret="pessoa", podMonitor={"enabled": True}, **values)
+        objects = self.render(podMonitor={"enabled": True}, **values)
         self.assertLessEqual({("Deployment", "pessoa-connector-capture"), ("Deployment", "pessoa-query-totals"),
                               ("Service", "pessoa-2-external"), ("PodMonitor", "pessoa")}, set(objects))
-        self.assertNotIn("Secret", [kind for kind, _ in objects])
+        self.assertEqual([each.get("data") for (kind, _), each in objects.items() if kind == "Secret"], [None])
         self.assertEqual(objects["ConfigMap", "pessoa-apply"]["data"]["apply.toml"], values["apply"]["file"])
+
+    def pods(self, *flags, **values):
+        """The templates of all kinds of pods, by the name of their part."""
+        objects = self.render(*flags, connectors={"c": {"config": "x"}}, queries={"q": {"sql": "x"}},
+                              console={"enabled": True, "insecure": True}, **values)
+        return {each["metadata"]["labels"]["app.kubernetes.io/name"]: each["spec"]["template"]
+                for (kind, _), each in objects.items() if kind in ("StatefulSet", "Deployment", "Job")}
+
+    def test_chart_gives_the_secret_only_to_nodes_and_jobs(self):
+        def holders(**values):
+            return {name for name, pod in self.pods(**values).items() for volume in pod["spec"].get("volumes", [])
+                    if volume.get("secret", {}).get("secretName") == values.get("secret", "pessoa")}
+
+        self.assertEqual(holders(), {"pessoa", "pessoa-prepare", "pessoa-rollout"})
+        self.assertEqual(holders(secret="own"), holders())
+        self.assertEqual(holders(insecure=True), set())
+
+    def test_chart_leaves_the_ids_to_openshift_and_labels_every_pod(self):
+        for name, pod in self.pods("--api-versions=security.openshift.io/v1", podLabels={"a": "b"}, podAnnotations={"c": "d"}).items():
+            self.assertEqual(sorted(pod["spec"]["securityContext"]), ["fsGroupChangePolicy", "runAsNonRoot", "seccompProfile"], name)
+            self.assertEqual((pod["metadata"]["labels"]["a"], pod["metadata"]["annotations"]["c"]), ("b", "d"), name)
+        self.assertNotIn("runAsUser", self.node_template(podSecurityContext={"runAsUser": None})["spec"]["securityContext"])
+
+    def test_chart_listens_on_both_families(self):
+        for name, pod in self.pods(external={"enabled": True, "host": "[2001:db8::1]"}).items():
+            self.assertNotIn("0.0.0.0", json.dumps(pod), name)
+        self.assertIn({"name": "PESSOA_HOST", "value": "::"}, self.node_template()["spec"]["containers"][0]["env"])
 
     def test_chart_restarts_no_node_for_a_change_of_size(self):
         self.assertEqual(self.node_template(), self.node_template(replicas=5, storage={"size": "1Ti"}))

@@ -6,7 +6,6 @@ from testbed.layout import ZONES
 
 class Story(ReleaseTest):
     def test_story_of_upgrades_resizing_and_failures(self):
-        self.secure()
         self.upgrade()
         self.assertEqual(sorted(node["rack"] for node in self.nodes().values()), ["a", "b", "c"])
         load = Load(self)

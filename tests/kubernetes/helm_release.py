@@ -1,4 +1,5 @@
 """A release of the chart in a namespace of its own, which enforces the Pod Security level `restricted`. For tests inside the test bed."""
+import base64
 import json
 import os
 import shutil
@@ -14,6 +15,8 @@ from testbed.layout import ROOT
 CHART = ROOT / "deploy/helm/pessoa"
 NAME = "pessoa"
 IMAGE, NEXT_IMAGE, BROKEN_IMAGE = "pessoa:1", "pessoa:2", "pessoa:broken"
+# The last release. scripts/build-release has put its programs into its sources.
+OLD_IMAGE, OLD_TREE = "pessoa:old", Path(os.environ.get("PESSOA_OLD_TREE", "PESSOA_OLD_TREE is not set"))
 PESSOA = str(images.folder_of(IMAGE) / "root/usr/bin/pessoa")  # a copy, so a build may replace the original meanwhile
 PATIENCE = 300  # seconds
 NEVER_READY = """#!/bin/bash
@@ -26,6 +29,7 @@ wait
 
 def build_images():
     images.build(IMAGE, [Path(os.environ["PESSOA_BIN"]).with_name(name) for name in images.PROGRAMS])
+    images.build(OLD_IMAGE, [OLD_TREE / "build/release" / name for name in ("pessoa", "pessoa-streams")])
     images.derive(NEXT_IMAGE, IMAGE)
     root = images.derive(BROKEN_IMAGE, IMAGE)
     (root / "usr/libexec").mkdir()
@@ -66,6 +70,7 @@ def is_ready(pod):
 
 class ReleaseTest(unittest.TestCase):
     helm_program = "helm"
+    chart = CHART
 
     def setUp(self):
         self.namespace = self._testMethodName.removeprefix("test_").replace("_", "-")[:30].rstrip("-")
@@ -108,10 +113,16 @@ class ReleaseTest(unittest.TestCase):
     def create_secret(self, name, **entries):
         api.call("POST", f"/api/v1/namespaces/{self.namespace}/secrets", {"metadata": {"name": name}, "stringData": entries})
 
-    def secure(self):
+    def use_own_secret(self, name="own"):
         self.variables["PESSOA_SECRET"] = must(PESSOA, "security", "secret").strip()
-        self.create_secret(NAME, secret=self.variables["PESSOA_SECRET"])
-        self.values["secret"] = NAME
+        self.create_secret(name, secret=self.variables["PESSOA_SECRET"])
+        self.values["secret"] = name
+
+    def read_secret(self, name):
+        return {key: base64.b64decode(value).decode() for key, value in self.get(f"secrets/{name}").get("data", {}).items()}
+
+    def stateful_set(self):
+        return api.get(f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/{NAME}")
 
     def node_pods(self):
         return {pod["metadata"]["name"]: pod for pod in self.get(f"pods?labelSelector=app.kubernetes.io/name={NAME}")["items"]}
@@ -132,7 +143,7 @@ class ReleaseTest(unittest.TestCase):
 
     def upgrade_command(self, flags, values):
         (self.folder / "values.json").write_text(json.dumps(values))
-        return self.helm("upgrade", "--install", NAME, CHART, "--values", self.folder / "values.json", "--wait", "--timeout=10m", *flags)
+        return self.helm("upgrade", "--install", NAME, self.chart, "--values", self.folder / "values.json", "--wait", "--timeout=10m", *flags)
 
     def upgrade(self, *flags, **changes):
         """Installs or upgrades. When Helm has ended, the cluster must be as the values say, without any further wait."""
@@ -149,6 +160,8 @@ class ReleaseTest(unittest.TestCase):
         return out + err
 
     def check_deployed(self):
+        if self.chart == CHART and not self.values.get("insecure"):
+            self.variables["PESSOA_SECRET"] = self.read_secret(self.values.get("secret") or NAME)["secret"].strip()
         self.assertEqual(self.why_not_whole(), "")
         self.assertEqual({pod["spec"]["containers"][0]["image"] for pod in self.node_pods().values() if is_ready(pod)},
                          {self.values["image"]})
@@ -161,6 +174,14 @@ class ReleaseTest(unittest.TestCase):
 
     def pessoa(self, *arguments, stdin=""):
         return must(*self.in_cluster, PESSOA, *arguments, stdin=stdin, env=environment(**self.variables))
+
+    def await_records(self, topic, text):
+        command = *self.in_cluster, PESSOA, "consume", topic, "-e"
+        wait_until(lambda: "" if text in run(*command, env=environment(**self.variables))[1] else f"topic {topic} lacks {text}")
+
+    def as_stranger(self, *arguments):
+        """Runs the command in a pod, without the secret."""
+        return run(*self.in_cluster, PESSOA, *arguments, env=environment(PESSOA_BOOTSTRAP=self.variables["PESSOA_BOOTSTRAP"]))
 
     def in_node(self, *command):
         return must(*pods.in_container(self.namespace, f"{NAME}-0"), *command)

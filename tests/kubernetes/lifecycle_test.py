@@ -1,8 +1,8 @@
-"""Rollbacks, refused upgrades, a late secret, uninstalling, a single node, the adoption of the plain manifests, and Helm 3."""
+"""Rollbacks, refused upgrades, uninstalling, a single node, the adoption of the plain manifests, and Helm 3."""
 import json
 import re
 
-from helm_release import BROKEN_IMAGE, IMAGE, NAME, NEXT_IMAGE, PESSOA, ReleaseTest, is_ready, must, run, wait_until
+from helm_release import BROKEN_IMAGE, IMAGE, NAME, NEXT_IMAGE, ReleaseTest, is_ready, must, wait_until
 from ledger import Load
 from testbed.layout import HELM_3, ROOT
 
@@ -33,20 +33,9 @@ class Lifecycle(ReleaseTest):
         self.upgrade(image=NEXT_IMAGE, upgrade={"allowPause": True})
         self.assertIn("strict", self.kubectl("get", "events", "--field-selector=reason=WritesPause"))
 
-    def test_open_cluster_gets_a_secret(self):
+    def test_uninstall_keeps_the_volumes_and_the_secret(self):
         self.upgrade()
-        load = Load(self)
-        with load.step("an upgrade with a secret"):
-            self.secure()
-            self.upgrade()
-        load.check()
-        self.in_node("pessoa", "security", "enforce", "--yes")
-        self.assertIn("native", self.pessoa("topic", "list"))
-        self.assertNotEqual(run(*self.in_cluster, PESSOA, "topic", "list", "-b", self.variables["PESSOA_BOOTSTRAP"])[0], 0)
-
-    def test_uninstall_keeps_the_volumes_for_the_next_install(self):
-        self.secure()
-        self.upgrade()
+        secret = self.read_secret(NAME)
         self.pessoa("topic", "create", "kept")
         self.pessoa("produce", "kept", stdin="before\n")
         must(*self.helm("uninstall", NAME, "--wait"))
@@ -54,9 +43,9 @@ class Lifecycle(ReleaseTest):
         self.assertEqual(sorted(self.claims()), [f"data-{NAME}-{ordinal}" for ordinal in range(3)])
         self.upgrade()
         self.assertEqual(self.pessoa("consume", "kept", "-e"), "before\n")
+        self.assertEqual(self.read_secret(NAME), secret)
 
     def test_single_node_is_installed_upgraded_and_joined_by_two(self):
-        self.secure()
         self.assertIn("writes pause", self.upgrade(replicas=1))
         load = Load(self)
         with load.step("an upgrade of a single node", may_pause=True):
@@ -71,7 +60,7 @@ class Lifecycle(ReleaseTest):
         wait_until(lambda: "" if sum(map(is_ready, self.node_pods().values())) == 3 else "the pods are not ready")
 
     def test_adoption_of_a_cluster_of_the_plain_manifests(self):
-        self.secure()
+        self.use_own_secret(NAME)
         self.start_plain_manifests(PLAIN_MANIFESTS)
         self.bootstrap_from(f"{NAME}.{self.namespace}.svc", NAME)
         ids = {name: node["id"] for name, node in self.nodes().items()}
@@ -86,22 +75,29 @@ class Lifecycle(ReleaseTest):
     def test_refused_adoptions_name_what_would_be_lost(self):
         (self.folder / "base").symlink_to(PLAIN_MANIFESTS)
         changes = [{"op": "add", "path": "/spec/volumeClaimTemplates/0/spec/storageClassName", "value": "standard"},
-                   {"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--auto-create=on"}]
+                   {"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--auto-create=on"},
+                   {"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--insecure"},
+                   {"op": "add", "path": "/spec/template/spec/tolerations", "value": [{"key": "data", "operator": "Exists"}]}]
         (self.folder / "kustomization.yaml").write_text(json.dumps({
             "resources": ["base"], "labels": [{"pairs": {"team": "data"}, "includeSelectors": True}],
             "patches": [{"target": {"kind": "StatefulSet"}, "patch": json.dumps(changes)}]}))
         self.start_plain_manifests(self.folder)
         before = self.pod_ids()
-        self.assertRegex(self.failing_upgrade("--take-ownership"), 'storage.class to .{1,2}standard.*not .helm uninstall')
+        self.assertRegex(self.failing_upgrade("--take-ownership", "--rollback-on-failure"), "storage.class to .{1,2}standard")
+        self.assertIsNotNone(self.stateful_set())
         self.values["storage"] = {"class": "standard"}
         for _ in "service", "budget":
             must("bash", "-c", re.search(r"kubectl -n .*?\]'", self.failing_upgrade("--take-ownership"))[0])
         self.assertIn("would lose their settings auto-create", self.failing_upgrade("--take-ownership"))
         self.values["settings"] = {"auto-create": "on"}
-        self.create_secret("late", secret=must(PESSOA, "security", "secret").strip())
-        self.assertIn("its secret and more nodes", self.failing_upgrade("--take-ownership", secret="late", replicas=4))
+        self.assertIn("tolerations: [{'key':'data','operator':'Exists'}]", self.failing_upgrade("--take-ownership"))
+        self.values["tolerations"] = changes[-1]["value"]
+        self.assertIn("its secret and more nodes", self.failing_upgrade("--take-ownership", replicas=4))
+        must(*self.helm("uninstall", NAME, "--wait"))
+        self.assertIsNotNone(self.stateful_set())
+        self.assertIsNotNone(self.get(f"services/{NAME}"))
         self.assertEqual(self.pod_ids(), before)
-        self.upgrade("--take-ownership")
+        self.upgrade("--take-ownership", insecure=True)
 
     def test_helm_3_installs_upgrades_and_reports_a_failure(self):
         self.helm_program = HELM_3 / "bin/helm"

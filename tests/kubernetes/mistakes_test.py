@@ -6,15 +6,17 @@ from helm_release import NAME, PESSOA, ReleaseTest, must, run, wait_until
 
 class Mistakes(ReleaseTest):
     def test_mistaken_values_change_nothing(self):
-        self.secure()
+        self.use_own_secret()
         self.upgrade(replicas=1)
         before = self.kubectl("get", "statefulset", NAME, "--output=jsonpath={.spec}")
         self.assertIn("the value secret", self.failing_upgrade(secret=""))
+        self.assertIn("security relax", self.failing_upgrade(secret="", insecure=True))
+        self.assertIsNone(self.get(f"secrets/{NAME}"))
         self.assertIn("storage class", self.failing_upgrade(storage={"class": "other"}))
         self.assertEqual(self.kubectl("get", "statefulset", NAME, "--output=jsonpath={.spec}"), before)
 
     def test_mistaken_upgrade_without_the_bucket_is_refused(self):
-        self.upgrade(replicas=1, bucket={"url": "/var/lib/pessoa/bucket"})
+        self.upgrade(replicas=1, insecure=True, bucket={"url": "/var/lib/pessoa/bucket"})
         status = *self.in_cluster, PESSOA, "bucket", "--output", "json", "-b", self.variables["PESSOA_BOOTSTRAP"]
         wait_until(lambda: "" if json.loads(run(*status)[1])["archive"] else "the cluster has no archive")
         self.assertIn("set bucket.url", self.failing_upgrade(bucket={"url": ""}))
@@ -22,7 +24,7 @@ class Mistakes(ReleaseTest):
     def test_mistaken_shrink_without_hooks_is_reported(self):
         self.upgrade(replicas=4, dnsCacheSeconds=0)
         must(*self.upgrade_command(["--no-hooks"], self.values | {"replicas": 3}))
-        logs = ["kubectl", "--namespace", self.namespace, "logs", f"--selector=app.kubernetes.io/name={NAME}-rollout", "--container=nodes"]
+        logs = ["kubectl", "--namespace", self.namespace, "logs", f"--selector=app.kubernetes.io/name={NAME}-rollout"]
         wait_until(lambda: "" if "is still a member" in run(*logs)[1] else "the rollout has not complained")
         self.upgrade(replicas=3)
 

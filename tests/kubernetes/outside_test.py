@@ -32,7 +32,6 @@ def keyed(client):
 
 class Outside(ReleaseTest):
     def test_outside_kcat_the_command_and_python_write_and_read(self):
-        self.secure()
         self.upgrade(external={"enabled": True, "host": HOST})
         self.pessoa("topic", "create", "orders", "--partitions", "6")
         kcat = [*OUTSIDE, "kcat", "-F", self.create_user("kcat", "librdkafka"), "-t", "orders"]

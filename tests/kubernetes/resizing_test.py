@@ -2,7 +2,7 @@
 import os
 import subprocess
 
-from helm_release import NAME, ReleaseTest, environment, wait_until
+from helm_release import NAME, NEXT_IMAGE, ReleaseTest, environment, wait_until
 from ledger import Load
 from testbed import pods
 
@@ -69,6 +69,14 @@ class Resizing(ReleaseTest):
             self.upgrade(replicas=4)
             self.assertEqual(self.sizes(), ["2Gi"] * 4)
         load.check()
+
+    def test_interrupted_growth_leaves_a_stateful_set(self):
+        """Helm stops behind the hook, at a Service that Kubernetes refuses."""
+        self.upgrade(replicas=1, storage={"size": "1Gi"})
+        self.failing_upgrade(storage={"size": "2Gi"}, external={"enabled": True, "host": "h", "firstNodePort": 1})
+        self.assertIsNotNone(self.stateful_set())
+        self.upgrade(storage={"size": "2Gi"}, image=NEXT_IMAGE)
+        self.assertEqual(self.sizes(), ["2Gi"])
 
     def sizes(self):
         return [claim["status"]["capacity"]["storage"] for claim in self.claims().values()]

@@ -1,6 +1,7 @@
 """The topics, schema, connectors and queries of examples/shop, the console and the registry, all from the chart's values."""
 import contextlib
 import json
+import re
 import signal
 
 from checker import compare, rows_of
@@ -24,11 +25,11 @@ def file_to_apply():
 class Shop(ReleaseTest):
     def test_shop_runs_from_the_values_alone(self):
         self.start_database()
-        self.secure()
         connectors = {}
         for name in ("capture", "reporting"):
             self.create_secret(name, DATABASE_PASSWORD=self.database.passwords[name])
             config = (HERE / f"{name}.toml").read_text().replace("127.0.0.1:$port", f"{GATEWAY}:{self.database.port}")
+            config = re.sub(r'(?m)^(url = ".*)"$', r'\1?sslmode=disable"', config)
             connectors[name] = {"config": config, "envSecret": name}
         queries = {name: {"sql": (HERE / "queries" / f"{name}.sql").read_text(), "args": flags} for name, flags in QUERIES.items()}
         self.upgrade(apply={"file": file_to_apply(), "files": {"sale.avsc": (HERE / "sale.avsc").read_text()}}, connectors=connectors,
@@ -37,20 +38,18 @@ class Shop(ReleaseTest):
         wait_until(self.first_difference)
 
         wrong = queries | {"wrong": {"sql": "INSERT INTO wrong SELEC 1"}}
-        self.assertIn(f"{NAME}-query-wrong", self.failing_upgrade("--timeout=40s", queries=wrong))
-        self.assertIn("syntax error at or near", self.failing_upgrade("--wait=hookOnly", queries=wrong, upgrade={"timeout": "20s"}))
+        self.assertRegex(self.failing_upgrade(queries=wrong), f"(?s)syntax error at or near.*{NAME}-query-wrong")
 
         self.create_secret("unpaid", settings=self.in_node("pessoa", "user", "create", "unpaid"))
         for operation, resource, name in RIGHTS["unpaid"]:
             self.pessoa("acl", "add", "unpaid", operation, f"--{resource}", name)
         queries["unpaid"]["loginSecret"] = "unpaid"
         self.upgrade(image=NEXT_IMAGE)
-        self.assertNotIn("wrong", self.kubectl("get", "deployments"))
+        self.assertNotIn(f"chart.{NAME}-query-unpaid", self.pessoa("user", "list"))
         self.database.trade(100)
         wait_until(self.first_difference)
 
     def test_console_and_registry_answer_through_their_services(self):
-        self.secure()
         self.create_secret("passwords", ANA="a password for the test")
         self.upgrade(replicas=1, console={"enabled": True, "insecure": True}, registry={"enabled": True, "insecure": True},
                      apply={"file": '[users.ana]\npassword_env = "ANA"\nadmin = true\n[schemas.word]\ntype = "avro"\ntext = \'"string"\'',

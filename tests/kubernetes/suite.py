@@ -3,7 +3,8 @@ import unittest
 
 from helm_release import build_images
 
-MODULES = ["cluster_story_test", "resizing_test", "lifecycle_test", "mistakes_test", "outside_test", "shop_values_test", "chart_test"]
+MODULES = ["cluster_story_test", "security_test", "repair_test", "environments_test", "resizing_test", "lifecycle_test", "mistakes_test",
+           "outside_test", "shop_values_test", "chart_test"]
 
 
 def load_tests(loader, *_):

@@ -1,7 +1,7 @@
 # Secured nodes of the real binary. The clients are packages of Debian's own Python.
 foreach(file secured_nodes secured_login token_login kafka_rights rpc_rights rolling quotas foreign_producer equal_rights
   bucket_rights queue_rights printed_settings trust_anchors unmatched_entries secured_mirror secured_source audit_sync
-  exposure file_modes self_enforcing)
+  exposure file_modes self_enforcing worker_rights)
   add_test(NAME security.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(security.${file} PROPERTIES COST ${starts_early} TIMEOUT ${end_to_end_timeout} ENVIRONMENT
     "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/console:${CMAKE_SOURCE_DIR}/kafka:${CMAKE_SOURCE_DIR}/third_party/python")
@@ -13,5 +13,7 @@ math(EXPR rpc_rights_timeout "3 * ${end_to_end_timeout}") # it runs hundreds of 
 set_tests_properties(security.rpc_rights PROPERTIES TIMEOUT ${rpc_rights_timeout})
 pessoa_starts(pessoa-streams security.secured_login security.file_modes)
 pessoa_starts(pessoa-connect security.secured_login security.trust_anchors)
+pessoa_starts(pessoa-streams security.worker_rights)
+pessoa_starts(pessoa-connect security.worker_rights)
 pessoa_starts(pessoa-console security.equal_rights security.unmatched_entries security.exposure)
 pessoa_limit_programs()

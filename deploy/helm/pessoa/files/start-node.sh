@@ -6,19 +6,14 @@ if [ -z "${PESSOA_RACK:-}" ]; then
   export PESSOA_RACK
 fi
 
-# A machine without IPv6 may refuse to listen on ::.
-export PESSOA_HOST=0.0.0.0
-any=0.0.0.0
-[[ $POD_IP != *:* ]] || PESSOA_HOST=:: any="[::]"
-
 if [ -n "${EXTERNAL_HOST:-}" ]; then
   host=${EXTERNAL_HOST//"{ordinal}"/$ordinal} rpc_port=18880 kafka_port=9092
   if [ -n "${FIRST_NODE_PORT:-}" ]; then
     rpc_port=$((FIRST_NODE_PORT + 2 * ordinal))
     kafka_port=$((rpc_port + 1))
   fi
-  export PESSOA_LISTENERS="external://$any:18884?advertise=$host:$rpc_port${PESSOA_LISTENERS:+,$PESSOA_LISTENERS}"
-  export PESSOA_KAFKA_LISTENERS="external://$any:9094?advertise=$host:$kafka_port${PESSOA_KAFKA_LISTENERS:+,$PESSOA_KAFKA_LISTENERS}"
+  export PESSOA_LISTENERS="external://[::]:18884?advertise=$host:$rpc_port${PESSOA_LISTENERS:+,$PESSOA_LISTENERS}"
+  export PESSOA_KAFKA_LISTENERS="external://[::]:9094?advertise=$host:$kafka_port${PESSOA_KAFKA_LISTENERS:+,$PESSOA_KAFKA_LISTENERS}"
 fi
 
 if [ "$ordinal" -ge "$NODE_COUNT" ]; then

@@ -34,17 +34,11 @@
 resources: {{ .resources | default (dict "requests" (dict "cpu" "50m" "memory" "64Mi")) | toJson }}
 {{- end }}
 
-{{/* Listens on all addresses of the pod's family. Takes the flag and the port. */}}
-{{- define "pessoa.listeningCommand" -}}
-command: [bash, -c, 'any=0.0.0.0; [[ $POD_IP != *:* ]] || any="[::]"; exec pessoa "$@" "{{ index . 0 }}=$any:{{ index . 1 }}"', pessoa]
-{{- end }}
-
 {{/* These three take the root, the name of a Deployment, and its values. */}}
 {{- define "pessoa.clientEnv" -}}
 {{- $root := index . 0 }}
 {{- $state := printf "%s-state" (include "pessoa.name" $root) }}
 {{- include "pessoa.env" "" }}
-- {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
 - {name: PESSOA_BOOTSTRAP, value: {{ include "pessoa.bootstrap" $root | quote }}}
 # The container waits for this key, which the rollout adds once the topics exist. A worker would create them with other settings.
 - name: MAY_START

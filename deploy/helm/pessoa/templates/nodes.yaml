@@ -127,12 +127,13 @@ spec:
           env:
             {{- include "pessoa.env" $secret | nindent 12 }}
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: NODE_COUNT, valueFrom: {configMapKeyRef: {name: {{ $name }}-state, key: replicas}}}
             - {name: DOMAIN, value: {{ $domain }}}
             - {name: DNS_CACHE_SECONDS, value: {{ int .Values.dnsCacheSeconds | quote }}}
             # Below the root of the volume, which may have files of its own.
             - {name: PESSOA_DATA, value: /var/lib/pessoa/data}
+            # Both IPv4 and IPv6.
+            - {name: PESSOA_HOST, value: "::"}
             # Clients get the node's own Service, whose address no DNS cache can outdate.
             - {name: PESSOA_ADVERTISE, value: "$(POD_NAME).{{ $namespace }}.svc"}
             - {name: PESSOA_PEER_ADVERTISE, value: "$(POD_NAME).{{ $domain }}"}

@@ -33,9 +33,9 @@ spec:
         - name: {{ $kind }}
           {{- include "pessoa.container" $ | nindent 10 }}
           {{- include "pessoa.clientResources" $server | nindent 10 }}
-          {{- include "pessoa.listeningCommand" (list "--listen" $port) | nindent 10 }}
           args:
             - {{ $kind }}
+            - --listen=[::]:{{ $port }}
             - --allowed-hosts=localhost,127.0.0.1,{{ $name }},{{ $host }},{{ $host }}.svc,{{ $host }}.svc.{{ $.Values.clusterDomain }}
             {{- with $server.publicUrl }}
             - {{ include "pessoa.literal" (printf "--public-url=%s" .) }}

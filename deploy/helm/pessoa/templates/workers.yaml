@@ -32,9 +32,6 @@ spec:
         - name: {{ $worker.kind }}
           {{- include "pessoa.container" $ | nindent 10 }}
           {{- include "pessoa.clientResources" $worker | nindent 10 }}
-          {{- if not $isQuery }}
-          {{- include "pessoa.listeningCommand" (list "--http-listen" 18882) | nindent 10 }}
-          {{- end }}
           args:
             {{- if $isQuery }}
             - sql
@@ -44,6 +41,7 @@ spec:
             - connect
             - run
             - /etc/pessoa-worker/{{ $worker.file }}
+            - --http-listen=[::]:18882
             {{- end }}
             {{- if $worker.loginSecret }}
             - --client-settings=/etc/pessoa-login/settings

@@ -1,0 +1,87 @@
+"""`pessoa connect rights` and `pessoa sql --rights` print all that a worker needs, and no more."""
+import subprocess
+import unittest
+
+from secured_world import SecuredWorld
+from world import BINARY
+
+CONNECTORS = """
+[source.lines]
+type = "file"
+paths = ["orders.log"]
+topic = "orders"
+on_bad_record = "dead-letter"
+
+[sink.copy]
+type = "file"
+topics = ["orders"]
+directory = "copy"
+"""
+STATEMENT = "INSERT INTO totals SELECT s.city, sum(o.amount) AS total FROM orders o JOIN shops s ON o.shop = s.id GROUP BY s.city"
+
+
+class WorkerRights(SecuredWorld):
+    def rights(self, *command):
+        return self.ok(*command).out.decode().splitlines()
+
+    def user_with(self, name, rights):
+        login = self.user(name)
+        for operation, kind, pattern in map(str.split, rights):
+            self.ok("acl", "add", name, operation, f"--{kind}", pattern)
+        return ["--client-settings", login]
+
+    def test_workers_run_with_their_rights_and_read_nothing_else(self):
+        self.node()
+        self.ok("topic", "create", "shops", "--config", "cleanup.policy=compact")
+        self.ok("produce", "shops", "--key", "a", stdin=b'{"id": "a", "city": "Porto"}\n')
+        self.save("orders.log", '{"shop": "a", "amount": 2}\n')
+        file = self.save("connect.toml", CONNECTORS)
+        connector = self.user_with("connector", self.rights("connect", "rights", file))
+        self.ok("connect", "run", file, "-e", *connector)
+        self.fails(5, "shops", "consume", "shops", "-e", *connector)
+
+        sql = ["sql", STATEMENT, "--name", "cities", "--on-bad-record", "dead-letter"]
+        query = self.user_with("query", self.rights(*sql, "--rights"))
+        with subprocess.Popen([BINARY, *sql, *query], env=self.env) as process:
+            try:
+                self.await_everywhere(lambda _: b"totals" in self.ok("topic", "list").out)
+                self.await_everywhere(lambda _: b'"total":2' in self.ok("consume", "totals", "-e").out)
+            finally:
+                process.terminate()
+        self.assertEqual(process.returncode, 0)
+        self.fails(5, "connect.lines", "consume", "connect.lines", "-e", *query)
+        self.fails(5, "orders", "produce", "orders", *query, stdin=b"{}\n")
+
+    def test_rights_need_neither_a_cluster_nor_the_other_system(self):
+        file = self.save("connect.toml", """
+            [client]
+            sasl.password = { env = "UNSET" }
+            [source.shop]
+            type = "postgres"
+            url = "postgresql://localhost/shop"
+            tables = ["Orders", 'eu."Order Items"']
+            topic = "{schema}.{table}"
+            [source.back]
+            type = "s3"
+            region = "eu-west-1"
+            bucket = "archive"
+            credentials_from = "variables"
+            restore = true
+            topic = "back.{topic}"
+            [sink.copy]
+            type = "postgres"
+            url = "postgresql://localhost/copy"
+            topics = ["sales"]
+            source = "other"
+            decode = true
+            """)
+        rights = self.rights("connect", "rights", file)
+        self.assertEqual([line.split()[2] for line in rights if line.startswith("write")], ["back.*", "eu.Order_Items", "public.orders"])
+        self.assertEqual([line.split()[2] for line in rights if line.startswith("read")],
+                         ["__pessoa_schemas", "back.*", "connect.other", "eu.Order_Items", "public.orders", "sales"])
+        self.assertEqual(self.rights("sql", "SELECT * FROM a", "--decode", "--rights"), ["read topic __pessoa_schemas", "read topic a"])
+        self.fails(2, "a*", "sql", 'SELECT * FROM "a*"', "--rights")
+
+
+if __name__ == "__main__":
+    unittest.main()
