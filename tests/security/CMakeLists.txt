@@ -11,7 +11,7 @@ set_tests_properties(security.exposure PROPERTIES SKIP_RETURN_CODE 77) # where n
 pessoa_long_tests(security.foreign_producer)
 math(EXPR rpc_rights_timeout "3 * ${end_to_end_timeout}") # it runs hundreds of commands, which is slow on a busy machine
 set_tests_properties(security.rpc_rights PROPERTIES TIMEOUT ${rpc_rights_timeout})
-pessoa_starts(pessoa-streams security.secured_login security.file_modes)
+pessoa_starts(pessoa-streams security.secured_login security.exposure security.file_modes)
 pessoa_starts(pessoa-connect security.secured_login security.trust_anchors)
 pessoa_starts(pessoa-streams security.worker_rights)
 pessoa_starts(pessoa-connect security.worker_rights)

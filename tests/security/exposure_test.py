@@ -91,13 +91,17 @@ class Exposure(SecuredWorld, ConsoleWorld):
         self.env["PESSOA_INSECURE"] = "true"
         node = self.spawn("start", "--data", self.path("data"), "--new", "--host", "::", "--advertise", "localhost", stdout=subprocess.PIPE)
         self.assertRegex(node.stdout.readline().decode(), "^ready ")
-        pages = [18882] + [self.server(program, "--listen", "[::]:0") for program in ("console", "registry")]
+        pages = [18882, 9400] + [self.server(program, "--listen", "[::]:0") for program in ("console", "registry")]
+        self.write("orders", ["a"])
+        self.spawn("streams", "run", "copy", "--from", "orders", "--to", "copied", "--metrics-listen", "[::]:9400")
+        self.until(lambda: self.run_command("consume", "copied", "-e").out)
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         for host in ["127.0.0.1"] + (["[::1]"] if has_ipv6() else []):
             self.ok("topic", "list", "-b", host + ":18880")
             for port in 18881, 9092:
                 socket.create_connection((host.strip("[]"), port), PATIENCE).close()
             for port in pages:
-                with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{host}:{port}/livez", None, PATIENCE) as page:
+                with direct.open(f"http://{host}:{port}/livez", timeout=PATIENCE) as page:
                     self.assertEqual(page.status, 200)
 
 

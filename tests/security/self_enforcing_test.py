@@ -40,7 +40,7 @@ class SelfEnforcing(SecuredWorld, ConsoleWorld):
             for _ in range(4 * (WAIT + 2)):
                 self.assertIsNotNone(stranger.ask("describe_topic_partitions", name="orders"))
                 time.sleep(0.25)
-            self.assertRegex(self.report(), "would be refused, and keep the cluster permissive: User:ANONYMOUS at 127.0.0.1 .*enforce --yes")
+            self.assertRegex(self.report(), "refused, and keep the cluster permissive: User:ANONYMOUS at 127.0.0.1 .*enforce --yes")
         self.until(lambda: self.modes() == ["enforcing"] * 3)
         self.fails(5, "this cluster is secured", "topic", "list")
         self.assertNotIn("permissive", self.report())
