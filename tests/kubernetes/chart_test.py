@@ -52,6 +52,7 @@ class Chart(unittest.TestCase):
                               ("Service", "pessoa-2-external"), ("PodMonitor", "pessoa")}, set(objects))
         self.assertEqual([each.get("data") for (kind, _), each in objects.items() if kind == "Secret"], [None])
         self.assertEqual(objects["ConfigMap", "pessoa-apply"]["data"]["apply.toml"], values["apply"]["file"])
+        self.assertEqual(sorted(objects["ConfigMap", "pessoa-connector-capture"]["data"]), ["ca.pem", "connect.toml"])
 
     def pods(self, *flags, **values):
         """The templates of all kinds of pods, by the name of their part."""

@@ -143,7 +143,8 @@ class ReleaseTest(unittest.TestCase):
 
     def upgrade_command(self, flags, values):
         (self.folder / "values.json").write_text(json.dumps(values))
-        return self.helm("upgrade", "--install", NAME, self.chart, "--values", self.folder / "values.json", "--wait", "--timeout=10m", *flags)
+        return self.helm("upgrade", "--install", NAME, self.chart, "--values", self.folder / "values.json", "--wait",
+                         "--timeout=10m", *flags)
 
     def upgrade(self, *flags, **changes):
         """Installs or upgrades. When Helm has ended, the cluster must be as the values say, without any further wait."""

@@ -103,7 +103,8 @@ registry:
   resources: {}
 
 # NAME: {config: a connector file}, and NAME: {sql: INSERT INTO ...}. Both also take replicas, args, resources,
-# envSecret (its keys become variables) and loginSecret (with the key "settings"; otherwise each gets a user with only its rights).
+# files (by name, beside its own in /etc/pessoa-worker), envSecret (its keys become variables) and loginSecret
+# (with the key "settings"; otherwise each gets a user with only its rights).
 connectors: {}
 queries: {}
 

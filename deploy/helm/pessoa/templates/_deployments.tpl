@@ -1,4 +1,4 @@
-{{/* The values of each connector and query, with its name, kind, file and text, as a JSON list. */}}
+{{/* The values of each connector and query, with its name, kind, main file and all its files, as a JSON list. */}}
 {{- define "pessoa.workers" -}}
 {{- $all := list }}
 {{- range $kind, $workers := dict "connector" .Values.connectors "query" .Values.queries }}
@@ -6,7 +6,7 @@
 {{- $isQuery := eq $kind "query" }}
 {{- $own := dict "name" (printf "%s-%s-%s" (include "pessoa.name" $) $kind $key) "kind" $kind }}
 {{- $_ := set $own "file" (ternary "query.sql" "connect.toml" $isQuery) }}
-{{- $_ := set $own "text" (ternary $worker.sql $worker.config $isQuery) }}
+{{- $_ := set $own "files" (dict $own.file (ternary $worker.sql $worker.config $isQuery)) }}
 {{- $all = append $all (mergeOverwrite (deepCopy $worker) $own) }}
 {{- end }}
 {{- end }}

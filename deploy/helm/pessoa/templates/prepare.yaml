@@ -6,9 +6,12 @@
 {{- $earlyHook := merge (dict "helm.sh/hook-weight" "-1") $hook }}
 {{- $files := dict "stateful-set.json" (include "pessoa.rendered" (list . "nodes.yaml") | fromJsonArray | last | toJson) }}
 {{- $items := list (dict "key" "stateful-set.json" "path" "stateful-set.json") }}
-{{- range include "pessoa.workers" . | fromJsonArray }}
-{{- $_ := set $files .name .text }}
-{{- $items = append $items (dict "key" .name "path" (printf "%s/%s" .name .file)) }}
+{{- range $worker := include "pessoa.workers" . | fromJsonArray }}
+{{- range $file, $text := .files }}
+{{- $key := printf "%s.%s" $worker.name $file }}
+{{- $_ := set $files $key $text }}
+{{- $items = append $items (dict "key" $key "path" (printf "%s/%s" $worker.name $file)) }}
+{{- end }}
 {{- end }}
 {{- define "pessoa.prepareRules" -}}
 {{- $name := include "pessoa.name" . -}}

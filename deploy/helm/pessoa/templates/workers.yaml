@@ -7,7 +7,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "pessoa.metadata" (list $ $name) | nindent 2 }}
-data: {{ dict $worker.file $worker.text | toJson }}
+data: {{ toJson $worker.files }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -24,7 +24,7 @@ spec:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
   template:
     metadata:
-      {{- include "pessoa.podMetadata" (list $ $name (dict "app.kubernetes.io/component" $worker.kind) (dict "checksum/file" (sha256sum $worker.text))) | nindent 6 }}
+      {{- include "pessoa.podMetadata" (list $ $name (dict "app.kubernetes.io/component" $worker.kind) (dict "checksum/file" (toJson $worker.files | sha256sum))) | nindent 6 }}
     spec:
       {{- include "pessoa.pod" $ | nindent 6 }}
       automountServiceAccountToken: false
