@@ -257,8 +257,10 @@ bool compactor::is_due(const topic_config& config, const persistence::compaction
   if (has_deleted_records(there) && protocol::has_waited_a_step(swept, config, wall)) return true;
   if (requested_end_ && (there.begin < *requested_end_ ? there.dirty_bytes > 0 : has_deleted_records(there)))
     return true;
+  // Otherwise each piece of a long copy would have the whole log written anew.
+  const auto oldest = is_behind_ ? std::max(there.oldest, swept) : there.oldest;
   return (there.clean_bytes > 0 && tombstones_->removable(wall, cleaned_by_all, read_by_all))
-         || protocol::compaction_due(there.clean_bytes, there.dirty_bytes, there.oldest, config, wall);
+         || protocol::compaction_due(there.clean_bytes, there.dirty_bytes, oldest, config, wall);
 }
 
 // In a segment that no new record would bring into a round.
@@ -418,7 +420,8 @@ void compactor::report_request(const topic_config& config, offset last_stable) {
 void compactor::report_delay(const topic_config& config, offset last_stable) {
   const auto all = options_.log->backlog(protocol::no_floor, any_time);
   const auto oldest = all.dirty_bytes > 0 ? all.oldest : all.active_time;
-  if (!protocol::is_overdue(oldest, config, options_.env->time->wall())) return report_.note_in_time();
+  if (is_behind_ || !protocol::is_overdue(oldest, config, options_.env->time->wall()))
+    return report_.note_in_time();
   report_.note_overdue(find_obstacle(config, last_stable, all.begin + 1));
 }
 

@@ -40,6 +40,8 @@ public:
   // When the role begins, and with new settings: a request or a short bound does not wait for the next upkeep.
   void configure(const topic_config& config);
   void note_bucket(bool may_have_records) { report_.note_bucket(may_have_records); }
+  // A follower that lacks committed records. Those that it gets may be old.
+  void note_behind(bool is_behind) { is_behind_ = is_behind; }
 
   // After the log may have changed. Cheap.
   void note_use() {
@@ -92,6 +94,7 @@ private:
   offset reach_;
   std::shared_ptr<round> round_; // a job that works on it holds it, too
   bool working_ = false;
+  bool is_behind_ = false;
   bool alone_ = false;
   bool rolling_ = false;                                // the next piece closes the active segment
   std::optional<protocol::kept_tombstones> tombstones_; // nullopt: the log was not looked at yet

@@ -138,6 +138,7 @@ void following::make_room() {
 
 void following::compact() {
   const auto indexed = options_.index != nullptr ? options_.index->position() : rules_.last_stable();
+  compactor_.note_behind(log().log_end() < rules_.leader_high_watermark());
   compactor_.go_on(options_.config, std::min(rules_.last_stable(), indexed), rules_.cleaned_by_all());
   next_job();
 }

@@ -102,7 +102,8 @@ class Steps(CommandWorld, SecuredWorld):
         self.upgrade(first, "1")
         self.fails(1, "node 2", "topic", "compact", "left")
         self.upgrade(second, "2")
-        self.assertEqual([self.topic(name)["config"]["max.compaction.lag.ms"] for name in ("left", "history")], ["604800000", str(2**63 - 1)])
+        lags = [int(self.topic(name)["config"]["max.compaction.lag.ms"]) for name in ("left", "history")]
+        self.assertEqual(lags, [604_800_000, 2**63 - 1])
         self.ok("topic", "compact", "left")
         self.assertEqual(self.ok("consume", "left", "-e").out, b"new\n")
 
