@@ -248,6 +248,7 @@ kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& 
   auto* share = std::get_if<protocol::share_request>(&request);
   if (share != nullptr) {
     share->first_settings = first_queue_settings(*this, *share);
+    share->first_chooser = first_queue_chooser(*this, *share);
     if (const auto* seek = std::get_if<protocol::seek_queue>(&share->what);
         seek != nullptr && !(seek->positions.empty() && seek->restored_topics.empty()))
       return logged("reset the offsets of queue " + pessoa::quoted(group),

@@ -128,8 +128,9 @@ kj::Promise<result<protocol::group_answer>> front::send_seek(const protocol::sha
         return search->read_topics().then(
             [this, request, search](const result<void>& read) -> kj::Promise<outcome> {
               if (!read) return outcome{read.error()};
-              return send_to_group(request.group, protocol::share_request{request.group, search->take_seek(),
-                                                                          request.first_settings});
+              return send_to_group(request.group,
+                                   protocol::share_request{request.group, search->take_seek(),
+                                                           request.first_settings, request.first_chooser});
             });
       });
 }

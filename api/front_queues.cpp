@@ -3,7 +3,9 @@
 #include "api/letter_defaults.hpp"
 #include "api/rights.hpp"
 #include "protocol/queue/queue_config.hpp"
+#include "schema/base/text.hpp"
 #include "schema/internal_topics.hpp"
+#include "schema/records/queue_defaults.hpp"
 
 #include <algorithm>
 
@@ -41,20 +43,6 @@ void hide_denied_records(const front& node, protocol::worker_answer& answer) {
   }
 }
 
-result<void> permit_dead_letters(const front& node, const peer::configure_queue& change,
-                                 const peer::queue_configured& before) {
-  const auto& changes = change.changes;
-  if (!changes.contains(dead_letter_topic_setting) && !changes.contains(dead_letter_copy_setting)) return {};
-  const auto& deciding =
-      change.replace || changes.contains(dead_letter_topic_setting) ? changes : before.settings;
-  const auto target = deciding.find(dead_letter_topic_setting);
-  if (target == deciding.end() || target->second.empty()) return {};
-  PESSOA_CHECK(permit_letter_topic(node, target->second));
-  for (const auto& topic : before.topics)
-    PESSOA_CHECK(permit(node, rights::dead_letter_source, resource_kind::topic, topic));
-  return {};
-}
-
 // For a change that gives the queue all defaults, because it replaces the settings or creates the queue.
 peer::configure_queue with_letter_defaults(const front& node, const std::string& queue,
                                            peer::configure_queue change,
@@ -64,6 +52,30 @@ peer::configure_queue with_letter_defaults(const front& node, const std::string&
   for (const auto& [name, value] : letter_defaults(node, queue, change.changes, before.topics))
     if (auto& given = change.changes[name]; given.empty()) given = value;
   return change;
+}
+
+// Returns the change as the coordinator gets it.
+result<peer::configure_queue> admit_change(const front& node, const std::string& queue,
+                                           const peer::configure_queue& asked,
+                                           const peer::queue_configured& before) {
+  auto out = with_letter_defaults(node, queue, asked, before);
+  out.caller = chooser_of(node);
+  const bool names_topic = asked.changes.contains(dead_letter_topic_setting);
+  if (!names_topic && !asked.changes.contains(dead_letter_copy_setting)) return out;
+  const bool has_defaults = asked.replace || before.settings.empty();
+  auto after = with_queue_defaults(queue, out.changes);
+  for (const auto* name : {dead_letter_topic_setting, dead_letter_copy_setting})
+    if (!has_defaults && !out.changes.contains(name))
+      after[name] = before.settings.contains(name) ? before.settings.at(name) : "";
+  const auto& target = after.at(dead_letter_topic_setting);
+  const bool is_free =
+      has_defaults && !names_topic && lower_case(after.at(dead_letter_copy_setting)) == "false";
+  if (target.empty() || is_free) return out;
+  PESSOA_CHECK(permit_letter_topic(node, target));
+  for (const auto& topic : before.topics)
+    PESSOA_CHECK(permit(node, rights::dead_letter_source, resource_kind::topic, topic));
+  PESSOA_CHECK(check_choice_can_work(node, queue, after, before.topics));
+  return out;
 }
 
 } // namespace
@@ -125,11 +137,11 @@ kj::Promise<result<void>> front::configure_queue(const std::string& queue, peer:
       return outcome{
           error{ec::invalid_config,
                 pessoa::quoted(queue) + " is a consumer group, and only share groups have settings"}};
-    if (auto permitted = permit_dead_letters(*this, change, *before); !permitted) return permitted;
+    const auto admitted = admit_change(*this, queue, change, *before);
+    if (!admitted) return outcome{admitted.error()};
     const auto action = "changed the settings of queue " + pessoa::quoted(queue);
-    return audited_if_in_doubt(
-               change.validate_only ? nullptr : security(), who_, action,
-               call_queue_coordinator({queue, with_letter_defaults(*this, queue, change, *before)}, deadline))
+    return audited_if_in_doubt(change.validate_only ? nullptr : security(), who_, action,
+                               call_queue_coordinator({queue, *admitted}, deadline))
         .then([log_change = change_logger(action), is_change = !change.validate_only](
                   const result<peer::queue_configured>& done) -> kj::Promise<outcome> {
           if (!done) return outcome{done.error()};

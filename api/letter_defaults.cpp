@@ -1,6 +1,8 @@
 #include "api/letter_defaults.hpp"
 
 #include "api/rights.hpp"
+#include "protocol/queue/letter_rights.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/records/queue_defaults.hpp"
 
 #include <algorithm>
@@ -52,6 +54,36 @@ share_settings first_queue_settings(const front& node, const protocol::share_req
   for (const auto& id : ids)
     if (const auto* topic = routes->find(id)) topics.push_back(topic->name);
   return letter_defaults(node, queue, given, topics);
+}
+
+letter_chooser chooser_of(const front& node) {
+  const auto& who = node.who();
+  const auto routes = node.routes();
+  if (routes->feature_level < level_with_safe_defaults || who.login == login_state::open) return {};
+  if (who.login == login_state::secret) return {letter_chooser::secret};
+  if (node.is_permissive()
+      && (who.login == login_state::anonymous || !check_valid_login(*routes->access, who, node.time())))
+    return {};
+  return {who.principal, std::string{host_of(who)}, who.login == login_state::password};
+}
+
+letter_chooser first_queue_chooser(const front& node, const protocol::share_request& request) {
+  const auto* open = std::get_if<protocol::open_queue>(&request.what);
+  return open != nullptr && open->is_restored ? letter_chooser{} : chooser_of(node);
+}
+
+result<void> check_choice_can_work(const front& node, const std::string& queue, share_settings settings,
+                                   const std::vector<std::string>& topics) {
+  const auto routes = node.routes();
+  if (routes->feature_level >= level_with_safe_defaults) return {};
+  std::erase_if(settings, [](const auto& setting) { return setting.second.empty(); });
+  PESSOA_TRY(const auto config, protocol::queue_config::parse(settings));
+  for (const auto& topic : topics)
+    if (const auto verdict = protocol::judge_letters(*routes->access, queue, config, {}, topic);
+        !verdict.refusal.empty())
+      return {ec::unsupported_version,
+              "finish the upgrade of all nodes first: until then, " + verdict.refusal};
+  return {};
 }
 
 result<void> permit_letter_topic(const front& node, const std::string& name) {

@@ -2,8 +2,9 @@
 
 #include "api/letter_defaults.hpp"
 #include "api/rights.hpp"
-#include "protocol/queue/queue_config.hpp"
+#include "protocol/queue/letter_rights.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/internal_topics.hpp"
 
 #include <algorithm>
@@ -81,7 +82,22 @@ kj::Promise<result<void>> change_unused(front& node, const std::string& queue,
       });
 }
 
-queue_report make_queue_report(const front& node, protocol::queue_described known) {
+void add_letter_refusal(const actors::routing_snapshot& routes, const std::string& queue,
+                        const letter_chooser& chooser, queue_report& report) {
+  const auto config = protocol::queue_config::parse(report.settings);
+  if (!config) return;
+  for (const auto& partition : report.partitions) {
+    if (partition.key.index != partition_id{0}) continue;
+    report.letter_refusal =
+        protocol::judge_letters(*routes.access, queue, *config, chooser, partition.topic).refusal;
+    if (report.letter_refusal.empty()) continue;
+    report.letter_remedy =
+        protocol::letter_remedy(queue, *config, chooser, routes.feature_level >= level_with_safe_defaults);
+    return;
+  }
+}
+
+queue_report make_queue_report(const front& node, const std::string& queue, protocol::queue_described known) {
   queue_report out{std::move(known.settings), known.workers};
   out.created = known.created;
   const auto routes = node.routes();
@@ -100,6 +116,8 @@ queue_report make_queue_report(const front& node, protocol::queue_described know
     }
   }
   std::ranges::stable_sort(out.partitions, {}, &queue_partition_report::topic);
+  out.letters_chosen_by = known.chooser.principal;
+  add_letter_refusal(*routes, queue, known.chooser, out);
   return out;
 }
 
@@ -118,26 +136,32 @@ kj::Promise<result<queue_report>> describe_queue(front& node, const std::string&
   return ask_queue(node, queue, protocol::describe_queue{})
       .then([&node, queue](coordinator_answer done) -> result<queue_report> {
         PESSOA_TRY(auto known, described_in(std::move(done), queue));
-        return make_queue_report(node, std::move(known));
+        return make_queue_report(node, queue, std::move(known));
       });
 }
 
 kj::Promise<result<bool>> create_queue(front& node, const std::string& queue,
                                        const std::vector<std::string>& topics, share_settings settings,
-                                       bool validate_only) {
+                                       bool validate_only, bool is_restored) {
   const auto target = settings.find(dead_letter_topic_setting);
   const bool has_letters = target != settings.end() && !target->second.empty();
   const auto request = [&]() -> result<protocol::open_queue> {
     PESSOA_CHECK(permit(node, rights::change_settings, resource_kind::group, queue));
+    if (is_restored) PESSOA_CHECK(permit(node, rights::operate_cluster, resource_kind::cluster));
     if (has_letters) PESSOA_CHECK(permit_letter_topic(node, target->second));
     PESSOA_CHECK(protocol::check_queue_changes(settings));
     PESSOA_TRY(auto ids, find_queue_topics(node, topics, rights::work_in_queue));
-    return protocol::open_queue{std::move(ids), std::move(settings), validate_only};
+    return protocol::open_queue{std::move(ids), std::move(settings), validate_only, is_restored};
   }();
   if (!request) return result<bool>{request.error()};
-  return ask_queue(node, queue, *request).then([](const coordinator_answer& done) -> result<bool> {
+  // Clients validate first. Only then is it known that the queue is new, while a refusal still changes nothing.
+  auto can_work =
+      validate_only ? check_choice_can_work(node, queue, *request->create_with, topics) : result<void>{};
+  return ask_queue(node, queue, *request).then([can_work](const coordinator_answer& done) -> result<bool> {
     PESSOA_CHECK(done);
-    return !std::get<protocol::queue_opened>(*done).existed;
+    if (std::get<protocol::queue_opened>(*done).existed) return false;
+    PESSOA_CHECK(can_work);
+    return true;
   });
 }
 

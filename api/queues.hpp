@@ -25,13 +25,16 @@ struct queue_report {
   std::vector<queue_partition_report> partitions = {};
   int32_t hidden_topics = 0;
   int64_t created = 0; // as in queue_changed
+  std::string letters_chosen_by = {};
+  std::string letter_refusal = {},
+              letter_remedy = {}; // for the first visible topic that gets no dead letters
 };
 
 kj::Promise<result<queue_report>> describe_queue(front& node, const std::string& queue);
 // Returns false if it exists. Errors also: unknown_topic, invalid_config.
 kj::Promise<result<bool>> create_queue(front& node, const std::string& queue,
                                        const std::vector<std::string>& topics, share_settings settings,
-                                       bool validate_only);
+                                       bool validate_only, bool is_restored);
 // Adds the topics. Returns them, or without any those of the queue. Error also: unknown_topic.
 kj::Promise<result<std::vector<std::string>>> open_queue(front& node, const std::string& queue,
                                                          const std::vector<std::string>& topics);

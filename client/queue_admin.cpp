@@ -25,14 +25,15 @@ result<void> ensure_letter_topic(const cluster& on, const share_settings& config
   return why;
 }
 
-result<bool> call_create(const cluster& on, const new_queue& queue, bool validate_only) {
-  return on.internals()->wait<bool>(
-      [queue, validate_only](engine& core) { return create_queue(core, queue, validate_only); });
+result<bool> call_create(const cluster& on, const new_queue& queue, bool validate_only, queue_origin origin) {
+  return on.internals()->wait<bool>([queue, validate_only, origin](engine& core) {
+    return create_queue(core, queue, validate_only, origin);
+  });
 }
 
 // Requires: the queue was missing a moment ago. It may exist now by an attempt whose answer was lost.
-result<bool> create_missing(const cluster& on, const new_queue& queue) {
-  PESSOA_TRY(const auto created, call_create(on, queue, false));
+result<bool> create_missing(const cluster& on, const new_queue& queue, queue_origin origin) {
+  PESSOA_TRY(const auto created, call_create(on, queue, false, origin));
   if (created) return true;
   auto wanted = queue.config;
   std::erase_if(wanted, [](const auto& setting) { return setting.second.empty(); });
@@ -106,10 +107,10 @@ std::optional<int64_t> queue_description::next_due_ms() const {
 result<bool> queue_admin::create(const new_queue& queue) const {
   auto whole = queue;
   whole.config = with_queue_defaults(queue.name, queue.config);
-  PESSOA_TRY(const auto is_missing, call_create(cluster_, whole, true));
+  PESSOA_TRY(const auto is_missing, call_create(cluster_, whole, true, queue_origin::caller));
   if (!is_missing) return false;
   PESSOA_CHECK(ensure_letter_topic(cluster_, whole.config));
-  return create_missing(cluster_, whole);
+  return create_missing(cluster_, whole, queue_origin::caller);
 }
 
 result<std::vector<std::string>> queue_admin::list() const {
@@ -175,7 +176,7 @@ result<stored_queue> read_stored_queue(const cluster& on, const std::string& nam
 }
 
 result<void> check_queue_creation(const cluster& on, const std::string& name, const share_settings& config) {
-  PESSOA_CHECK(call_create(on, {name, {}, settings_to_restore(config, name)}, true));
+  PESSOA_CHECK(call_create(on, {name, {}, settings_to_restore(config, name)}, true, queue_origin::backup));
   return {};
 }
 
@@ -183,9 +184,9 @@ result<bool> restore_queue(const cluster& on, const std::string& name, const sha
                            const std::map<std::string, stored_queue_topic>& topics) {
   constexpr size_t call_partitions_max = 1'000, call_bytes = 512U << 10U;
   const new_queue queue{name, {}, settings_to_restore(config, name)};
-  PESSOA_TRY(auto created, call_create(on, queue, true));
+  PESSOA_TRY(auto created, call_create(on, queue, true, queue_origin::backup));
   if (created) {
-    PESSOA_TRY(created, create_missing(on, queue));
+    PESSOA_TRY(created, create_missing(on, queue, queue_origin::backup));
   }
   std::vector<std::vector<restored_partition>> calls;
   size_t bytes = 0;

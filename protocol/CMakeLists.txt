@@ -129,6 +129,7 @@ pessoa_library(pessoa_protocol PLANTED
     queue/dispatcher_retries.cpp
     queue/dispatcher_sessions.cpp
     queue/dispatcher_stores.cpp
+    queue/letter_rights.cpp
     queue/open_records.cpp
     queue/queue_config.cpp
     queue/queue_partition.cpp
@@ -156,7 +157,7 @@ pessoa_library(pessoa_protocol PLANTED
   PRIVATE_LINK pessoa_re2 pessoa_json)
 # tests/protocol links copies of these with planted bugs, and the linker takes whole objects.
 set_source_files_properties(group/epoch_doubts.cpp group/growth_watch.cpp group/idle_groups.cpp group/partition_starts.cpp
-  queue/revived_letters.cpp PROPERTIES UNITY_GROUP planted)
+  queue/letter_rights.cpp queue/revived_letters.cpp PROPERTIES UNITY_GROUP planted)
 set_source_files_properties(metadata/enforcement_watch.cpp PROPERTIES UNITY_GROUP planted_enforcement)
 # The simulator has a copy of this one too.
 set_source_files_properties(group/consumer_group.cpp PROPERTIES UNITY_GROUP planted_twice)

@@ -21,6 +21,8 @@ public:
   [[nodiscard]] std::string name_of(const topic_id& topic) const override;
   [[nodiscard]] bool has_due_times(const topic_id& topic) const override;
   [[nodiscard]] bool serves_committed_only(const topic_id& topic) const override;
+  [[nodiscard]] const protocol::access_state& access() const override { return *routes_->access; }
+  [[nodiscard]] int32_t feature_level() const override { return routes_->feature_level; }
   [[nodiscard]] result<topic_id> dead_letter_target(const std::string& name) const override;
 
 private:

@@ -98,6 +98,9 @@ kj::Promise<result<stored_queue>> describe_from(engine& core, const std::shared_
     so_far->created = in.getCreated();
     so_far->seek_revives_letters = in.getSeekRevivesLetters();
     out.hidden_topics = in.getHiddenTopics();
+    out.letters_chosen_by = text(in.getLettersChosenBy());
+    out.letter_refusal = text(in.getLetterRefusal());
+    out.letter_remedy = text(in.getLetterRemedy());
     for (const auto partition : in.getPartitions())
       PESSOA_CHECK(add_queue_partition(partition, *so_far));
     if (!answer.hasNext()) return next_page{};
@@ -142,11 +145,13 @@ send_letters(Call call, const std::string& queue, const topic_id& topic, const l
 
 } // namespace
 
-kj::Promise<result<bool>> create_queue(engine& core, const new_queue& queue, bool validate_only) {
-  const auto build = [queue, validate_only](wire::Admin::Client& admin) {
+kj::Promise<result<bool>> create_queue(engine& core, const new_queue& queue, bool validate_only,
+                                       queue_origin origin) {
+  const auto build = [queue, validate_only, origin](wire::Admin::Client& admin) {
     auto call = admin.createQueueRequest();
     write_queue_topics(queue.topics, call);
     write_config(queue.config, call.initConfig(static_cast<unsigned>(queue.config.size())));
+    call.setRestored(origin == queue_origin::backup);
     call.setValidateOnly(validate_only);
     return call;
   };

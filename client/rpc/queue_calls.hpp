@@ -7,7 +7,9 @@
 namespace pessoa::client {
 
 // With the settings as they are given.
-kj::Promise<result<bool>> create_queue(engine& core, const new_queue& queue, bool validate_only = false);
+enum class queue_origin : uint8_t { caller, backup };
+kj::Promise<result<bool>> create_queue(engine& core, const new_queue& queue, bool validate_only = false,
+                                       queue_origin origin = queue_origin::caller);
 kj::Promise<result<std::vector<std::string>>> open_queue(engine& core, const std::string& queue,
                                                          const std::vector<std::string>& topics);
 kj::Promise<result<stored_queue>> describe_queue(engine& core, const std::string& queue, bool with_bounds);

@@ -77,6 +77,9 @@ void write_queue_header(const api::queue_report& report, wire::QueueDescription:
   out.setCreated(report.created);
   out.setSeekRevivesLetters(true);
   out.setHiddenTopics(report.hidden_topics);
+  out.setLettersChosenBy(text(report.letters_chosen_by));
+  out.setLetterRefusal(text(report.letter_refusal));
+  out.setLetterRemedy(text(report.letter_remedy));
 }
 
 // Requires: `out` has its `next`.
@@ -193,7 +196,8 @@ kj::Promise<void> create_queue(rpc_caller& caller, create_queue_context context)
     const auto topics = read_topics(in.getTopics());
     auto settings = read_settings(in.getConfig());
     if (!topics || !settings) return fail(context, topics ? settings.error() : topics.error());
-    return api::create_queue(caller.to, queue, *topics, std::move(*settings), in.getValidateOnly())
+    return api::create_queue(caller.to, queue, *topics, std::move(*settings), in.getValidateOnly(),
+                             in.getRestored())
         .then([context](const result<bool>& created) mutable {
           if (!created) return refuse(context, created.error());
           context.getResults().setCreated(*created);

@@ -86,6 +86,36 @@ access_decision decide_access(const access_state& state, const access_question& 
   return out;
 }
 
+const access_rule* find_wider_reader(const access_state& state, std::string_view copy,
+                                     std::string_view original) {
+  constexpr std::string_view everybody = "User:*";
+  const auto is_about = [](const access_rule& rule, std::string_view topic) {
+    return rule.kind == resource_kind::topic && operation_matches(rule, access_operation::read)
+           && name_matches(rule, topic);
+  };
+  std::vector<const access_rule*> readers, allowing, denying;
+  for (const auto& rule : state.rules) {
+    if (!rule.deny && is_about(rule, copy)) readers.push_back(&rule);
+    if (is_about(rule, original)) (rule.deny ? denying : allowing).push_back(&rule);
+  }
+  for (const auto* reader : readers) {
+    const auto includes = [&](const access_rule* rule) {
+      return rule->principal == everybody || rule->principal == reader->principal;
+    };
+    const auto covers = [&](const access_rule* rule) {
+      return includes(rule) && (rule->host == "*" || rule->host == reader->host);
+    };
+    // A denial of both topics opens no way round.
+    const auto excludes = [&](const access_rule* rule) {
+      return (includes(rule) || reader->principal == everybody) && !name_matches(*rule, copy);
+    };
+    if (!is_admin(state, {reader->principal})
+        && (std::ranges::none_of(allowing, covers) || std::ranges::any_of(denying, excludes)))
+      return reader;
+  }
+  return nullptr;
+}
+
 bool may_access_some(const access_state& state, const access_question& asked) {
   const auto rules = rules_for(state, asked);
   const auto is_effective = [&rules](const access_rule* allowing) {

@@ -24,6 +24,10 @@ access_decision decide_access(const access_state& state, const access_question& 
 bool may_access_some(const access_state& state, const access_question& asked);
 bool may_access_all(const access_state& state, const access_question& asked);
 
+// A rule that lets somebody read the topic `copy`, who is not sure to be allowed to read `original` from the same hosts. Null: none.
+const access_rule* find_wider_reader(const access_state& state, std::string_view copy,
+                                     std::string_view original);
+
 // "*", an address, or a network.
 bool is_host_pattern(std::string_view text);
 

@@ -239,6 +239,7 @@ struct queue_described {
   std::map<topic_id, int32_t> topics = {}; // as in queue_changed
   int32_t workers = 0;
   int64_t created = 0; // as in queue_changed
+  letter_chooser chooser = {};
 };
 
 // Adds the topics to a queue that exists. With settings, it creates the queue instead, and changes none that exists.
@@ -247,6 +248,7 @@ struct open_queue {
   std::set<topic_id> topics;
   std::optional<share_settings> create_with = {};
   bool validate_only = false;
+  bool is_restored = false; // the settings are from a backup
 };
 struct queue_opened {
   bool existed = false;
@@ -275,6 +277,7 @@ struct share_request {
                open_queue>
       what;
   share_settings first_settings = {}; // if it creates the queue, they take the place of defaults
+  letter_chooser first_chooser = {};  // likewise
 };
 struct group_refused {
   error why;

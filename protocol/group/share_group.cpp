@@ -52,7 +52,10 @@ void share_group::log_header(const group_context& at) {
 // -- members ---
 
 void share_group::handle(request_id id, const share_request& asked, const group_context& at) {
-  if (is_blank()) header_.settings = with_queue_defaults(header_.group, asked.first_settings);
+  if (is_blank()) {
+    header_.settings = with_queue_defaults(header_.group, asked.first_settings);
+    header_.chooser = asked.first_chooser;
+  }
   // A dispatcher of release 0.6 would not create the dead-letter topic.
   if (may_lack_settings_ && at.topics.feature_level() >= level_with_safe_defaults)
     complete_stored_settings(at);
@@ -127,9 +130,9 @@ void share_group::claim(request_id id, const peer::claim_partition& asked, const
   record.claimed_in = asked.epoch;
   record.sequence = 0;
   at.out.decide({record});
-  at.out.answer(id,
-                peer::queue_answer{peer::partition_claimed{record.claim, header_.settings, record.progress,
-                                                           key.index.value() >= topic->second}});
+  at.out.answer(
+      id, peer::queue_answer{peer::partition_claimed{record.claim, header_.settings, record.progress,
+                                                     key.index.value() >= topic->second, header_.chooser}});
 }
 
 progress_changed* share_group::find_claimed(const peer::claimed_progress& claimed) {
@@ -138,7 +141,7 @@ progress_changed* share_group::find_claimed(const peer::claimed_progress& claime
 }
 
 void share_group::store(request_id id, const peer::store_progress& asked, const group_context& at) {
-  peer::claims_checked out{{}, header_.settings};
+  peer::claims_checked out{{}, header_.settings, header_.chooser};
   std::vector<group_record> records;
   for (const auto& claimed : asked.partitions) {
     auto* record = find_claimed(claimed);
@@ -156,7 +159,7 @@ void share_group::store(request_id id, const peer::store_progress& asked, const 
 
 void share_group::report(request_id id, const peer::report_workers& asked, const group_context& at) {
   workers_[asked.node] = {asked.workers, at.now};
-  peer::claims_checked out{{}, header_.settings};
+  peer::claims_checked out{{}, header_.settings, header_.chooser};
   for (const auto& claimed : asked.partitions)
     if (find_claimed(claimed) == nullptr) out.ended.push_back(claimed.claim);
   at.out.answer(id, peer::queue_answer{std::move(out)});
@@ -184,8 +187,10 @@ void share_group::configure(request_id id, const peer::configure_queue& asked, c
     return at.out.answer_proven(id, peer::queue_answer{peer::queue_configured{}});
   auto settings = changed_settings(asked, at.topics);
   if (!settings) return at.out.answer(id, group_refused{settings.error()});
-  if (!asked.validate_only && (is_blank() || *settings != header_.settings)) {
+  const auto chooser = is_blank() || asked.chooses_letters() ? asked.caller : header_.chooser;
+  if (!asked.validate_only && (is_blank() || *settings != header_.settings || chooser != header_.chooser)) {
     header_.settings = *settings;
+    header_.chooser = chooser;
     log_header(at);
   }
   const auto names = topic_names(at.topics);
@@ -236,6 +241,7 @@ void share_group::perform(request_id id, const describe_queue& /*asked*/, const 
   }
   out.exists = !is_blank();
   out.created = header_.created;
+  out.chooser = header_.chooser;
   out.settings = header_.settings;
   out.topics = header_.topics;
   out.workers = count_workers(at.now);

@@ -104,7 +104,8 @@ void dead_letters::add_letter(const open_record& record, record_view letter, con
       {letter_header::offset, std::to_string(record.at.value())},
       {letter_header::group, origin.group},
       {letter_header::deliveries, std::to_string(record.status.deliveries)},
-      {letter_header::message, cause_of_death(record, records.reason_of(record.at))},
+      {letter_header::message,
+       cause_of_death(record, origin.has_reasons ? records.reason_of(record.at) : std::string_view{})},
       {letter_header::series, std::to_string(origin.series)},
   }};
   // The record may be a letter of another queue.

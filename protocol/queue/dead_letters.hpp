@@ -15,6 +15,7 @@ struct letter_origin {
   offset log_start{0};
   timestamp now = no_timestamp;
   int64_t series = 0;
+  bool has_reasons = true; // the workers'
 };
 
 class dead_letters {

@@ -24,7 +24,8 @@ void dispatcher::on_outcome(uint64_t task, const std::optional<partition_key>& p
   if (task == report_task_) return finish_report(outcome);
   const auto found = partition ? partitions_.find(*partition) : partitions_.end();
   if (found == partitions_.end()) return;
-  if (const auto* claimed = answer_in<peer::partition_claimed>(outcome)) apply(claimed->settings);
+  if (const auto* claimed = answer_in<peer::partition_claimed>(outcome))
+    apply(claimed->settings, claimed->chooser);
   found->second.on_outcome(task, outcome);
   if (found->second.claim() == 0 && !is_wanted(*partition)) return drop(*partition);
   changed(*partition);

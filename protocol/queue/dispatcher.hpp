@@ -114,7 +114,7 @@ private:
   void finish_store(const task_outcome& outcome);
   void report();
   void finish_report(const task_outcome& outcome);
-  void apply(const share_settings& settings);
+  void apply(const share_settings& settings, const letter_chooser& chooser);
   void end_claims(const std::vector<int64_t>& ended);
   [[nodiscard]] bool is_idle() const;
 

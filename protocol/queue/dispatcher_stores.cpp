@@ -42,7 +42,7 @@ void dispatcher::finish_store(const task_outcome& outcome) {
   const auto* checked = answer_in<peer::claims_checked>(outcome);
   if (checked != nullptr) {
     end_claims(checked->ended);
-    apply(checked->settings);
+    apply(checked->settings, checked->chooser);
   } else {
     store_at_ = std::max(store_at_, context_.now + coordinator_retry_pause);
   }
@@ -82,15 +82,16 @@ void dispatcher::finish_report(const task_outcome& outcome) {
   }
   if (task >= reports_from_) reports_from_ = 0;
   end_claims(checked->ended);
-  apply(checked->settings);
+  apply(checked->settings, checked->chooser);
 }
 
-void dispatcher::apply(const share_settings& settings) {
-  if (settings == settings_) return;
+void dispatcher::apply(const share_settings& settings, const letter_chooser& chooser) {
+  if (settings == settings_ && chooser == context_.chooser) return;
   auto config = queue_config::parse(settings);
   if (!config) return; // a newer release's, which its feature level keeps away from this node
   const bool reads_differently = config->read_committed != context_.config.read_committed;
   settings_ = settings;
+  context_.chooser = chooser;
   context_.config = std::move(*config);
   for (auto& [key, partition] : partitions_) {
     if (reads_differently) partition.forget_batches();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "protocol/partition/requests.hpp"
+#include "protocol/queue/letter_rights.hpp"
 #include "protocol/queue/open_records.hpp"
 #include "protocol/queue/queue_memory.hpp"
 #include "schema/records/queue_messages.hpp"
@@ -25,6 +26,8 @@ public:
   [[nodiscard]] virtual std::string name_of(const topic_id& topic) const = 0;       // empty: there is none
   [[nodiscard]] virtual bool has_due_times(const topic_id& /*topic*/) const { return false; } // index.due
   [[nodiscard]] virtual bool serves_committed_only(const topic_id& /*topic*/) const { return false; }
+  [[nodiscard]] virtual const access_state& access() const = 0;
+  [[nodiscard]] virtual int32_t feature_level() const = 0;
   // Errors: unknown_topic, invalid_config.
   [[nodiscard]] virtual result<topic_id> dead_letter_target(const std::string& name) const = 0;
 };
@@ -86,6 +89,7 @@ struct queue_context {
   const queue_cluster& cluster;
   queue_memory memory;
   queue_config config = {};
+  letter_chooser chooser = {};
   queue_events events = {};
   queue_effects effects = {};
   instant now = {};

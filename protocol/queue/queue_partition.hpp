@@ -92,6 +92,8 @@ private:
   void write_letters();
   // Returns whether there is a target to write to.
   bool choose_target();
+  // nullopt: the access rules allow no letters now, or the topic is deleted.
+  std::optional<letter_origin> admit_letters();
   void bury_without_letters();
   void finish_letter_task(const task_outcome& outcome);
   void fail_letters(const error& why);

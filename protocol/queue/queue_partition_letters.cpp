@@ -1,6 +1,7 @@
 // The steps by which a partition's dying records become done, and dead ones open again.
 #include "protocol/queue/queue_partition.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/feature_level.hpp"
 #include "schema/probes.hpp"
 #include "schema/records/queue_defaults.hpp"
 
@@ -30,14 +31,9 @@ void queue_partition::write_letters() {
     return;
   }
   if (!letters_->has_batch()) {
-    const auto& cluster = context_.cluster;
-    // It is stored with the first intent.
-    if (retries_.series == 0) retries_.series = std::max<int64_t>(context_.wall.value(), 1);
-    const letter_origin origin{context_.group, cluster.name_of(key_.topic),
-                               key_.index,     cluster.log_start(key_),
-                               context_.wall,  retries_.series};
-    if (origin.topic.empty()) return; // deleted: its leader is about to end
-    const auto unread = letters_->prepare(*records_, cache_, context_.config.copies_records, origin,
+    const auto origin = admit_letters();
+    if (!origin) return;
+    const auto unread = letters_->prepare(*records_, cache_, context_.config.copies_records, *origin,
                                           *context_.memory.letters);
     if (!unread) return fail_letters(unread.error());
     if (*unread) return read(**unread);
@@ -45,6 +41,35 @@ void queue_partition::write_letters() {
   if (stored_version_ < letters_->required_version()) return;
   const partition_key target{letters_->state().target, partition_id{0}};
   letter_task_ = context_.start_task(key_, call_node{peer::append_letters{target, letters_->batch()}});
+}
+
+// An intent was allowed when it was made, and is finished, because its letters may be there already.
+std::optional<letter_origin> queue_partition::admit_letters() {
+  const auto& cluster = context_.cluster;
+  const auto& config = context_.config;
+  const auto topic = cluster.name_of(key_.topic);
+  if (topic.empty()) return std::nullopt; // deleted: its leader is about to end
+  const auto verdict = judge_letters(cluster.access(), context_.group, config, context_.chooser, topic);
+  if (!verdict.refusal.empty() && !letters_->has_intent()) {
+    letters_->drop_batch();
+    fail_letters(
+        {ec::topic_denied, joined(verdict.refusal, "; ",
+                                  letter_remedy(context_.group, config, context_.chooser,
+                                                cluster.feature_level() >= level_with_safe_defaults))});
+    return std::nullopt;
+  }
+  // It is stored with the first intent.
+  if (retries_.series == 0) retries_.series = std::max<int64_t>(context_.wall.value(), 1);
+  // The verdict says nothing about the earlier target of an intent.
+  const bool is_judged = cluster.access().mode != security_mode::enforcing
+                         || cluster.name_of(letters_->state().target) == config.dead_letter_topic;
+  return letter_origin{context_.group,
+                       topic,
+                       key_.index,
+                       cluster.log_start(key_),
+                       context_.wall,
+                       retries_.series,
+                       verdict.has_reasons && is_judged};
 }
 
 // An intent is finished with its own target, because its letters may be there already.
@@ -66,8 +91,7 @@ bool queue_partition::choose_target() {
   const auto target = cluster.dead_letter_target(name);
   if (!target) {
     // Only the queue's own, because naming another topic needs no right to create it.
-    if (target.error().code == ec::unknown_topic
-        && (name == default_letter_topic(context_.group) || name == spare_letter_topic(context_.group)))
+    if (target.error().code == ec::unknown_topic && is_own_letter_topic(context_.group, name))
       letter_task_ = context_.start_task(key_, create_letter_topic{name});
     else
       fail_letters(target.error());

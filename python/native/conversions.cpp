@@ -228,7 +228,7 @@ nb::object to_python(const client::queue_partition_description& partition) {
 nb::object to_python(const client::queue_description& queue) {
   return construct("QueueDescription", queue.name, queue.config, queue.chosen_config, queue.workers,
                    queue.partitions, queue.hidden_topics, queue.topics(), queue.counts(), queue.lag(),
-                   queue.next_due_ms());
+                   queue.next_due_ms(), queue.letters_chosen_by, queue.letter_refusal, queue.letter_remedy);
 }
 
 nb::object to_python(const client::expired_letter& letter) {

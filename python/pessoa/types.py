@@ -296,6 +296,9 @@ class QueueDescription:
     counts: QueueCounts
     lag: int | None  # None: that of a partition is not known
     next_due_ms: int | None = None  # of the scheduled jobs
+    letters_chosen_by: str = ""  # "User:NAME" or "secret": the login whose rights dead letters need; empty if it is not known
+    letter_refusal: str = ""  # why the access rules allow no dead letters for one of its topics; empty if they do
+    letter_remedy: str = ""
 
 
 @dataclass(frozen=True)

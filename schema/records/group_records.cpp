@@ -43,9 +43,6 @@ constexpr auto fields_of(const last_marker_changed&) {
   using r = last_marker_changed;
   return std::tuple{&r::epoch, &r::number, &r::at};
 }
-constexpr auto fields_of(const queue_changed&) {
-  return std::tuple{&queue_changed::settings, &queue_changed::topics, &queue_changed::created};
-}
 constexpr auto fields_of(const progress_changed&) {
   using r = progress_changed;
   return std::tuple{&r::claim, &r::claimed_in, &r::sequence, &r::progress};
@@ -109,9 +106,12 @@ encoded_group_record to_bytes(const last_marker_removed& r) {
   return {key_of(kind::last_marker, r.producer), std::nullopt};
 }
 encoded_group_record to_bytes(const queue_changed& r) {
-  auto value = value_of(r);
-  if (r.created == 0) value.pop_back(); // earlier releases refuse the field
-  return {key_of(kind::queue, r.group), std::move(value)};
+  field_writer value{value_version};
+  value.put_all(r.settings, r.topics);
+  // Earlier releases refuse the other fields.
+  if (r.created != 0 || r.chooser.is_known()) value.put(r.created);
+  if (r.chooser.is_known()) value.put_all(r.chooser.principal, r.chooser.host, r.chooser.has_password);
+  return {key_of(kind::queue, r.group), value.finish()};
 }
 encoded_group_record to_bytes(const queue_removed& r) { return {key_of(kind::queue, r.group), std::nullopt}; }
 encoded_group_record to_bytes(const progress_changed& r) {
@@ -138,6 +138,14 @@ result<group_record> read_value(field_reader value, Record record, size_t added 
   std::apply([&](auto... field) { (read(field), ...); }, fields);
   if (!value.ended()) return damaged("value");
   return group_record{std::move(record)};
+}
+
+result<group_record> read_queue_value(field_reader value, queue_changed out) {
+  value.get_all(out.settings, out.topics);
+  if (!value.ended()) value.get(out.created);
+  if (!value.ended()) value.get_all(out.chooser.principal, out.chooser.host, out.chooser.has_password);
+  if (!value.ended()) return damaged("value");
+  return group_record{std::move(out)};
 }
 
 } // namespace
@@ -220,7 +228,7 @@ result<group_record> decode_group_record(byte_view key, std::optional<byte_view>
   case kind::last_marker:
     return read_value(v, last_marker_changed{producer});
   case kind::queue:
-    return read_value(v, queue_changed{group}, 1);
+    return read_queue_value(v, queue_changed{group});
   case kind::queue_progress:
     return read_value(v, progress_changed{group, partition});
   case kind::noted_topic:

@@ -144,6 +144,7 @@ struct queue_changed {
   std::map<topic_id, int32_t>
       topics;          // that it has read, each with its number of partitions at the first read
   int64_t created = 0; // tells it from earlier queues of its name; 0: from before feature level 6
+  letter_chooser chooser = {};
   friend bool operator==(const queue_changed&, const queue_changed&) = default;
 };
 struct queue_removed {

@@ -19,6 +19,10 @@ std::string spare_letter_topic(const std::string& queue) {
   return joined(stem, "-", crc32c(as_bytes(queue)), ".dead");
 }
 
+bool is_own_letter_topic(const std::string& queue, const std::string& topic) {
+  return topic == default_letter_topic(queue) || topic == spare_letter_topic(queue);
+}
+
 std::map<std::string, std::string> letter_topic_config() {
   return {{"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}};
 }

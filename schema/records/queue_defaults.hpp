@@ -9,6 +9,8 @@ namespace pessoa {
 [[nodiscard]] std::string default_letter_topic(const std::string& queue);
 // For a queue that cannot have NAME.dead: its name as far as a topic can have it, and a checksum.
 [[nodiscard]] std::string spare_letter_topic(const std::string& queue);
+// Whether it has one of those two names.
+[[nodiscard]] bool is_own_letter_topic(const std::string& queue, const std::string& topic);
 // The settings of a new dead-letter topic, which has one partition.
 [[nodiscard]] std::map<std::string, std::string> letter_topic_config();
 

@@ -24,6 +24,7 @@ struct partition_claimed {
   share_settings settings;
   std::string progress;     // encoded
   bool added_later = false; // after the queue first read the topic
+  letter_chooser chooser = {};
   friend bool operator==(const partition_claimed&, const partition_claimed&) = default;
 };
 
@@ -48,6 +49,7 @@ struct report_workers {
 struct claims_checked {
   std::vector<int64_t> ended;
   share_settings settings = {};
+  letter_chooser chooser = {};
   friend bool operator==(const claims_checked&, const claims_checked&) = default;
 };
 
@@ -56,6 +58,12 @@ struct configure_queue {
   share_settings changes; // an empty value restores the default
   bool replace = false;   // so does leaving a setting out
   bool validate_only = false;
+  letter_chooser caller = {}; // stored if it chooses_letters(), or creates the queue
+
+  [[nodiscard]] bool chooses_letters() const {
+    return replace || changes.contains(dead_letter_topic_setting)
+           || changes.contains(dead_letter_copy_setting);
+  }
   friend bool operator==(const configure_queue&, const configure_queue&) = default;
 };
 struct queue_configured {

@@ -29,6 +29,19 @@ inline constexpr std::string_view prefix = "__dlq.errors.", topic = "__dlq.error
                                   message = "__dlq.errors.message", series = "__dlq.errors.series";
 } // namespace letter_header
 
+// The login that has chosen a queue's dead-letter settings (protocol/queue/letter_rights.hpp).
+struct letter_chooser {
+  static constexpr const char* secret = "secret"; // in place of a principal: a holder of the cluster's secret
+
+  // Empty: it had no login, or the queue is restored, or was configured below feature level 6.
+  std::string principal = {};
+  std::string host = {};
+  bool has_password = false;
+
+  [[nodiscard]] bool is_known() const { return !principal.empty(); }
+  friend bool operator==(const letter_chooser&, const letter_chooser&) = default;
+};
+
 enum class delivery_state : uint8_t {
   ready,
   held,

@@ -40,6 +40,17 @@ result<share_settings> read_queue_settings(capnp::List<Setting>::Reader in) {
   return out;
 }
 
+void write_chooser(const letter_chooser& chooser, LetterChooser::Builder out) {
+  const auto& [principal, host, has_password] = chooser;
+  out.setPrincipal(to_wire(principal));
+  out.setHost(to_wire(host));
+  out.setHasPassword(has_password);
+}
+
+letter_chooser read_chooser(LetterChooser::Reader in) {
+  return {from_wire(in.getPrincipal()), from_wire(in.getHost()), in.getHasPassword()};
+}
+
 void write_claims(const std::vector<peer::claimed_progress>& claims,
                   capnp::List<ClaimedProgress>::Builder out) {
   for (unsigned i = 0; i < out.size(); ++i) {
@@ -91,11 +102,12 @@ struct queue_writer {
     write_claims(partitions, report.initPartitions(list_size(partitions)));
   }
   void operator()(const peer::configure_queue& message) {
-    const auto& [changes, replace, validate_only] = message;
+    const auto& [changes, replace, validate_only, caller] = message;
     auto configure = out.initConfigure();
     write_queue_settings(changes, configure.initChanges(list_size(changes)));
     configure.setReplace(replace);
     configure.setValidateOnly(validate_only);
+    if (caller.is_known()) write_chooser(caller, configure.initCaller());
   }
   void operator()(const peer::append_letters& message) {
     write_peer_key(message.partition, out.initAppendLetters());
@@ -107,18 +119,20 @@ struct queue_writer {
   }
 
   void operator()(const peer::partition_claimed& message) {
-    const auto& [claim, settings, progress, added_later] = message;
+    const auto& [claim, settings, progress, added_later, chooser] = message;
     auto claimed = out.initClaimed();
     claimed.setClaim(claim);
     write_queue_settings(settings, claimed.initSettings(list_size(settings)));
     claimed.setProgress(progress_to_wire(progress));
     claimed.setAddedLater(added_later);
+    if (chooser.is_known()) write_chooser(chooser, claimed.initChooser());
   }
   void operator()(const peer::claims_checked& message) {
-    const auto& [ended, settings] = message;
+    const auto& [ended, settings, chooser] = message;
     auto checked = out.initChecked();
     checked.setEnded(kj::arrayPtr(ended.data(), ended.size()));
     write_queue_settings(settings, checked.initSettings(list_size(settings)));
+    if (chooser.is_known()) write_chooser(chooser, checked.initChooser());
   }
   void operator()(const peer::queue_configured& message) {
     const auto& [settings, topics, is_consumer_group] = message;
@@ -232,8 +246,8 @@ result<peer::queue_request> read_queue_request(QueueMessage::Reader in, bytes ba
   case QueueMessage::CONFIGURE: {
     const auto configure = in.getConfigure();
     PESSOA_TRY(auto changes, read_queue_settings(configure.getChanges()));
-    return request{
-        peer::configure_queue{std::move(changes), configure.getReplace(), configure.getValidateOnly()}};
+    return request{peer::configure_queue{std::move(changes), configure.getReplace(),
+                                         configure.getValidateOnly(), read_chooser(configure.getCaller())}};
   }
   case QueueMessage::APPEND_LETTERS:
     return request{peer::append_letters{read_peer_key(in.getAppendLetters()), std::move(batch)}};
@@ -280,14 +294,15 @@ result<peer::queue_answer> read_queue_answer(QueueMessage::Reader in) {
     const auto claimed = in.getClaimed();
     PESSOA_TRY(auto settings, read_queue_settings(claimed.getSettings()));
     return answer{peer::partition_claimed{claimed.getClaim(), std::move(settings),
-                                          progress_from_wire(claimed.getProgress()),
-                                          claimed.getAddedLater()}};
+                                          progress_from_wire(claimed.getProgress()), claimed.getAddedLater(),
+                                          read_chooser(claimed.getChooser())}};
   }
   case QueueMessage::CHECKED: {
     const auto ended = in.getChecked().getEnded();
     if (ended.size() > partitions_per_request_max) return out_of_range("the ended claims");
     peer::claims_checked out;
     PESSOA_TRY(out.settings, read_queue_settings(in.getChecked().getSettings()));
+    out.chooser = read_chooser(in.getChecked().getChooser());
     for (const auto claim : ended)
       out.ended.push_back(claim);
     return answer{std::move(out)};

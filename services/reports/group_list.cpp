@@ -154,6 +154,8 @@ private:
   void add_queue(const client::queue_description& queue, group_row& row) {
     row.counts = queue.counts();
     row.hidden_topics = queue.hidden_topics;
+    row.letter_refusal = queue.letter_refusal;
+    row.letter_remedy = queue.letter_remedy;
     row.lag = row.counts->unfinished();
     const auto letters = queue.config.find("errors.deadletterqueue.topic.name");
     row.has_dead_letter_topic = letters != queue.config.end() && !letters->second.empty();

@@ -31,6 +31,7 @@ struct group_row {
   std::vector<client::topic_partition> unassigned = {};
   std::vector<client::topic_partition> missed_deletions = {}; // gather_groups() does not find them
   std::optional<reached_limit> limit = {};                    // of a queue
+  std::string letter_refusal = {}, letter_remedy = {};        // likewise
 };
 
 struct group_list {

@@ -93,6 +93,9 @@ std::vector<client::queue_description> describe_reachable_queues(const client::c
 
 program::json queue_as_json(const queue_report& report) {
   const auto& queue = report.queue;
+  const auto text_or_null = [](const std::string& text) {
+    return text.empty() ? program::json(nullptr) : program::json(text);
+  };
   program::json partitions = program::json::array();
   for (const auto& each : queue.partitions) {
     program::json row{{"topic", each.at.topic},
@@ -111,6 +114,9 @@ program::json queue_as_json(const queue_report& report) {
   out.update(queue_numbers_as_json(report.lag(), queue.counts(), queue.next_due_ms()));
   out["config"] = queue.config;
   out["chosenConfig"] = queue.chosen_config;
+  out["lettersChosenBy"] = text_or_null(queue.letters_chosen_by);
+  out["letterRefusal"] = text_or_null(queue.letter_refusal);
+  out["letterRemedy"] = text_or_null(queue.letter_remedy);
   out["partitions"] = std::move(partitions);
   return out;
 }

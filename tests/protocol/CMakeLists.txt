@@ -84,13 +84,14 @@ pessoa_plant_copy(../../protocol/group/epoch_doubts.cpp planted_doubts)
 pessoa_plant_copy(../../protocol/group/growth_watch.cpp planted_growth)
 pessoa_plant_copy(../../protocol/group/partition_starts.cpp planted_starts)
 pessoa_plant_copy(../../protocol/queue/revived_letters.cpp planted_letters)
+pessoa_plant_copy(../../protocol/queue/letter_rights.cpp planted_rights)
 pessoa_plant_copy(../../protocol/group/consumer_group.cpp planted_group)
 pessoa_plant_copy(../../protocol/group/idle_groups.cpp planted_idle)
 pessoa_plant_copy(../../schema/default_retention.cpp planted_retention)
 pessoa_test(coordinator_rules SOURCES default_retention_test.cpp growth_rounds_test.cpp offset_epochs_test.cpp partition_starts_test.cpp
-  queue_seek_test.cpp LINK pessoa_protocol)
+  letter_rights_test.cpp queue_seek_test.cpp LINK pessoa_protocol)
 target_sources(test_coordinator_rules PRIVATE ${planted_doubts} ${planted_growth} ${planted_starts} ${planted_letters}
-  ${planted_group} ${planted_idle} ${planted_retention})
+  ${planted_group} ${planted_idle} ${planted_retention} ${planted_rights})
 
 pessoa_plant_copy(../../protocol/metadata/enforcement_watch.cpp planted_enforcement)
 pessoa_test(enforcement SOURCES enforcement_watch_test.cpp LINK pessoa_protocol)

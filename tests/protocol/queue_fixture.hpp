@@ -3,6 +3,7 @@
 
 #include "protocol/queue/dispatcher.hpp"
 #include "schema/batch/record_page.hpp"
+#include "schema/feature_level.hpp"
 #include "tests/protocol/group_fixture.hpp"
 
 namespace pessoa::test {
@@ -23,6 +24,7 @@ public:
   std::map<int32_t, offset> epoch_ends;
   std::vector<decoded_record> letters;
   bool has_dead_topic = true;
+  p::access_state rights;
   std::vector<std::string> created_topics;
   p::queue_memory memory; // of the node
   // Tasks for which it says so wait for release_tasks().
@@ -46,9 +48,10 @@ public:
     return call != nullptr && std::holds_alternative<Request>(call->what);
   }
 
-  void configure(share_settings changes) {
-    coordinator.ask<peer::queue_answer>(
-        p::share_request{"q", peer::queue_request{peer::configure_queue{std::move(changes)}}});
+  void configure(share_settings changes, letter_chooser caller = {}) {
+    coordinator.ask<peer::queue_answer>(p::share_request{
+        "q",
+        peer::queue_request{peer::configure_queue{std::move(changes), false, false, std::move(caller)}}});
   }
   // A new leader, whose dispatcher knows nothing.
   void restart() {
@@ -167,6 +170,8 @@ private:
   [[nodiscard]] std::string name_of(const topic_id& topic) const override {
     return topic == topic_t ? "t" : topic == dead_topic && has_dead_topic ? "dead" : "";
   }
+  [[nodiscard]] const p::access_state& access() const override { return rights; }
+  [[nodiscard]] int32_t feature_level() const override { return newest_feature_level; }
   [[nodiscard]] result<topic_id> dead_letter_target(const std::string& name) const override {
     if (name == "dead" && has_dead_topic) return dead_topic;
     return error{ec::unknown_topic, "there is no topic " + name};

@@ -123,7 +123,9 @@ std::vector<peer::message> one_of_each_message() {
       peer::queue_message{1, 2, peer::queue_call{"mail", peer::claim_partition{key, leader_epoch{4}, 6}}},
       peer::queue_message{1, 3, peer::queue_call{"mail", peer::store_progress{9, {{key, 7, "progress"}}}}},
       peer::queue_message{1, 4, peer::queue_call{"mail", peer::report_workers{node_id{2}, 5, {{key, 7}}}}},
-      peer::queue_message{1, 5, peer::queue_call{"mail", peer::configure_queue{{{"a", "1"}}, true, true}}},
+      peer::queue_message{
+          1, 5,
+          peer::queue_call{"mail", peer::configure_queue{{{"a", "1"}}, true, true, {"User:a", "::1", true}}}},
       peer::queue_message{1, 6, peer::queue_call{"mail", peer::append_letters{key, some_batches(100)}}},
       peer::queue_message{1, 7, peer::queue_call{"", peer::find_bounds{key}}},
       peer::queue_message{1, 7, peer::queue_call{"", peer::find_bounds{key, true}}},
@@ -142,8 +144,9 @@ std::vector<peer::message> one_of_each_message() {
                               {{key, {reader_floor{offset{4}, "g"}, reader_floor{offset{2}, "q", true}}}}}}},
       peer::queue_message{1, 10, peer::queue_answer{misplaced_record{offset{3}}}},
       peer::queue_message{1, 2,
-                          peer::queue_answer{peer::partition_claimed{7, {{"a", "1"}}, "progress", true}}},
-      peer::queue_message{1, 3, peer::queue_answer{peer::claims_checked{{7, 8}, {{"a", "1"}}}}},
+                          peer::queue_answer{peer::partition_claimed{
+                              7, {{"a", "1"}}, "progress", true, {"User:a", "::1", true}}}},
+      peer::queue_message{1, 3, peer::queue_answer{peer::claims_checked{{7, 8}, {{"a", "1"}}, {"secret"}}}},
       peer::queue_message{1, 5, peer::queue_answer{peer::queue_configured{{{"a", "1"}}, {"jobs"}, true}}},
       peer::queue_message{1, 7, peer::queue_answer{peer::partition_bounds{offset{3}, offset{9}}}},
       peer::queue_message{1, 11, peer::queue_call{"mail", peer::list_letters{key, offset{4}}}},

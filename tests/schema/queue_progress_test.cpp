@@ -90,8 +90,11 @@ TEST_CASE("queue progress: a full mark has room only for letters that join a ran
 TEST_CASE("queue progress: the records of a queue read back from the offsets topic", "[queue]") {
   const partition_key key{topic_id{{1}}, partition_id{2}};
   const std::vector<group_record> records{
-      queue_changed{"mail", {{"share.order", "key"}}, {{key.topic, 3}}}, queue_changed{"mail", {}, {}, 7},
-      queue_removed{"mail"}, progress_changed{"mail", key, 7, leader_epoch{4}, 9, encode(queue_progress{})},
+      queue_changed{"mail", {{"share.order", "key"}}, {{key.topic, 3}}},
+      queue_changed{"mail", {}, {}, 7},
+      queue_changed{"mail", {}, {}, 0, {"User:a", "::1", true}},
+      queue_removed{"mail"},
+      progress_changed{"mail", key, 7, leader_epoch{4}, 9, encode(queue_progress{})},
       progress_removed{"mail", key}};
   for (const auto& record : records) {
     const auto stored = encode(record);

@@ -1,6 +1,6 @@
 # Secured nodes of the real binary. The clients are packages of Debian's own Python.
 foreach(file secured_nodes secured_login token_login kafka_rights rpc_rights rolling quotas foreign_producer equal_rights
-  bucket_rights queue_rights printed_settings trust_anchors unmatched_entries secured_mirror secured_source audit_sync
+  bucket_rights queue_rights letter_rights printed_settings trust_anchors unmatched_entries secured_mirror secured_source audit_sync
   exposure file_modes self_enforcing worker_rights)
   add_test(NAME security.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(security.${file} PROPERTIES COST ${starts_early} TIMEOUT ${end_to_end_timeout} ENVIRONMENT

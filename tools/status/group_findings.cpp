@@ -58,10 +58,16 @@ void judge_queue(const examination& exam, const reports::group_row& row, part_fi
                      "has dropped " + counted_things(dead, "dead job")
                          + ", because it has no dead-letter topic; an earlier one may have their letters",
                      dead));
-  if (const auto dying = row.counts ? row.counts->dying : 0; dying > 0)
-    into.findings.push_back(exam.finding(status_severity::failed, queue,
-                                         "has " + counted_things(dying, "dead job") + " without a letter yet",
-                                         dying));
+  const auto dying = row.counts ? row.counts->dying : 0;
+  const auto unlettered = "has " + counted_things(dying, "dead job") + " without a letter yet";
+  if (!row.letter_refusal.empty()) {
+    into.findings.push_back(exam.finding(
+        dying > 0 ? status_severity::failed : status_severity::warning, queue,
+        (dying > 0 ? unlettered : "cannot write dead letters") + ", because " + row.letter_refusal, dying));
+    into.findings.back().remedy = row.letter_remedy;
+  } else if (dying > 0) {
+    into.findings.push_back(exam.finding(status_severity::failed, queue, unlettered, dying));
+  }
   if (const auto expired = row.counts ? row.counts->expired : 0; expired > 0)
     into.findings.push_back(exam.finding(status_severity::warning, queue,
                                          "has lost up to " + counted_things(expired, "unfinished job")

@@ -66,6 +66,10 @@ struct queue_description {
   // In order of topic and partition. Topics that the user may not describe are left out, and counted.
   std::vector<queue_partition_description> partitions = {};
   int32_t hidden_topics = 0;
+  // Dead letters need the rights of the login that chose their topic: "User:NAME", "secret", or empty if that is not known.
+  std::string letters_chosen_by = {};
+  // Empty unless the access rules allow no letters for one of its topics, whose dead jobs then stay dying.
+  std::string letter_refusal = {}, letter_remedy = {};
 
   [[nodiscard]] std::vector<std::string> topics() const;
   [[nodiscard]] queue_counts counts() const;

@@ -32,8 +32,9 @@ std::string empty_watch::explain(const client::queue_description& queue) const {
   if (obstacle_ == obstacle::no_leader)
     return "a partition whose leader cannot serve the queue: 'pessoa status' says why";
   if (obstacle_ == obstacle::dying)
-    return number_of(counts.dying, "dead letter")
-           + " that cannot be written: 'pessoa cluster health' says why";
+    return number_of(counts.dying, "dead letter") + " that cannot be written: "
+           + (queue.letter_refusal.empty() ? "'pessoa cluster health' says why"
+                                           : queue.letter_refusal + "; " + queue.letter_remedy);
   if (const auto limit = reports::find_reached_limit(queue))
     return "room: the queue " + limit->problem + "; " + limit->remedy;
   if (obstacle_ == obstacle::held) return number_of(counts.held, "job") + " that other workers hold";

@@ -1,4 +1,5 @@
 // pessoa queue describe NAME: its lag, workers and settings. With -w as it changes.
+#include "schema/base/joined.hpp"
 #include "schema/base/printable.hpp"
 #include "services/program/table.hpp"
 #include "services/program/values.hpp"
@@ -52,6 +53,8 @@ std::string queue_as_text(const reports::queue_report& report) {
       queue.workers, queue_lag_text(report.lag()), n.ready, n.delayed, n.held, n.dying, n.dead, n.expired);
   if (const auto due = queue.next_due_ms())
     out += fmt::format("scheduled {}, the next for {}\n", n.scheduled, program::format_time(timestamp{*due}));
+  if (!queue.letters_chosen_by.empty())
+    out += fmt::format("letters  with the rights of {}\n", printable(queue.letters_chosen_by));
   program::table settings{{"setting", "value"}};
   for (const auto& [key, value] : queue.config)
     settings.row({key, value.empty() ? "-" : value});
@@ -70,6 +73,9 @@ int describe_queue(program::console& term, const queue_describe_options& o) {
                + " that you may not describe");
         if (const auto limit = reports::find_reached_limit(report.queue))
           warn("the queue " + limit->problem + "; " + limit->remedy);
+        if (!report.queue.letter_refusal.empty())
+          warn(joined("dead jobs stay dying, because ", report.queue.letter_refusal, "; ",
+                      report.queue.letter_remedy));
         for (const auto& partition : report.queue.partitions)
           if (!partition.lag())
             warn(client::to_string(partition.at)

@@ -180,6 +180,7 @@ export function queuePage(page) {
     update(tables, queuePartitions(page, queue, summary.refresh), queueSettings(queue), commandLine(queueCommand('describe', name)));
     return [queueStats(queue),
       queue.hiddenTopics > 0 && notice('warn', 'The numbers are incomplete', `They lack ${plural(queue.hiddenTopics, 'topic')} that you may not describe.`),
+      queue.letterRefusal && notice('warn', 'Dead jobs get no letters, and stay dying', `${queue.letterRefusal}; ${queue.letterRemedy}`),
       lettersCard(page, queue, await dead.read(queue), refreshDead)];
   });
   return [
