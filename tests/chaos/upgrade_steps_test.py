@@ -6,6 +6,7 @@ import subprocess
 import time
 import unittest
 
+from letter_rights_test import TOPIC, LetterWorld
 from queue_command_test import CommandWorld
 from secured_world import SecuredWorld
 from world import PATIENCE, Ended
@@ -14,7 +15,7 @@ OLD = os.environ["PESSOA_OLD_BIN"]
 TABLE = ("-c", "cleanup.policy=compact")
 
 
-class Steps(CommandWorld, SecuredWorld):
+class Releases(SecuredWorld):
     def start_old(self, name, *flags, new=True):
         return self.start(self.path(name), "--peer-listen", "127.0.0.1:0", *flags, new=new,
                           prefix=("sh", "-c", f'exec {shlex.quote(OLD)} "$@"'))
@@ -30,6 +31,44 @@ class Steps(CommandWorld, SecuredWorld):
         self.assertEqual(ended.status, status, ended)
         return ended
 
+
+class RightsSteps(Releases, LetterWorld):
+    def setUp(self):
+        super().setUp()
+        self.secret = "--secret-file", self.path("secret")
+        self.first = self.start_old("1", *self.secret)
+        self.env["PESSOA_SECRET_FILE"] = self.path("secret")
+
+    def test_a_dead_letter_topic_with_further_readers_is_chosen_again(self):
+        self.create_topics()
+        self.grant("ana")
+        self.create()
+        self.work("payroll", "-e")
+        second = self.start_old("2", "--join", self.first.at["peer"], *self.secret, new=False)
+        self.ok("cluster", "health", "-e")
+        self.upgrade(self.first, "1", *self.secret)
+        self.ok("cluster", "health", "-e")
+        self.copies("news", b"weather")
+        self.withholds("payroll", b"salary", "not known who chose")
+        self.fails(1, "finish the upgrade", "queue", "alter", "mail", "-c", f"{TOPIC}=mine")
+        self.upgrade(second, "2", "--join", self.first.at["peer"], *self.secret)
+        self.await_everywhere(lambda _: "upgrade" not in self.described()["letterRemedy"])
+        self.ok("queue", "alter", "mail", "-c", f"{TOPIC}=mine")
+        self.work("payroll", "-e")
+        self.assertEqual(self.letters(), [b"weather", b"salary"])
+
+    def test_a_right_given_by_hand_is_written_into_the_file(self):
+        entry = "[users.app]\nno_password = true\n"
+        self.old("apply", self.save("wanted.toml", entry))
+        self.old("acl", "add", "app", "read", "--topic", "orders")
+        self.upgrade(self.first, "1", *self.secret)
+        self.assertEqual(self.ok("apply", self.path("wanted.toml"), "--dry-run").out,
+                         b"delete acl allow User:app: read on topic 'orders'\n")
+        self.ok("apply", self.save("wanted.toml", entry + "consume = 'orders'\n"))
+        self.ok("acl", "check", "app", "read", "--topic", "orders")
+
+
+class Steps(CommandWorld, Releases):
     def topic(self, name):
         return self.ok("topic", "describe", name, "--output", "json").json()
 

@@ -2,7 +2,7 @@
 find_program(PESSOA_PYTHON python3 REQUIRED)
 add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
-set(files apply backup_queues bucket_catalogs bucket_command bucket_unsaved
+set(files apply apply_rights backup_queues bucket_catalogs bucket_command bucket_unsaved
   cluster cold_reads compaction consume coordinator csv_types dev erasure events expressions files formats group_lag group_list hints http index kafka kill leases listeners lost_files machine manual
   monitoring names offsets queue queue_command queue_dead queue_metrics reach reader_floors records recover rejoin settings_doc settings_files start streams tables topic tutorial)
 foreach(file ${files})
@@ -32,7 +32,7 @@ set_tests_properties(system.monitoring system.reach PROPERTIES SKIP_RETURN_CODE 
 set_tests_properties(system.dev system.kafka system.tutorial PROPERTIES RESOURCE_LOCK default-ports)
 set_tests_properties(system.tutorial PROPERTIES RUN_SERIAL ON) # its page has no warning that a default port is taken
 # For secured_world.py, and for kafka_wire.py, which reads the definitions of Kafka's messages.
-set_property(TEST system.apply system.backup_queues system.bucket_catalogs system.bucket_unsaved system.group_list system.index system.leases
+set_property(TEST system.apply system.apply_rights system.backup_queues system.bucket_catalogs system.bucket_unsaved system.group_list system.index system.leases
   system.coordinator system.queue system.queue_command system.queue_dead system.queue_metrics APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 # confluent_kafka is a package of Debian's own Python.
 add_test(NAME system.nearby COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/nearby_test.py)

@@ -27,6 +27,7 @@ class ApplyWorld(SecuredWorld):
         """The plan that was carried out, as 'ACTION KIND NAME'."""
         plan = self.ok("apply", self.save(file, text), "--output", "json", *flags, env=env).json()
         self.notes = "\n".join(plan["notes"])
+        self.leftovers = [f"{each['kind']} {each['name']}" for each in plan.get("leftovers", [])]
         self.assertEqual({change["done"] for change in plan["changes"]} - {"--dry-run" not in flags}, set())
         return [f"{change['action']} {change['kind']} {change['name']}" for change in plan["changes"]]
 
@@ -248,7 +249,7 @@ class SecuredCluster(ApplyWorld):
         first = self.ok("apply", EXAMPLE)
         self.assertEqual(first.out, planned.out)
         self.assertIn(b"create topic orders: 6 partitions, retention.ms=30d\n", first.out)
-        self.assertEqual(self.shown("apply", EXAMPLE), {"changes": [], "notes": [], "dryRun": False})
+        self.assertEqual(self.shown("apply", EXAMPLE), {"changes": [], "leftovers": [], "notes": [], "dryRun": False})
         self.assertEqual(self.config("queue", "shipping", "share.retry.backoff.ms"), "5000")
         self.assertRegex(self.ok("quota", "list").out.decode(), "checkout .* producer_byte_rate +10.5 MB/s")
         self.ok("acl", "check", "shipping", "read", "--topic", "customers", "--host", "10.1.2.3")
@@ -297,7 +298,7 @@ class SecuredCluster(ApplyWorld):
         self.node()
         self.save("root.txt", "\ufeffroot-secret\r\n")
         root = "[users.root]\npassword_file = 'root.txt'\nadmin = true\n"
-        self.ok("acl", "add", "app", "read", "--topic", "by-hand")
+        self.ok("acl", "add", "other", "read", "--topic", "by-hand")
         self.apply(root + "[users.app]\nno_password = true\nproduce = 'a'\n[[quotas]]\nuser = '*'\nmutations = 50.5")
         self.refused(2, "user root is the last administrator", "", *PRUNE)
         self.refused(2, "line 3: user root is the last administrator", root.replace("true", "false"))

@@ -13,6 +13,7 @@ pessoa_library(pessoa_cli_apply PRECOMPILED pessoa_cli_headers
     apply/plan_access.cpp
     apply/plan_output.cpp
     apply/plan_queues.cpp
+    apply/plan_revocations.cpp
     apply/plan_schemas.cpp
     apply/plan_topics.cpp
     apply/table_reader.cpp

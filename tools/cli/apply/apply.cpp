@@ -134,11 +134,15 @@ private:
           joined(done, " of ", changes.size(), " changes are made; run the command again for the rest"));
       return status;
     }
+    const auto left = prepared.planned.leftovers.size();
+    const auto rest = left == 0 ? ""
+                                : joined(", but the cluster differs from ", file_name(), " as the ",
+                                         left == 1 ? "warning says" : "warnings say");
     if (changes.empty())
-      term_.say("nothing to change: the cluster matches " + file_name());
+      term_.say("nothing to change" + (left == 0 ? ": the cluster matches " + file_name() : rest));
     else
       term_.say(joined(changes.size(), changes.size() == 1 ? " change is " : " changes are ",
-                       o_.dry_run ? "planned; this dry run has changed nothing" : "made"));
+                       o_.dry_run ? "planned; this dry run has changed nothing" : "made", rest));
     return program::exit_ok;
   }
 
@@ -176,6 +180,7 @@ void add_apply(program::command root, program::invocation& inv) {
       "  [[acls]]           user, operations, topics, groups, transactional_ids, cluster, host, deny\n"
       "  [[quotas]]         user, client_id, produce, consume, mutations\n"
       "  [schemas.SUBJECT]  file, text, type, references, compatibility, required\n"
+      "A listed user loses every right that the file does not give it.\n"
       "Above them, name = \"NAME\" tells the file from others when it prunes; by default its path does.");
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return apply::apply_run{term, *o}.run(); }; });
 }

@@ -27,9 +27,10 @@ public:
     PESSOA_CHECK(read_topics());
     if (!wanted_.queues.empty() || has_created(kinds::queue) || may_harm_queue()) PESSOA_CHECK(read_queues());
     if (!wanted_.users.empty() || !wanted_.rules.empty() || has_created(kinds::user)
-        || has_created(kinds::rule))
+        || has_created(kinds::rule) || has_listed_access())
       PESSOA_CHECK(read_users_and_rules());
-    if (!wanted_.quotas.empty() || has_created(kinds::quota)) PESSOA_CHECK(read_quotas());
+    if (!wanted_.quotas.empty() || !wanted_.users.empty() || has_created(kinds::quota))
+      PESSOA_CHECK(read_quotas());
     if (!wanted_.subjects.empty() || has_created(kinds::subject)) PESSOA_CHECK(read_schemas());
     return {};
   }
@@ -38,6 +39,14 @@ private:
   [[nodiscard]] bool has_created(std::string_view kind) const {
     return std::ranges::any_of(out_.owned.creators, [&](const auto& entry) {
       return entry.first.kind == kind && entry.second.file == wanted_.owner;
+    });
+  }
+
+  [[nodiscard]] bool has_listed_access() const {
+    return std::ranges::any_of(out_.owned.listings, [&](const auto& listing) {
+      const auto& kind = listing.first.kind;
+      return (listing.second == wanted_.owner || listing.second == wanted_.path)
+             && (kind == kinds::user || kind == kinds::former_user || kind == kinds::rule);
     });
   }
 
@@ -113,8 +122,12 @@ private:
 
   client::result<void> read_quotas() {
     const client::access_control control{cluster_};
-    PESSOA_TRY(const auto all, control.quotas());
-    for (const auto& [key, rate] : all)
+    const auto all = control.quotas();
+    // Those of listed users are only named, so a file without quotas needs no right to see them.
+    if (!all && all.error().code == ec::denied && wanted_.quotas.empty() && !has_created(kinds::quota))
+      return {};
+    PESSOA_CHECK(all);
+    for (const auto& [key, rate] : *all)
       out_.quotas[key] = rate;
     // Users only serve to find misspelt names, and quotas can be set without them.
     if (const auto listed = control.list())

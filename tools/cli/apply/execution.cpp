@@ -24,12 +24,12 @@ bool has_identity(const resource& what) { return what.kind != kinds::rule && wha
 
 // Neighbouring changes of users, rules and quotas are one atomic request.
 change_span next_batch(change_span rest) {
-  const auto can_join = [](const change& next) {
+  const auto can_join = [first = std::get_if<access_update>(&rest[0].how)](const change& next) {
     const auto* access = std::get_if<access_update>(&next.how);
-    return access != nullptr && !access->may_end_login;
+    return first != nullptr && access != nullptr && access->may_end_login == first->may_end_login;
   };
   size_t count = 1;
-  while (can_join(rest[0]) && count < std::min(rest.size(), access_batch_max) && can_join(rest[count]))
+  while (count < std::min(rest.size(), access_batch_max) && can_join(rest[count]))
     ++count;
   return rest.first(count);
 }

@@ -13,6 +13,8 @@ namespace pessoa::cli::apply {
 namespace kinds {
 inline constexpr const char *topic = "topic", *queue = "queue", *user = "user", *rule = "acl",
                             *quota = "quota", *subject = "schema";
+// Only in listings: a user that the file has listed, but not created, and that still exists.
+inline constexpr const char* former_user = "former-user";
 } // namespace kinds
 
 struct resource {

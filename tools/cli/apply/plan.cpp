@@ -14,14 +14,6 @@ bool confirm_creator(creator& by, const identity* present) {
   return true;
 }
 
-const std::string* find_listing_file(const ownership& owned, const resource& what,
-                                     const wanted_state& except) {
-  for (auto at = owned.listings.lower_bound({what, ""}); at != owned.listings.end() && at->first == what;
-       ++at)
-    if (at->second != except.owner) return &at->second;
-  return nullptr;
-}
-
 // A topic goes after the queues and subjects that use it, and the own login last.
 int rank_of(const change& next) {
   const auto* access = std::get_if<access_update>(&next.how);
@@ -30,6 +22,14 @@ int rank_of(const change& next) {
 }
 
 } // namespace
+
+std::vector<std::string> planner::other_files_listing(const resource& what) const {
+  const auto& listings = found.owned.listings;
+  std::vector<std::string> files;
+  for (auto at = listings.lower_bound({what, ""}); at != listings.end() && at->first == what; ++at)
+    if (!is_this_file(at->second)) files.push_back(at->second);
+  return files;
+}
 
 std::set<std::string> planner::settle(const std::string& kind, const std::set<std::string>& listed,
                                       const identity_map& existing) {
@@ -42,7 +42,7 @@ std::set<std::string> planner::settle(const std::string& kind, const std::set<st
   for (const auto& name : listed)
     out.owned.listings.insert({{kind, name}, wanted.owner});
   std::set<std::string> pruned;
-  for (const auto& [what, before] : found.owned.creators) {
+  for (const auto& [what, before] : std::map{creators}) {
     const bool is_listed = listed.contains(what.name);
     if (what.kind != kind || (before.file != wanted.owner && !(is_listed && before.file == wanted.path)))
       continue;
@@ -55,13 +55,13 @@ std::set<std::string> planner::settle(const std::string& kind, const std::set<st
       if (id != nullptr)
         note(what.text() + " is not known to be the one that this file has created, so it is never pruned");
       creators.erase(what);
-    } else if (const auto* other = find_listing_file(out.owned, what, wanted)) {
-      note(what.text() + " stays, and now belongs to the file " + *other + ", which lists it");
-      by.file = *other;
+    } else if (const auto others = other_files_listing(what); !others.empty()) {
+      note(what.text() + " stays, and now belongs to the file " + others.front() + ", which lists it");
+      by.file = others.front();
     } else if (prunes) {
       pruned.insert(what.name);
     } else {
-      note(what.text() + " is no longer in the file, and stays until a run with --prune");
+      leave(what, "is no longer in the file, and stays until a run with --prune");
     }
   }
   return pruned;
@@ -77,6 +77,7 @@ plan make_plan(const wanted_state& wanted, const cluster_state& found, bool prun
   plan_queues(p);
   plan_access(p);
   std::ranges::move(p.removals, std::back_inserter(p.out.changes));
+  plan_letter_choices(p);
   std::ranges::stable_sort(p.out.changes, {}, rank_of);
   return std::move(p.out);
 }

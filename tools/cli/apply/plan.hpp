@@ -19,7 +19,7 @@ struct queue_removal {};
 struct access_update {
   access_changed change;
   std::optional<std::string> password = {}; // its verifiers need a random salt, so the plan has none
-  bool may_end_login = false;               // nothing can follow it
+  bool may_end_login = false; // or take a right that the run needs: such changes come last, in one request
 };
 struct subject_update {
   bool sets_level = false;
@@ -46,6 +46,8 @@ struct plan {
   ownership owned; // to be stored before the first change
   std::vector<change> changes;
   std::vector<std::string> notes;
+  std::set<resource>
+      leftovers; // the cluster differs from the file in these, also afterwards; each has a note
   mistake_list mistakes;
 };
 

@@ -45,6 +45,7 @@ public:
       if (!p_.wanted.users.contains(name) && !pruned_users_.contains(name)) future_users_.push_back(user);
     if (p_.found.is_open) refuse_open_cluster();
     prune_users();
+    name_former_users(p_);
     plan_rules();
     plan_quotas();
     for (const auto& [name, user] : p_.wanted.users)
@@ -82,16 +83,45 @@ private:
       p_.out.changes.push_back({verb::create, {kinds::rule, to_string(rule)}, access_update{{{}, {rule}}}});
     for (const auto& rule : p_.found.rules)
       existing[to_string(rule)];
+    adopt_rights();
+    plan_revocations(p_);
     const auto pruned = p_.settle(kinds::rule, listed, existing);
     for (const bool denies : {false, true})
       for (const auto& rule : p_.found.rules) {
         if (rule.deny != denies) continue;
-        if (pruned.contains(to_string(rule)))
-          p_.removals.push_back(
-              {verb::remove, {kinds::rule, to_string(rule)}, access_update{{{}, {}, {rule}}}});
-        else if (!denies && pruned_users_.contains(rule.principal.substr(rule.principal.find(':') + 1)))
-          p_.note("the rule \"" + to_string(rule) + "\" outlives its user: 'pessoa acl remove' removes it");
+        const resource what{kinds::rule, to_string(rule)};
+        // A certificate or a token would still have it.
+        const bool loses_user =
+            !denies && pruned_users_.contains(user_of(rule)) && !listed.contains(what.name);
+        if (pruned.contains(what.name) || (loses_user && p_.other_files_listing(what).empty()))
+          p_.removals.push_back({verb::remove, what, access_update{{{}, {}, {rule}}}});
+        else if (loses_user)
+          p_.leave(what, "outlives its user, because the file " + p_.other_files_listing(what).front()
+                             + " gives it");
+        else if (denies && p_.wanted.users.contains(user_of(rule)) && !listed.contains(what.name))
+          leave_limit(what, "acl remove");
       }
+  }
+
+  // A right that the file lists, or has listed, is its own from then on. So pruning takes back what was given by hand before.
+  void adopt_rights() {
+    for (const auto& rule : p_.found.rules) {
+      const resource what{kinds::rule, to_string(rule)};
+      if (!rule.deny
+          && (p_.wanted.rules.contains(rule) || p_.found.owned.listings.contains({what, p_.wanted.owner})))
+        p_.out.owned.creators.try_emplace(what, creator{p_.wanted.owner});
+    }
+  }
+
+  void leave_limit(const resource& what, const char* command) {
+    if (p_.out.leftovers.contains(what)) return;
+    const auto files = p_.other_files_listing(what);
+    p_.leave(
+        what,
+        files.empty() ? joined(
+            "is not in the file, and stays, because it limits the user: add it to the file, or run 'pessoa ",
+            command, "'")
+                      : "is not in this file, and stays, because the file " + files.front() + " lists it");
   }
 
   void plan_quotas() {
@@ -114,10 +144,11 @@ private:
     for (const auto& entry : p_.found.quotas)
       existing[to_string(entry.first)];
     const auto pruned = p_.settle(kinds::quota, listed, existing);
-    for (const auto& entry : p_.found.quotas)
-      if (const auto name = to_string(entry.first); pruned.contains(name))
-        p_.removals.push_back(
-            {verb::remove, {kinds::quota, name}, access_update{{{}, {}, {}, {{entry.first}}}}});
+    for (const auto& [key, rate] : p_.found.quotas)
+      if (const resource what{kinds::quota, to_string(key)}; pruned.contains(what.name))
+        p_.removals.push_back({verb::remove, what, access_update{{{}, {}, {}, {{key}}}}});
+      else if (key.user && p_.wanted.users.contains(*key.user) && !listed.contains(what.name))
+        leave_limit(what, "quota remove");
   }
 
   void plan_user(const std::string& name, const wanted_user& user) {

@@ -34,7 +34,13 @@ program::json plan_as_json(const plan& planned, size_t done, bool is_dry_run) {
                        {"risks", next.risks},
                        {"done", is_done}});
   }
-  return {{"changes", std::move(changes)}, {"notes", planned.notes}, {"dryRun", is_dry_run}};
+  auto leftovers = program::json::array();
+  for (const auto& [kind, name] : planned.leftovers)
+    leftovers.push_back({{"kind", kind}, {"name", name}});
+  return {{"changes", std::move(changes)},
+          {"leftovers", std::move(leftovers)},
+          {"notes", planned.notes},
+          {"dryRun", is_dry_run}};
 }
 
 std::vector<std::string> mistakes_as_text(const std::string& file, mistake_list mistakes) {

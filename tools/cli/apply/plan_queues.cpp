@@ -55,9 +55,10 @@ void plan_present_queue(planner& p, const client::queue_description& present, co
   for (const auto& topic : topics)
     if (!queue.topics.empty() && std::ranges::count(queue.topics, topic) == 0
         && !p.pruned_topics.contains(topic))
-      p.note(joined("queue ", present.name, " keeps topic ", topic, ", which the file does not give it; ",
-                    cited(command_for("queue delete", present.name, "--topic", topic, "--yes")),
-                    " forgets its progress there"));
+      p.leave({kinds::queue, present.name},
+              joined("keeps topic ", topic, ", which the file does not give it; ",
+                     cited(command_for("queue delete", present.name, "--topic", topic, "--yes")),
+                     " forgets its progress there"));
   auto keys = names_in(queue.config);
   keys.merge(names_in(present.chosen_config));
   for (const auto& key : keys) {
@@ -97,7 +98,47 @@ void check_remaining_queue(planner& p, const client::queue_description& queue) {
                          " uses it: keep the topic in the file, or delete the queue"));
 }
 
+// Whether the plan may take from the chooser of a queue's dead letters what they need. Without one, any rule may matter.
+bool may_stop_letters(const plan& planned, const std::string& chooser) {
+  const auto concerns = [&](const std::string& principal) {
+    return chooser.empty() || principal == chooser || principal == "User:*";
+  };
+  const auto narrows = [&](const change& next) {
+    const auto* access = std::get_if<access_update>(&next.how);
+    if (access == nullptr) return false;
+    const auto& made = access->change;
+    return std::ranges::any_of(
+               made.users,
+               [&](const auto& user) { return user.admin != true && concerns("User:" + user.name); })
+           || std::ranges::any_of(made.removed, concerns, &access_rule::principal)
+           || std::ranges::any_of(made.added, [&](const auto& rule) {
+                return chooser.empty() || (rule.deny && concerns(rule.principal));
+              });
+  };
+  return chooser != letter_chooser::secret && std::ranges::any_of(planned.changes, narrows);
+}
+
 } // namespace
+
+void plan_letter_choices(planner& p) {
+  auto& changes = p.out.changes;
+  for (const auto& [name, queue] : p.wanted.queues) {
+    const auto present = p.found.queues.find(name);
+    const auto letters = value_in(queue.config, dead_letter_topic_setting);
+    if (present == p.found.queues.end() || letters.empty()) continue;
+    const auto& chooser = present->second.letters_chosen_by;
+    if (present->second.letter_refusal.empty()
+        && (chooser == "User:" + p.found.login || !may_stop_letters(p.out, chooser)))
+      continue;
+    const resource what{kinds::queue, name};
+    auto at = std::ranges::find_if(changes, [&](const change& next) {
+      return next.what == what || std::holds_alternative<access_update>(next.how);
+    });
+    if (at == changes.end() || at->what != what) at = changes.insert(at, {verb::alter, what, queue_update{}});
+    if (std::get<queue_update>(at->how).config.emplace(dead_letter_topic_setting, letters).second)
+      at->details.push_back(joined("dead letters go to ", letters, " with the rights of this run's login"));
+  }
+}
 
 void plan_queues(planner& p) {
   const auto pruned = p.settle(kinds::queue, names_in(p.wanted.queues), p.found.queue_identities);

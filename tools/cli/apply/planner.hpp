@@ -16,7 +16,17 @@ struct planner {
 
   void refuse(line_number line, std::string why) { out.mistakes.push_back({line, std::move(why)}); }
   void note(std::string text) { out.notes.push_back(std::move(text)); }
+  // `why` follows the name of the thing.
+  void leave(const resource& what, const std::string& why) {
+    out.leftovers.insert(what);
+    note(what.text() + ' ' + why);
+  }
 
+  // By its name, or by the path that it was known by before it got one.
+  [[nodiscard]] bool is_this_file(const std::string& file) const {
+    return file == wanted.owner || file == wanted.path;
+  }
+  [[nodiscard]] std::vector<std::string> other_files_listing(const resource& what) const;
   // Brings the ownership of one kind up to date, and returns the names to prune.
   std::set<std::string> settle(const std::string& kind, const std::set<std::string>& listed,
                                const identity_map& existing);
@@ -42,5 +52,14 @@ void plan_topics(planner& p);
 void plan_schemas(planner& p);
 void plan_queues(planner& p);
 void plan_access(planner& p);
+// Requires: plan_access() has run.
+void plan_letter_choices(planner& p);
+
+// -- parts of plan_access() ---
+std::string user_of(const access_rule& rule);
+// Before the rules are settled.
+void plan_revocations(planner& p);
+// Those that were taken out of the file, and that no run prunes.
+void name_former_users(planner& p);
 
 } // namespace pessoa::cli::apply
