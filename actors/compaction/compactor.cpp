@@ -31,6 +31,11 @@ std::optional<duration> short_step(const topic_config& config) {
   return std::chrono::milliseconds{config.erasure_step_ms()};
 }
 
+// Drawn, because partitions that come back at the same moment would get only one round between them.
+duration hurried_busy_pause(const environment& env) {
+  return std::chrono::milliseconds{10 + static_cast<int64_t>(env.random->below(500))};
+}
+
 duration held_pause(const environment& env) {
   return std::min(held_upkeeps * env.upkeep_interval, held_pause_max);
 }
@@ -239,7 +244,8 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
     return wait_for_upkeep(config);
   }
   obstacle_ = {};
-  if (env.compacting.exchange(true)) return rest(busy_pause);
+  if (env.compacting.exchange(true))
+    return rest(requested_at_ || short_step(config) ? hurried_busy_pause(env) : busy_pause);
   floors_.forget();
   protocol::compaction_settings settings{env.compaction_keys_max, config.delete_retention_ms, cleaned_by_all,
                                          read_by_all, log.local_start()};

@@ -26,8 +26,7 @@ remnant explain(const compaction_obstacle& obstacle, const std::string& topic) {
     return {waiting, "transaction", "a transaction is open since offset " + obstacle.detail,
             "let it end, or find it with 'pessoa txn list' and run 'pessoa txn abort'"};
   case cause::young:
-    return {remnant::outlook::staying, "min.compaction.lag.ms",
-            "min.compaction.lag.ms keeps its newest records",
+    return {waiting, "min.compaction.lag.ms", "min.compaction.lag.ms keeps its newest records",
             "wait for that time, or run "
                 + cited(command_for("topic alter", topic, "-c min.compaction.lag.ms=0"))};
   case cause::backup:
