@@ -162,7 +162,7 @@ class OneNode(Disks):
 
     def test_a_topic_that_is_not_compacted_is_refused(self):
         self.ok("topic", "create", "events")
-        self.fails(2, "is not compacted.*copy the others", "topic", "compact", "events")
+        self.fails(1, "is not compacted.*copy the others", "topic", "compact", "events")
         self.fails(4, "nowhere", "topic", "compact", "nowhere")
 
     def test_truncated_records_go_too(self):

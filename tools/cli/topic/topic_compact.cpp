@@ -46,6 +46,9 @@ int compact_topic(program::console& term, const compact_options& o) {
   term.progress("compacting topic " + o.name + "; the nodes go on if this command ends");
   const auto remaining = compact_and_find_copies(*cluster, o);
   term.end_progress();
+  if (!remaining && remaining.error().code == ec::invalid_config)
+    return term.refuse(program::exit_failed, remaining.error().message,
+                       "see 'Erase a value' in docs/operating.md");
   if (!remaining) return program::fail_at_runtime(term, remaining.error());
   print_remaining_copies(term, o, *remaining);
   if (!remaining->empty())
