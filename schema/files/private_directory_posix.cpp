@@ -1,6 +1,7 @@
 #include "schema/files/private_directory.hpp"
 
 #include <cerrno>
+#include <filesystem>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -18,10 +19,10 @@ std::error_code take_rights_of_others(const std::filesystem::path& path, mode_t 
 
 } // namespace
 
-std::error_code create_private_directories(const std::filesystem::path& path) {
+std::error_code create_private_directories(const std::string& path) {
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored)) return {};
-  if (const auto parent = path.parent_path(); parent.has_relative_path())
+  if (const auto parent = std::filesystem::path{path}.parent_path(); parent.has_relative_path())
     if (const auto failed = create_private_directories(parent)) return failed;
   if (::mkdir(path.c_str(), S_IRWXU) == 0) return {};
   if (errno != EEXIST) return last_system_error();
@@ -30,7 +31,7 @@ std::error_code create_private_directories(const std::filesystem::path& path) {
                                                       : std::make_error_code(std::errc::not_a_directory);
 }
 
-std::error_code restrict_to_owner(const std::filesystem::path& directory) {
+std::error_code restrict_to_owner(const std::string& directory) {
   struct stat about {};
   if (::stat(directory.c_str(), &about) != 0)
     return errno == ENOENT ? std::error_code{} : last_system_error();

@@ -15,7 +15,7 @@ def table(help_text):
     for name, text in re.findall(r"^  --([\w.-]+)(?: \.\.\.)?\s+(.*)$", help_text, re.M):
         if name in ("config", "print-config"):
             continue
-        if name == "new":  # a plain flag on the command line, a switch elsewhere
+        if name in ("new", "insecure"):  # a plain flag on the command line, a switch elsewhere
             text += " (switch; default off)"
         meaning, values, default = re.fullmatch(r"(.*\.) \((.*?)(?:; default (.*))?\)", text).groups()
         default = f"`{default}`" if default else "none"
