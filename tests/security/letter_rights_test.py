@@ -73,7 +73,8 @@ class Letters(LetterWorld):
         cause = "User:ana chose the dead-letter topic 'mine' from 127.0.0.1, and lacks the right 'read' on topic 'payroll'"
         self.withholds("payroll", b"salary", cause)
         self.assertIn(cause.encode(), self.ok("queue", "describe", "mail").err)
-        finding, = (each for each in self.run_command("status", "--output", "json").json()["findings"] if cause in each["message"])
+        findings = self.run_command("status", "--output", "json").json()["findings"]
+        finding, = (each for each in findings if each["part"] == "queues" and cause in each["message"])
         self.assertEqual((finding["severity"], finding["remedy"]), ("failed", self.described()["letterRemedy"]))
         self.ok("queue", "alter", "mail", "-c", "share.delivery.count.limit=3")
         self.assertEqual(self.described()["lettersChosenBy"], "User:ana")
