@@ -56,11 +56,12 @@ letter_verdict judge_letters(const access_state& access, const std::string& queu
 std::string letter_remedy(const std::string& queue, const queue_config& config, const letter_chooser& chooser,
                           bool is_upgraded) {
   const auto choice = joined(dead_letter_topic_setting, "=", config.dead_letter_topic);
-  return joined(is_upgraded ? "" : "finish the upgrade of all nodes; then, ",
-                "as a user who may read the queue's topics, choose a dead-letter topic whose readers may see "
-                "the jobs: ",
-                cited(command_for("queue alter", queue, "-c", choice)), " keeps the present one",
-                chooser.is_known() ? "; or give " + chooser.principal + " the right" : "");
+  return joined(
+      is_upgraded ? "" : "finish the upgrade of all nodes; then ",
+      chooser.is_known() ? "give " + chooser.principal + " the right, or " : "",
+      "choose a dead-letter topic as a user who may read the queue's topics. To keep the present one, "
+      "if its readers may see the jobs: ",
+      command_for("queue alter", queue, "-c", choice));
 }
 
 } // namespace pessoa::protocol

@@ -46,8 +46,8 @@ class RightsSteps(Releases, LetterWorld):
         self.work("payroll", "-e")
         second = self.start_old("2", "--join", self.first.at["peer"], *self.secret, new=False)
         self.ok("cluster", "health", "-e")
+        second.end()  # so it leads nothing, and still keeps the feature level down
         self.upgrade(self.first, "1", *self.secret)
-        self.ok("cluster", "health", "-e")
         self.copies("news", b"weather")
         self.withholds("payroll", b"salary", "not known who chose")
         self.fails(1, "finish the upgrade", "queue", "alter", "mail", "-c", f"{TOPIC}=mine")

@@ -42,7 +42,7 @@ class LetterWorld(SecuredWorld):
 
     def follow_remedy(self, job):
         """As an administrator. The job gets its letter after all."""
-        command = self.described()["letterRemedy"].split("the jobs: ")[1].split(" keeps the present one")[0]
+        command = self.described()["letterRemedy"].split("the jobs: ")[1]
         self.ok(*shlex.split(command)[1:])
         self.await_everywhere(lambda _: job in self.letters())
         self.assertEqual((self.letters().count(job), self.described()["letterRefusal"]), (1, None))
