@@ -39,7 +39,7 @@ ROWS = {
                                "rehearseArchive", "readSignsOfLife", "checkArchivedChains", "electFromBucket", "acceptLoss",
                                "readArchivedColumns", "listGroupOffsets"), "alter C"), "cutPartition": "describe T",
               "columns": "read T", "publishColumns": "write T", "changeOwnership": "write T",
-              **dict.fromkeys(("deleteTopic", "compactTopic", "compactionProgress"), "delete T")},
+              **dict.fromkeys(("compactTopic", "compactionProgress", "deleteTopic"), "delete T")},
 }
 
 
