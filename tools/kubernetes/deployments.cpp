@@ -3,6 +3,8 @@
 #include "tools/kubernetes/security.hpp"
 #include "tools/kubernetes/steps.hpp"
 
+#include <algorithm>
+
 namespace pessoa::kubernetes {
 
 namespace {
@@ -23,9 +25,13 @@ client::result<std::string> await_deployment(release& of, const std::string& nam
   PESSOA_TRY(const auto deployment, of.api().get(of.api().path_of("deployments", name)));
   if (is_available(deployment)) return std::string{};
   PESSOA_TRY(const auto pods, of.api().list("pods", name_label, name));
-  std::string trouble;
-  for (const auto& pod : pods)
-    if (trouble.empty()) trouble = trouble_of_pod(pod);
+  // An older pod may only lack the login that came after its start.
+  std::string trouble, newest;
+  for (const auto& pod : pods) {
+    const auto created = text_at(pod, {"metadata", "creationTimestamp"});
+    if (created > newest || (created == newest && trouble.empty())) trouble = trouble_of_pod(pod);
+    newest = std::max(newest, created);
+  }
   for (const auto& condition : field_at(deployment, {"status", "conditions"}))
     if (text_at(condition, {"reason"}) == "FailedCreate") trouble = ": " + text_at(condition, {"message"});
   return joined(name, " to be available", trouble);
