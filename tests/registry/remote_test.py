@@ -252,13 +252,15 @@ class Mock(RecordsWorld):
 
     def test_the_login_is_sent_and_never_shown(self):
         url = self.serve().replace("//", "//ana:hunter%2F2@") + "/base"
-        self.ok("consume", "orders", "-e", "--decode", "--registry", url)
+        self.ok("consume", "orders", "-e", "--decode", env={"PESSOA_REGISTRY": url})
         self.answer = lambda path: (401, b"hunter:3 is wrong")
-        said = self.refuses(5, "PESSOA_REGISTRY_LOGIN", "--registry", url, env={"PESSOA_REGISTRY_LOGIN": "rui:hunter:3"}).err
+        said = self.refuses(5, "PESSOA_REGISTRY_LOGIN", "--registry", url.replace("ana:hunter%2F2@", ""),
+                            env={"PESSOA_REGISTRY_LOGIN": "rui:hunter:3"}).err
         self.assertEqual(self.requests, [("/base/schemas/ids/7?subject=orders-value", "Basic " + base64.b64encode(login).decode())
                                          for login in (b"ana:hunter/2", b"rui:hunter:3")])
-        for wrong in (url.replace("%2F", "/"), url + "?a", url.removeprefix("http://"), url.replace("http", "ftp"), ""):
-            said += self.refuses(2, "the registry's URL", "--registry", wrong).err
+        for wrong in (url.replace("%2F", "/"), url + "?a", url.removeprefix("http://"), url.replace("http", "ftp")):
+            said += self.refuses(2, "the registry's URL", env={"PESSOA_REGISTRY": wrong}).err
+        self.refuses(2, "the registry's URL", "--registry", "")
         self.assertNotIn(b"hunter", said)
 
     def test_https_is_verified(self):

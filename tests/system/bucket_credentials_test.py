@@ -58,15 +58,10 @@ class Providers(Credentials):
         self.issuer.rotate_token()
         until(lambda: parse_qs(self.issuer.requests[-1].body.decode())["WebIdentityToken"] == self.issuer.tokens[-1:], "it reads the token")
 
-    def test_the_container_endpoint_which_is_not_reached_through_the_proxy(self):
-        def pass_to_the_store(request):
-            self.store.requests.append(request)
-            return self.store.follow_rules(request._replace(path=request.path.removeprefix(self.store.url)))
-
-        proxy = LocalServer(self.addCleanup, pass_to_the_store)
+    def test_the_container_endpoint_and_a_store_on_loopback_are_not_reached_through_the_proxy(self):
+        proxy = LocalServer(self.addCleanup, lambda _: (502, ""))
         self.renews("container", {**self.issuer.container(), "http_proxy": proxy.url})
-        self.assertTrue(proxy.requests)
-        self.assertFalse([request for request in proxy.requests if "/container" in request.path])
+        self.assertEqual(proxy.requests, [])
         self.issuer.rotate_token()
         until(lambda: self.issuer.requests[-1].headers["Authorization"] == self.issuer.tokens[-1], "it reads the token again")
 
