@@ -59,6 +59,7 @@ constexpr std::array flag_rules{
     flag_rule{"pessoa lake", "--config", flag_value::setting_or_reference,
               "give each secret in its own setting, as -c KEY=env:NAME or -c KEY=file:PATH"},
     flag_rule{"", "--config", flag_value::setting},
+    flag_rule{"", "--topic-config", flag_value::setting},
     flag_rule{"", "", flag_value::setting}};
 
 flag_rule rule_for(std::string_view command, std::string_view flag) {
