@@ -57,6 +57,9 @@ TEST_CASE("kubernetes: an adoption names the values and the parts that the pods 
       object(R"({'nodeSelector': {'os': 'linux', 'disk': 'ssd'}, 'tolerations': [{'key': 'a'}, {'key': 'b'}],
     'containers': [{'name': 'pessoa', 'resources': {'requests': {'cpu': 2, 'memory': '1024Mi'}}, 'envFrom': [{'configMapRef': {'name': 'm'}}]}]})");
   CHECK(find_missing_values(live, enough).empty());
+  const auto labelled = object("{'labels': {'app.kubernetes.io/name': 'pessoa', 'team': 'data'}}");
+  CHECK(find_missing_metadata(labelled, object("{}")) == texts{"podLabels: {'team':'data'}"});
+  CHECK(find_missing_metadata(labelled, labelled).empty());
   CHECK_FALSE(find_missing_values(
                   object("{'containers': [{'name': 'pessoa', 'resources': {'limits': {'cpu': '600m'}}}]}"),
                   object("{'containers': [{'name': 'pessoa', 'resources': {'limits': {'cpu': '1'}}}]}"))

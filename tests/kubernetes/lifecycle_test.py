@@ -2,6 +2,7 @@
 import json
 import re
 
+import yaml
 from helm_release import BROKEN_IMAGE, IMAGE, NAME, NEXT_IMAGE, ReleaseTest, is_ready, must, wait_until
 from ledger import Load
 from testbed.layout import HELM_3, ROOT
@@ -90,8 +91,10 @@ class Lifecycle(ReleaseTest):
             must("bash", "-c", re.search(r"kubectl -n .*?\]'", self.failing_upgrade("--take-ownership"))[0])
         self.assertIn("would lose their settings auto-create", self.failing_upgrade("--take-ownership"))
         self.values["settings"] = {"auto-create": "on"}
-        self.assertIn("tolerations: [{'key':'data','operator':'Exists'}]", self.failing_upgrade("--take-ownership"))
-        self.values["tolerations"] = changes[-1]["value"]
+        printed = self.failing_upgrade("--take-ownership")
+        missing = yaml.safe_load("\n".join(re.findall(r"\\n  (\w+: [\[{][^\\]*)", printed)))
+        self.assertEqual(sorted(missing), ["affinity", "podLabels", "tolerations"])
+        self.values |= missing
         self.assertIn("its secret and more nodes", self.failing_upgrade("--take-ownership", replicas=4))
         must(*self.helm("uninstall", NAME, "--wait"))
         self.assertIsNotNone(self.stateful_set())

@@ -5,6 +5,7 @@
 #include "services/program/values.hpp"
 #include "tools/kubernetes/rules.hpp"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -14,7 +15,7 @@ namespace pessoa::kubernetes {
 
 namespace {
 
-// Helm keeps the labels of a selector that the chart does not name, and its pods lack them.
+// Helm keeps the labels of a selector that the chart does not name, and its pods may lack them.
 client::result<void> check_selector(release& of, const std::string& kind, const std::string& path) {
   PESSOA_TRY(const auto object, of.api().get(of.api().path_of(kind, of.name())));
   const program::json::json_pointer place{path};
@@ -22,7 +23,7 @@ client::result<void> check_selector(release& of, const std::string& kind, const 
   // As YAML, because Helm escapes double quotes when it prints a log.
   const auto patch = joined("[{op: replace, path: ", path, ", value: {", name_label, ": ", of.name(), "}}]");
   return with_remedy(ec::invalid_argument,
-                     joined(kind, '/', of.name(), " selects labels that the chart's pods lack"),
+                     joined(kind, '/', of.name(), " selects labels that the chart does not know"),
                      joined("kubectl -n ", of.api().namespace_name(), " patch ", kind, '/', of.name(),
                             " --type=json -p '", patch, "'"));
 }
@@ -46,9 +47,13 @@ client::result<void> check_keeps_settings(const program::json& pod, const wanted
                      "give them in the value settings, or take them out of the StatefulSet first");
 }
 
-client::result<void> check_keeps_pod(const program::json& pod, const wanted_shape& wanted) {
+client::result<void> check_keeps_pod(const program::json& stateful_set, const wanted_shape& wanted) {
+  const auto& pod = field_at(stateful_set, {"spec", "template", "spec"});
   const auto& next = field_at(wanted.stateful_set, {"spec", "template", "spec"});
-  if (const auto missing = find_missing_values(pod, next); !missing.empty())
+  auto missing = find_missing_metadata(field_at(stateful_set, {"spec", "template", "metadata"}),
+                                       field_at(wanted.stateful_set, {"spec", "template", "metadata"}));
+  std::ranges::copy(find_missing_values(pod, next), std::back_inserter(missing));
+  if (!missing.empty())
     return with_remedy(ec::invalid_argument,
                        "the nodes' pods would lose what these values keep:"
                            + indented(program::join(missing, "\n")),
@@ -65,9 +70,8 @@ client::result<void> check_adoption(release& of, const program::json& stateful_s
                                     const wanted_shape& wanted) {
   PESSOA_CHECK(check_selector(of, "services", "/spec/selector"));
   PESSOA_CHECK(check_selector(of, "poddisruptionbudgets", "/spec/selector/matchLabels"));
-  const auto& pod = field_at(stateful_set, {"spec", "template", "spec"});
-  PESSOA_CHECK(check_keeps_settings(pod, wanted));
-  return check_keeps_pod(pod, wanted);
+  PESSOA_CHECK(check_keeps_settings(field_at(stateful_set, {"spec", "template", "spec"}), wanted));
+  return check_keeps_pod(stateful_set, wanted);
 }
 
 } // namespace pessoa::kubernetes

@@ -140,6 +140,20 @@ std::vector<std::string> find_missing_values(const json& live, const json& wante
   return missing;
 }
 
+std::vector<std::string> find_missing_metadata(const json& live, const json& wanted) {
+  std::vector<std::string> missing;
+  for (const auto& [field, value] : {std::pair{"labels", "podLabels"}, {"annotations", "podAnnotations"}}) {
+    auto own = field_at(live, {field});
+    if (!own.is_object()) continue;
+    for (const auto* key :
+         {"app.kubernetes.io/name", "app.kubernetes.io/instance", "app.kubernetes.io/part-of",
+          "app.kubernetes.io/component", "kubectl.kubernetes.io/restartedAt"})
+      own.erase(key);
+    if (!covers(field_at(wanted, {field}), own)) missing.push_back(as_value(value, own));
+  }
+  return missing;
+}
+
 std::vector<std::string> find_foreign_parts(const json& live, const json& wanted) {
   std::vector<std::string> foreign;
   for (const auto& [list, word] :

@@ -34,4 +34,7 @@ std::vector<std::string> find_missing_values(const program::json& live, const pr
 // The containers, volumes and variables that no value can keep, such as "the volume extra". Settings do not count.
 std::vector<std::string> find_foreign_parts(const program::json& live, const program::json& wanted);
 
+// Takes the `metadata` of both pods, and returns the missing values podLabels and podAnnotations.
+std::vector<std::string> find_missing_metadata(const program::json& live, const program::json& wanted);
+
 } // namespace pessoa::kubernetes
