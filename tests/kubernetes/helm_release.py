@@ -17,6 +17,7 @@ NAME = "pessoa"
 IMAGE, NEXT_IMAGE, BROKEN_IMAGE = "pessoa:1", "pessoa:2", "pessoa:broken"
 # The last release. scripts/build-release has put its programs into its sources.
 OLD_IMAGE, OLD_TREE = "pessoa:old", Path(os.environ.get("PESSOA_OLD_TREE", "PESSOA_OLD_TREE is not set"))
+OLD_CHART = OLD_TREE / CHART.relative_to(ROOT)
 PESSOA = str(images.folder_of(IMAGE) / "root/usr/bin/pessoa")  # a copy, so a build may replace the original meanwhile
 PATIENCE = 300  # seconds
 NEVER_READY = """#!/bin/bash

@@ -1,8 +1,9 @@
 """A release is secured by default, each worker has only its rights, and an open release of the last version gets there by an upgrade."""
+import json
 import re
 import shlex
 
-from helm_release import CHART, IMAGE, NAME, OLD_IMAGE, OLD_TREE, PESSOA, ReleaseTest, must, run
+from helm_release import CHART, IMAGE, NAME, OLD_CHART, OLD_IMAGE, PESSOA, ReleaseTest, environment, must, run, wait_until
 from ledger import Load
 
 TOPICS = {"file": "[topics.orders]\n[topics.payroll]\n"}
@@ -57,8 +58,20 @@ class Security(ReleaseTest):
         return [topic for topic in ("orders", "payroll", "totals")
                 if self.as_stranger("consume", topic, "-e", "--client-settings", login)[0] == 0]
 
+    def test_workers_follow_a_rotation_of_the_secret(self):
+        self.upgrade(replicas=1, apply=TOPICS, queries=TOTALS)
+        old, new = self.read_secret(NAME)["secret"], must(PESSOA, "security", "secret")
+        for lines in ([old, new], [new]):
+            self.kubectl("patch", "secret", NAME, "--patch", json.dumps({"stringData": {"secret": "".join(lines)}}))
+            self.variables["PESSOA_SECRET"] = "".join(lines)
+            ask = *self.in_cluster, PESSOA, "security", "authority"
+            wait_until(lambda: "" if run(*ask, env=environment(**self.variables))[1].count("BEGIN") == len(lines) else "the node lags")
+            self.upgrade()
+        self.pessoa("produce", "orders", stdin=ORDER)
+        self.await_records("totals", '"total":2')
+
     def install_last_release(self, **values):
-        self.chart = OLD_TREE / CHART.relative_to(CHART.parents[2])
+        self.chart = OLD_CHART
         self.upgrade(image=OLD_IMAGE, **values)
         self.chart = CHART
 

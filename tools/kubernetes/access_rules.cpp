@@ -27,7 +27,7 @@ user_change stable_user(const std::string& deployment, const std::string& secret
 std::string user_of(const std::string& deployment) { return joined(user_prefix, deployment); }
 
 std::string password_of(const std::string& deployment, const std::string& secret_key) {
-  return to_hex(hmac(digest_kind::sha256, secret_key, "pessoa chart password " + deployment));
+  return to_hex(hmac(digest_kind::sha256, secret_key, "password of the chart's user " + deployment));
 }
 
 result<std::vector<access_rule>> rules_for(const std::string& deployment,
