@@ -55,6 +55,7 @@ public:
         return "an allowed letter is missing";
     }
     w_.choose({letter_chooser::secret});
+    w_.pass(250ms);
     const auto has_copy = [](const decoded_record& letter) { return letter.value.has_value(); };
     return w_.letters.size() == jobs_ && std::ranges::all_of(w_.letters, has_copy) ? "" : "a job is lost";
   }
