@@ -69,7 +69,7 @@ public:
   result<http_response> send(const http_request& request);
   // Connects, with TLS if the URL says so, and sends nothing.
   result<void> reach(const std::string& url);
-  // For an error of those two; empty if it may pass.
+  // For the last error of those two; empty if it may pass.
   [[nodiscard]] std::string remedy_for(const error& failure) const;
 
 private:
@@ -81,6 +81,7 @@ private:
 
   http_options options_;
   std::unique_ptr<void, closer> handle_;
+  bool has_refused_proxy_ = false; // in the last call
 };
 
 } // namespace pessoa

@@ -19,7 +19,6 @@ namespace {
 constexpr long connect_seconds = 10, silence_seconds = 30;
 constexpr size_t reserved_bytes_max = 32 << 20, summary_bytes_max = 400;
 constexpr std::string_view libcurl_remedy = "install the package libcurl4, or the one that has libcurl.so.4";
-constexpr std::string_view bare_proxy_problem = " has a login, but does not say whether the proxy has TLS";
 
 class curl_library : shared_library {
 public:
@@ -90,7 +89,8 @@ result<void> check_proxy_login(const std::string& url) {
     const std::string_view proxy = value != nullptr ? value : "";
     if (proxy.empty()) continue;
     if (proxy.find('@') == proxy.npos || proxy.find("://") != proxy.npos) break;
-    return {ec::invalid_config, joined(authority_of(url), ": the variable ", variable, bare_proxy_problem)};
+    return {ec::invalid_config, joined(authority_of(url), ": the variable ", variable,
+                                       " has a login, but does not say whether the proxy has TLS")};
   }
   return {};
 }
@@ -196,10 +196,11 @@ result<void> http_transport::prepare(const std::string& url, bool avoids_proxy) 
   curl.easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, silence_seconds);
   curl.easy_setopt(handle, CURLOPT_TIMEOUT, static_cast<long>(options_.request_time_max.count()));
   // A proxy would carry a login for this machine to another one.
-  if (avoids_proxy || is_loopback_url(url))
-    curl.easy_setopt(handle, CURLOPT_PROXY, "");
-  else
-    PESSOA_CHECK(check_proxy_login(url));
+  const bool is_direct = avoids_proxy || is_loopback_url(url);
+  if (is_direct) curl.easy_setopt(handle, CURLOPT_PROXY, "");
+  const auto proxy = is_direct ? result<void>{} : check_proxy_login(url);
+  has_refused_proxy_ = !proxy;
+  PESSOA_CHECK(proxy);
   if (!options_.ca_file.empty()) {
     curl.easy_setopt(handle, CURLOPT_CAINFO, options_.ca_file.c_str());
     curl.easy_setopt(handle, CURLOPT_CAPATH, nullptr);
@@ -230,7 +231,7 @@ result<void> http_transport::perform(const std::string& url) {
 std::string http_transport::remedy_for(const error& failure) const {
   if (failure.code != ec::invalid_config) return {};
   if (!libcurl().is_usable()) return std::string{libcurl_remedy};
-  if (failure.message.ends_with(bare_proxy_problem))
+  if (has_refused_proxy_)
     return "begin it with https://; or with http://, and so let the network read that login";
   return "use the name that the server's certificate has, and give its authority as " + options_.ca_setting
          + (options_.ca_file.empty() ? "; public authorities come with the package ca-certificates" : "");
