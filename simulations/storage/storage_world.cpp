@@ -263,8 +263,9 @@ crash_kind storage_world::draw_crash() {
 }
 
 void storage_world::act() {
-  if (with_purges && purges.below(20) == 0) service->begin_purge();
-  if (with_purges && purges.below(3) == 0) (void)service->purge_step();
+  // Each is a step of its own, because the power may go during it.
+  if (with_purges && purges.below(20) == 0) return service->begin_purge();
+  if (with_purges && purges.below(4) == 0) return static_cast<void>(service->purge_step());
   auto& log = logs[random.below(logs.size())];
   if (log.waits) {
     if (habits.below(8) == 0) open_again(log);
