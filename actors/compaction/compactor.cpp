@@ -221,7 +221,10 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
     return wait_for_upkeep(config);
   }
   const auto readers = floors_.look({last_stable, cleaned_by_all});
-  if (!readers && floors_.is_waiting()) return rest(floor_survey::pause(env));
+  const bool is_hurried = requested_at_ || short_step(config);
+  if (!readers && floors_.is_waiting())
+    return rest(is_hurried ? std::min(floor_survey::pause(env), 2 * look_pause_min)
+                           : floor_survey::pause(env));
   if (!readers) {
     obstacle_ = {compaction_obstacle::cause::floors};
     return wait_for_upkeep(config);
@@ -244,8 +247,7 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
     return wait_for_upkeep(config);
   }
   obstacle_ = {};
-  if (env.compacting.exchange(true))
-    return rest(requested_at_ || short_step(config) ? hurried_busy_pause(env) : busy_pause);
+  if (env.compacting.exchange(true)) return rest(is_hurried ? hurried_busy_pause(env) : busy_pause);
   floors_.forget();
   protocol::compaction_settings settings{env.compaction_keys_max, config.delete_retention_ms, cleaned_by_all,
                                          read_by_all, log.local_start()};

@@ -227,7 +227,9 @@ class OneNode(Disks):
     def test_queries_and_sinks_are_named(self):
         self.ok("topic", "create", "orders", "-p", "1", *TABLE)
         self.write("orders", '1={"land":"pt"}')
-        self.ok("sql", "INSERT INTO lands SELECT land, count(*) AS n FROM orders GROUP BY land", "-e", "--state-dir", self.path("state"))
+        statement = "INSERT INTO lands SELECT land, count(*) AS n FROM orders GROUP BY land"
+        self.spawn("sql", statement, "--state-dir", self.path("state"))
+        self.node.until(lambda: self.run_command("consume", "lands", "-e").out)
         self.ok("lake", "run", "orders", "--to", self.path("lake"), "-e")
         self.assertEqual(sorted(each["kind"] for each in self.remaining("orders")), ["lake", "worker"])
         self.assert_names("lands", "worker", "sql-lands")
