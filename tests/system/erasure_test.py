@@ -224,16 +224,25 @@ class OneNode(Disks):
         self.assertEqual(self.files_with(b"secret-"), [])
 
     @long_test
-    def test_queries_and_sinks_are_named(self):
+    def test_a_query_is_named(self):
         self.ok("topic", "create", "orders", "-p", "1", *TABLE)
         self.write("orders", '1={"land":"pt"}')
         statement = "INSERT INTO lands SELECT land, count(*) AS n FROM orders GROUP BY land"
         self.spawn("sql", statement, "--state-dir", self.path("state"))
         self.node.until(lambda: self.run_command("consume", "lands", "-e").out)
-        self.ok("lake", "run", "orders", "--to", self.path("lake"), "-e")
-        self.assertEqual(sorted(each["kind"] for each in self.remaining("orders")), ["lake", "worker"])
-        self.assert_names("lands", "worker", "sql-lands")
+        for topic in "orders", "lands":
+            self.assert_names(topic, "worker", "sql-lands")
         self.ok("topic", "compact", "users")
+
+    @long_test
+    def test_an_iceberg_table_is_named(self):
+        self.ok("topic", "create", "orders", "-p", "1", *TABLE)
+        self.write("orders", '1={"land":"pt"}')
+        ended = self.run_command("lake", "run", "orders", "--to", self.path("lake"), "-e")
+        if b"libpessoa_parquet" in ended.err:
+            self.skipTest("it needs scripts/build --lake")
+        self.assertEqual(ended.status, 0, ended)
+        self.assert_names("orders", "lake", "Iceberg")
 
 
 if __name__ == "__main__":
