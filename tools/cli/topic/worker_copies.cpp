@@ -1,9 +1,10 @@
 #include "tools/cli/topic/worker_copies.hpp"
 
+#include "client/worker/topic_access.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
-#include "schema/topic_ownership.hpp"
 #include "services/connect/command/description.hpp"
+#include "services/program/json.hpp"
 #include "services/program/state_topics.hpp"
 #include "services/program/status.hpp"
 
@@ -16,13 +17,28 @@ namespace {
 
 using found_copy = client::result<std::optional<client::remaining_copy>>;
 
+// Whether the application's recorded topology reads or writes the topic.
+client::result<bool> is_in_topology(const client::cluster& cluster, const std::string& name,
+                                    const std::string& topic) {
+  std::string stages;
+  PESSOA_CHECK(client::read_partition(cluster, {name + ".topology", 0}, [&](const client::received& record) {
+    if (record.key == "#stages") stages = record.value.value_or("");
+    return client::result<void>{};
+  }));
+  const auto parsed = program::json::parse(stages, nullptr, false);
+  if (!parsed.contains("stages")) return false;
+  for (const auto& stage : parsed["stages"])
+    for (const auto* side : {"inputs", "outputs"})
+      if (stage.contains(side)
+          && std::count(stage[side].begin(), stage[side].end(), program::json(topic)) > 0)
+        return true;
+  return false;
+}
+
 found_copy find_in_query(const client::cluster& cluster, const std::string& name, const std::string& topic,
-                         bool is_writer) {
-  if (!is_writer) {
-    PESSOA_TRY(const auto group, client::admin{cluster}.describe_group(name));
-    if (std::ranges::none_of(group.offsets, [&](const auto& each) { return each.at.topic == topic; }))
-      return {std::nullopt};
-  }
+                         bool holds_its_state) {
+  PESSOA_TRY(const bool is_used, is_in_topology(cluster, name, topic));
+  if (!is_used && !holds_its_state) return {std::nullopt};
   return {client::remaining_copy{
       "worker",
       joined("query ", pessoa::quoted(name),
@@ -54,19 +70,14 @@ client::result<std::vector<client::remaining_copy>> find_worker_copies(const cli
   PESSOA_TRY(const auto all, cluster.topics());
   const program::state_topics states{all};
   const auto holder = states.owner_of(topic);
-  const auto is_written_by = [&](const std::string& query) {
-    return (holder && !holder->is_connector && holder->name == query)
-           || std::ranges::any_of(all, [&](const auto& each) {
-                return each.name == topic && each.owner == joined(query_owner_prefix, query);
-              });
-  };
   std::vector<client::remaining_copy> out;
   for (const auto& home : all) {
     const auto worker = states.owner_of(home.name);
     if (!worker || (!worker->is_connector && !home.name.ends_with(".topology"))) continue;
     const auto found = worker->is_connector
                            ? find_in_sink(cluster, worker->name, topic)
-                           : find_in_query(cluster, worker->name, topic, is_written_by(worker->name));
+                           : find_in_query(cluster, worker->name, topic,
+                                           holder && !holder->is_connector && holder->name == worker->name);
     if (found && *found) out.push_back(**found);
     // A user may give any topic such a name.
     if (found || found.error().code == ec::not_found || found.error().code == ec::invalid_config
