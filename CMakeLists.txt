@@ -1,5 +1,5 @@
 # Pessoa. One library per folder, so that the link line is the layer rule (docs/internals/architecture.md).
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(pessoa VERSION 0.7.0 LANGUAGES C CXX)
 
 # Somebody else's project brings us in (FetchContent): it gets the client, and nothing is built beside it.

@@ -1,6 +1,6 @@
 # The extension module. pip builds this folder as a project of its own, with the client alone; the tree's build adds it as a
 # folder, and puts the whole package into build/PRESET/python/package for the tests.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 if(SKBUILD)
   project(pessoa_python LANGUAGES C CXX)
   add_subdirectory(.. tree EXCLUDE_FROM_ALL)
@@ -36,7 +36,7 @@ set(sources
 nanobind_add_module(pessoa_python NOMINSIZE PROTECT_STACK NB_SUPPRESS_WARNINGS ${sources})
 
 function(pessoa_native_module target folder)
-  target_compile_features(${target} PRIVATE cxx_std_20)
+  target_compile_features(${target} PRIVATE cxx_std_23)
   target_link_libraries(${target} PRIVATE pessoa_client)
   set_target_properties(${target} PROPERTIES OUTPUT_NAME _native LIBRARY_OUTPUT_DIRECTORY ${folder}
     UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0 BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN/lib")

@@ -10,7 +10,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PROJECT = {
     ".gitignore": "/build/\n/third_party/\n",
     "CMakePresets.json": '{"version": 6, "configurePresets": [{"name": "dev", "generator": "Ninja", "binaryDir": "build/dev"}]}',
-    "CMakeLists.txt": """cmake_minimum_required(VERSION 3.25)
+    "CMakeLists.txt": """cmake_minimum_required(VERSION 4.4)
         project(small NONE)
         enable_testing()
         add_custom_command(OUTPUT checked COMMAND grep good ${CMAKE_SOURCE_DIR}/input && touch checked DEPENDS input)

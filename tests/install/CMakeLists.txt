@@ -1,5 +1,5 @@
 # A project of somebody else: it knows where the package was installed, and nothing of the tree it came from.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(uses_pessoa LANGUAGES CXX)
 find_package(pessoa ${pessoa_VERSION_WANTED} REQUIRED)
 if(SANITIZE)

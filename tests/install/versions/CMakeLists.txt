@@ -1,5 +1,5 @@
 # Asks for the installed package by several versions. Configuring fails if an answer is wrong.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(asks_for_versions LANGUAGES CXX)
 
 function(expect_found expected)

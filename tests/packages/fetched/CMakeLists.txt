@@ -1,5 +1,5 @@
 # A project of somebody else, which knows the git URL of Pessoa and nothing more. fetch_test.py puts the examples beside it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(fetches_pessoa LANGUAGES CXX)
 include(FetchContent)
 FetchContent_Declare(pessoa GIT_REPOSITORY ${PESSOA_URL} GIT_TAG main GIT_SHALLOW ON)
