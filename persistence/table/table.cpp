@@ -85,8 +85,7 @@ std::vector<const table_batch::key_change*> table_batch::final_changes() const {
   const auto key = [this](const key_change* of) { return key_of(*of); };
   std::ranges::stable_sort(out, {}, key);
   const auto same_key = [&](const key_change* a, const key_change* b) { return key(a) == key(b); };
-  // clang 14 cannot compile std::ranges::unique.
-  out.erase(std::unique(out.begin(), out.end(), same_key), out.end());
+  out.erase(std::ranges::unique(out, same_key).begin(), out.end());
   return out;
 }
 

@@ -1,5 +1,5 @@
-// result<T>: a value or an error. To be replaced by std::expected once both compilers have it (clang 14 does
-// not).
+// result<T>: a value or an error. It is no std::expected, because the client's public headers include it, and
+// programs in C++20 use those.
 //
 //   result<offset> append(...);
 //   PESSOA_TRY(auto base, append(...));   // returns the error to the caller

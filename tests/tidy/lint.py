@@ -33,7 +33,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from layers import reached  # noqa: E402
-from lint_cache import Fingerprints, forget_unused, remember  # noqa: E402
+from lint_cache import CLANG, CLANG_TIDY, Fingerprints, forget_unused, remember  # noqa: E402
 from tree import Tree  # noqa: E402
 
 UNLINTED = "tests/tidy/unlinted.txt"
@@ -67,7 +67,7 @@ def compiler_flags(build: Path) -> list[str]:
                 word += next(words)
             if word.startswith(("-I", "-isystem", "-D")) and not word.endswith("_EXPORTS"):  # CMake's, for each shared library
                 flags.setdefault(word.split("=")[0], word)
-    return ["-xc++", "-std=c++20", "-w", "-ferror-limit=0", *flags.values()]
+    return ["-xc++", "-std=c++23", "-w", "-ferror-limit=0", *flags.values()]
 
 
 def batches_of(paths: list[str]) -> list[list[str]]:
@@ -116,7 +116,7 @@ class Linter:
             unit.write(self.unit_of(batch))
             unit.flush()
             done = subprocess.run(
-                ["clang-tidy", "--quiet", f"--config-file={self.config}", "--header-filter=.*", unit.name, "--", *self.flags],
+                [CLANG_TIDY, "--quiet", f"--config-file={self.config}", "--header-filter=.*", unit.name, "--", *self.flags],
                 cwd=self.build, capture_output=True, text=True, errors="replace")
         matches = list(_DIAGNOSTIC.finditer(done.stdout))
         if done.returncode < 0 or (done.returncode > 0 and not matches):
@@ -193,8 +193,8 @@ def main(arguments: list[str]) -> int:
         return update_list(tree)
     if not options.build or not (options.build / "compile_commands.json").exists():
         parser.error("--build must name a build tree, such as build/dev after scripts/test")
-    if not shutil.which("clang-tidy") or not shutil.which("clang"):
-        parser.error("clang or clang-tidy is not installed; run scripts/setup")
+    if not shutil.which(CLANG_TIDY) or not shutil.which(CLANG):
+        parser.error(f"{CLANG} or {CLANG_TIDY} is not installed; run scripts/setup")
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
     also = [os.path.relpath(os.path.realpath(name), tree.root) for name in options.files]

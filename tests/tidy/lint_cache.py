@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 CACHE_SECONDS = 30 * 86400
+CLANG, CLANG_TIDY = "clang-22", "clang-tidy-22"
 _INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*["<]([^">\n]+)', re.M)
 _OUR_MACRO = re.compile(r"PESSOA_\w+")
 
@@ -27,7 +28,7 @@ def stamp_of(path: str) -> str:
 
 
 def system_include_folders() -> list[str]:
-    told = subprocess.run(["clang", "-xc++", "-E", "-v", os.devnull], capture_output=True, text=True, check=True).stderr
+    told = subprocess.run([CLANG, "-xc++", "-E", "-v", os.devnull], capture_output=True, text=True, check=True).stderr
     return re.findall(r"^ (/\S+)$", told.partition("search starts here")[2], re.M)
 
 
@@ -43,7 +44,7 @@ class Fingerprints:
         self.stamps: dict[str, str] = {}
         self.find = functools.cache(self.find_header)
         self.read = functools.cache(self.read_file)
-        tools = [shutil.which("clang-tidy"), self.find("version"), self.find("features.h")]  # with the standard libraries
+        tools = [shutil.which(CLANG_TIDY), self.find("version"), self.find("features.h")]  # with the standard libraries
         self.common = digest([*settings, *sorted(set(flags) - set(self.our_macros.values())), *map(stamp_of, filter(None, tools))])
 
     def portable(self, text: str) -> str:

@@ -165,11 +165,11 @@ class CacheTest(SmallTree):
 
     def test_a_file_that_is_edited_during_the_run_is_not_remembered(self):
         self.write("lib/new.cpp", faulty("new_source"))
-        self.write("build/bin/clang-tidy", f"""#!/bin/sh
+        self.write("build/bin/clang-tidy-22", f"""#!/bin/sh
             [ "$1" = --version ] || [ -z "$EDIT" ] || : >{self.root}/lib/new.cpp
-            exec {shutil.which("clang-tidy")} "$@"
+            exec {shutil.which("clang-tidy-22")} "$@"
             """)
-        (self.root / "build/bin/clang-tidy").chmod(0o755)
+        (self.root / "build/bin/clang-tidy-22").chmod(0o755)
         env = {**os.environ, "PATH": f"{self.root}/build/bin:{os.environ['PATH']}"}
         self.lint(0, env={**env, "EDIT": "1"})
         self.write("lib/new.cpp", faulty("new_source"))

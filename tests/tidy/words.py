@@ -102,7 +102,7 @@ class OtherVersion(Exception):
 
 
 def formatted(tree: Tree, report: Report) -> None:
-    if not shutil.which("clang-format"):
+    if not shutil.which(CLANG_FORMAT) and not shutil.which("clang-format"):
         report(".clang-format", 1, "clang-format is not installed: run scripts/setup")
         return
     if not shutil.which(CLANG_FORMAT):
