@@ -18,6 +18,9 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 file(GLOB setup_stamp CONFIGURE_DEPENDS third_party/installed)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${setup_stamp})
 
+# The Python of the tests and of the package, from scripts/setup. Building the programs does not need it.
+set(PESSOA_PYTHON ${PROJECT_SOURCE_DIR}/third_party/venv/bin/python3)
+
 include(cmake/toolchain.cmake)
 include(cmake/dependencies.cmake)
 include(GNUInstallDirs)

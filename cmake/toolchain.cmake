@@ -142,7 +142,7 @@ endfunction()
 # Unity batches: several sources of a library are compiled as one unit, so that their headers and templates are read once.
 # The preset clang compiles file by file, and so does a client-only build on a machine without Python.
 option(PESSOA_UNITY "Compile the sources of a library in batches: quicker from scratch, slower after a small change" ON)
-find_package(Python3 3.9 QUIET COMPONENTS Interpreter)
+find_package(Python3 3.14 QUIET COMPONENTS Interpreter)
 if(NOT Python3_FOUND)
   set(PESSOA_UNITY OFF)
 else()

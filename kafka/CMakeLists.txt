@@ -1,5 +1,5 @@
 # The Kafka wire protocol. The codec sees schema only; its messages are generated from definitions/ in the build.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.14 REQUIRED COMPONENTS Interpreter)
 
 file(GLOB definitions CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/definitions/*.txt)
 set(generator generate.py generator/cpp.py generator/definition.py)

@@ -82,7 +82,7 @@ pessoa_library(pessoa_node_rpc
     rpc/transactions.cpp
     rpc/translate.cpp
   LINK pessoa_node_io pessoa_api pessoa_actors) # the latter for actors/events.cpp
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.14 REQUIRED COMPONENTS Interpreter)
 set(rights_check ${CMAKE_CURRENT_SOURCE_DIR}/rpc/check_call_rights.py ${PROJECT_SOURCE_DIR}/schema/wire/client.capnp
   ${CMAKE_CURRENT_SOURCE_DIR}/rpc/call_rights.cpp)
 add_custom_command(OUTPUT call_rights.checked COMMAND Python3::Interpreter -B ${rights_check} call_rights.checked

@@ -15,6 +15,9 @@ endif()
 set(PESSOA_TEST_FLAGS -Og CACHE STRING "Optimisation of the sources of tests")
 set(test_flags ${PESSOA_TEST_FLAGS})
 
+# For the tests whose subject is Debian's old Kafka clients. All others run in PESSOA_PYTHON.
+set(debian_python ${CMAKE_CURRENT_SOURCE_DIR}/interop/debian_python)
+
 # Seconds for one end-to-end test. Under a sanitizer the command starts and works several times slower.
 if(PESSOA_SANITIZE)
   set(end_to_end_timeout 1500)
@@ -42,6 +45,16 @@ set(starts_early 60)
 # pessoa_long_tests(TEST...): only `scripts/test --all` runs them. Call it after their other labels are set.
 function(pessoa_long_tests)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS long)
+endfunction()
+
+# pessoa_python_test(FOLDER NAME DEBIAN names...): the test FOLDER.NAME runs NAME_test.py, with Debian's clients if it is among the names.
+function(pessoa_python_test folder name)
+  cmake_parse_arguments(arg "" "" DEBIAN ${ARGN})
+  set(python ${PESSOA_PYTHON} -B)
+  if(name IN_LIST arg_DEBIAN)
+    set(python ${debian_python})
+  endif()
+  add_test(NAME ${folder}.${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
 endfunction()
 
 # pessoa_test(FOLDER [CAF] SOURCES... LINK libs...): builds test_FOLDER. CAF: its files see actors. main() is Debian's.

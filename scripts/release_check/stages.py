@@ -15,7 +15,7 @@ FINGERPRINTS = "tests/changed/fingerprints.py"
 FILES = f"{FINGERPRINTS} release files"
 CORES = len(os.sched_getaffinity(0))
 CTEST = f"ctest --test-dir build/release --no-tests=error -j {3 * CORES}"  # as in scripts/test
-SETUP = ("scripts/setup --wheel",)
+SETUP = ("scripts/setup",)
 
 
 def built(*names: str) -> list[str]:

@@ -16,7 +16,7 @@ bench_smoke_test(floor ${CMAKE_CURRENT_BINARY_DIR} --records 20000) # more than 
 
 # The counts of a commit stay within their budget, which is that of the preset release. The release check runs it.
 add_test(NAME "bench: commit_cost"
-  COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/bench/commits/commit_cost.py --build ${CMAKE_BINARY_DIR} --by-thread --by-call
+  COMMAND ${PESSOA_PYTHON} -B ${CMAKE_SOURCE_DIR}/bench/commits/commit_cost.py --build ${CMAKE_BINARY_DIR} --by-thread --by-call
     $<TARGET_FILE:pessoa>)
 set_tests_properties("bench: commit_cost" PROPERTIES TIMEOUT 300 LABELS "bench;long" SKIP_RETURN_CODE 77 PROCESSORS ${busy_slots}
   ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/bench/beside_kafka"

@@ -14,7 +14,7 @@ from readers import module_names, readers_of
 from tree import CODE, PUBLIC_INCLUDES, File, Tree
 
 AFFECT_EVERYTHING = ("CMakeLists.txt", "CMakePresets.json", "tests/CMakeLists.txt", "scripts/setup", "scripts/build", "scripts/test",
-                     "scripts/short-tier.sh")
+                     "scripts/short-tier.sh", "requirements.txt", ".python-version")
 
 
 @dataclass

@@ -1,5 +1,4 @@
 # Real nodes in trouble, one ctest per scenario; and the judge, which needs no node. Longer: PESSOA_CHAOS_SECONDS=600.
-find_program(PESSOA_PYTHON python3 REQUIRED)
 pessoa_program_folder(command_alone) # for long tests of the release check, whose results then outlive changes to the other programs
 add_test(NAME "chaos: judge" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/judge_test.py)
 set_tests_properties("chaos: judge" PROPERTIES TIMEOUT 60 LABELS chaos)
@@ -49,10 +48,10 @@ set_tests_properties("chaos: upgrade" PROPERTIES FIXTURES_REQUIRED last_release 
 add_test(NAME "chaos: upgrade of a pipeline" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_pipeline_test.py)
 set_tests_properties("chaos: upgrade of a pipeline" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 900 LABELS "chaos;long"
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${old_command};PYTHONPATH=${CMAKE_SOURCE_DIR}/examples/shop")
-add_test(NAME "chaos: keys on the last release" COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tests/keys/last_release_test.py)
+add_test(NAME "chaos: keys on the last release" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/keys/last_release_test.py)
 set_tests_properties("chaos: keys on the last release" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 120 LABELS "chaos;long"
   ENVIRONMENT "PESSOA_BIN=${command_alone}/pessoa;PESSOA_OLD_BIN=${old_command};PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/console")
-add_test(NAME "chaos: steps of the upgrade" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_steps_test.py)
+add_test(NAME "chaos: steps of the upgrade" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_steps_test.py)
 set(tests ${CMAKE_SOURCE_DIR}/tests)
 set_tests_properties("chaos: steps of the upgrade" PROPERTIES FIXTURES_REQUIRED last_release TIMEOUT 300 LABELS "chaos;long"
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_OLD_BIN=${old_command};PYTHONPATH=${tests}/system:${tests}/security:${CMAKE_SOURCE_DIR}/kafka")
@@ -77,12 +76,12 @@ set_tests_properties("chaos: streams" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGE
 add_test(NAME "chaos: mixed judge" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_judge_test.py)
 set_tests_properties("chaos: mixed judge" PROPERTIES TIMEOUT 60 LABELS chaos)
 if(TARGET pessoa_python AND NOT PESSOA_SANITIZE) # an interpreter without the sanitizer's runtime cannot load the module
-  add_test(NAME "chaos: mixed" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py)
-  add_test(NAME "chaos: mixed sites" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py --sites)
-  add_test(NAME "chaos: mixed without bucket" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py --no-bucket)
+  add_test(NAME "chaos: mixed" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py)
+  add_test(NAME "chaos: mixed sites" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py --sites)
+  add_test(NAME "chaos: mixed without bucket" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py --no-bucket)
   set_tests_properties("chaos: mixed" "chaos: mixed sites" "chaos: mixed without bucket" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS "chaos;long"
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_BINARY_DIR}/python/package")
-  add_test(NAME "chaos: shop" COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/shop_test.py)
+  add_test(NAME "chaos: shop" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/shop_test.py)
   set_tests_properties("chaos: shop" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS "chaos;long"
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_BINARY_DIR}/python/package:${CMAKE_SOURCE_DIR}/examples/shop")
 endif()
@@ -95,33 +94,37 @@ if(TARGET pessoa_python)
   foreach(mode io_uring io_uring-refused off "io_uring --cpus 8")
     set(name "chaos: mixed journal ${mode}")
     separate_arguments(words UNIX_COMMAND "${mode}")
-    add_test(NAME ${name} COMMAND ${Python_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py --journal ${words})
+    add_test(NAME ${name} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py --journal ${words})
     set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 7200 LABELS "chaos;long"
       ENVIRONMENT "PESSOA_BIN=${command_alone}/pessoa;PYTHONPATH=${package}")
   endforeach()
 endif()
 
-# These have librdkafka, a package of Debian's own Python, in their process, and send Kafka requests of their own.
+# These have librdkafka in their process, and send Kafka requests of their own. The first two kinds follow the requests of Debian's.
 set(producers abort_after_lost_answer abort_before_late_request retry_at_new_replica overtaken_first_batch coordinator_behind
   overtaken_at_new_leader topic_created_again end_at_marker replaced_at_same_address)
 set(consumers move_during_offset_fetch assignment_during_offset_fetch offset_beyond_an_unconfirmed_leader)
 set(full_disks filled_by_transaction last_byte group_reads evicted without_retention without_retention_in_one_segment held_by_queue)
-set(path ${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/kafka:${CMAKE_SOURCE_DIR}/third_party/python)
+set(path ${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/kafka)
 set(real_disks frozen_while_idle frozen_under_load greedy_neighbour)
 foreach(kind producers consumers full_disks real_disks)
+  set(python ${PESSOA_PYTHON} -B)
+  if(kind MATCHES "producers|consumers")
+    set(python ${debian_python})
+  endif()
   foreach(scenario ${${kind}})
-    add_test(NAME "chaos: ${kind} ${scenario}" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py ${scenario})
+    add_test(NAME "chaos: ${kind} ${scenario}" COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py ${scenario})
     set_tests_properties("chaos: ${kind} ${scenario}" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos
       ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${path}")
   endforeach()
 endforeach()
 foreach(scenario ${real_disks})
-  add_test(NAME "chaos: real_disks ${scenario} without io_uring" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/real_disks_test.py ${scenario})
+  add_test(NAME "chaos: real_disks ${scenario} without io_uring" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/real_disks_test.py ${scenario})
   set_tests_properties("chaos: real_disks ${scenario} without io_uring" PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS chaos
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;REFUSE_IO_URING=1;PYTHONPATH=${path}")
 endforeach()
 
-add_test(NAME "chaos: failover" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/failover_test.py)
+add_test(NAME "chaos: failover" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/failover_test.py)
 set_tests_properties("chaos: failover" PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" RUN_SERIAL ON TIMEOUT 600 LABELS "chaos;long")
 
 # Variants of faults that the short tier has in another form, and the longest operations.

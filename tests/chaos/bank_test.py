@@ -33,9 +33,7 @@ def worker_command(kind: str, cluster: Cluster) -> list[str]:
     if kind == "native":
         return [os.environ["PESSOA_TRANSFER"], cluster.bootstrap]
     if kind == "librdkafka":
-        newer = os.environ.get("PESSOA_INTEROP_CLIENTS")
-        path = [f"PYTHONPATH={newer}/python"] if newer else []
-        return ["env", *path, "/usr/bin/python3", "-B", str(HERE / "bank_librdkafka.py"), kafka]
+        return [sys.executable, "-B", str(HERE / "bank_librdkafka.py"), kafka]
     jars = os.environ["PESSOA_INTEROP_JAVA"]
     return ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
             "-cp", f"{jars}/*:{jars}", "Transfers", kafka]

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import subprocess
+import sys
 import threading
 from pathlib import Path
 
@@ -19,7 +20,7 @@ class KafkaWitness:
         bootstrap = ",".join(node.address(KAFKA) for node in run.nodes)
         self.log = Path(run.cluster.root, "librdkafka.log")
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([*DIES_WITH_US, "/usr/bin/python3", "-B", str(HERE / "librdkafka_load.py"), bootstrap, topic],
+            self.process = subprocess.Popen([*DIES_WITH_US, sys.executable, "-B", str(HERE / "librdkafka_load.py"), bootstrap, topic],
                                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, env=environment())
         self.reader = threading.Thread(target=self.read, daemon=True)
         self.reader.start()

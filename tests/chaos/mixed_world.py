@@ -23,7 +23,7 @@ from mixed_judge import COMPACTED, LEDGER, MIRROR, PLAIN, RESTORED, SOURCE, TRIM
 from mixed_load import NEEDS_NEW_PRODUCER, PARTITIONS, PASSWORD, USER
 from sites import SITES, counter_at
 
-LIBRARIES = {"native": sys.executable, "librdkafka": "/usr/bin/python3"}
+LIBRARIES = ("native", "librdkafka")
 ROLES = ("idempotent", "transactional", "reader", "copier")
 WRITTEN = (PLAIN, LEDGER, TRIMMED, COMPACTED)
 COPIES = tuple(f"{library}-copy" for library in LIBRARIES)
@@ -57,7 +57,7 @@ class Client:
         self.sessions += 1
         program = Path(__file__).with_name(f"mixed_{self.library}.py")
         with self.history.open("ab") as history, (self.root / f"{self.name}.log").open("ab") as log:
-            return subprocess.Popen([*DIES_WITH_US, LIBRARIES[self.library], "-B", str(program), self.role, f"{self.name}-{self.sessions}",
+            return subprocess.Popen([*DIES_WITH_US, sys.executable, "-B", str(program), self.role, f"{self.name}-{self.sessions}",
                                      self.bootstrap, str(self.root), self.rack], stdin=subprocess.DEVNULL, stdout=history, stderr=log,
                                     env=environment())
 

@@ -8,6 +8,7 @@ import os
 import socket
 import struct
 import subprocess
+import sys
 import threading
 import time
 from collections.abc import Sequence
@@ -79,9 +80,7 @@ class SteadyClient:
                         "-b", node.address()], stdin=str(records))
             self.spawn([BINARY, "consume", self.topic, "-g", self.group, "-b", node.address()], stdout=subprocess.DEVNULL)
         elif self.kind == "librdkafka":
-            newer = os.environ.get("PESSOA_INTEROP_CLIENTS")
-            path = ["env", f"PYTHONPATH={newer}/python"] if newer else []
-            self.spawn([*path, "/usr/bin/python3", "-B", str(HERE / "steady_librdkafka.py"), *arguments])
+            self.spawn([sys.executable, "-B", str(HERE / "steady_librdkafka.py"), *arguments])
         else:
             self.spawn(["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
                         os.environ["PESSOA_INTEROP_JAVA"] + "/*", str(HERE / "SteadyJava.java"), *arguments])

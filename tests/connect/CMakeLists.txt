@@ -5,7 +5,6 @@ pessoa_test(connect
   LINK pessoa_connectors)
 
 # The program on real nodes and servers. S3 and Elasticsearch are stand-ins here, and real in scripts/interop.
-find_program(PESSOA_PYTHON python3 REQUIRED)
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PESSOA_EXAMPLES=${CMAKE_BINARY_DIR}/examples"
   "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/chaos")
 foreach(part capture_safety check copy deletions examples faults file_identity files http lost_output migrations oracle owners positions

@@ -1,5 +1,4 @@
 # Faults of development clusters, with the real binary and as a user without root.
-find_program(PESSOA_PYTHON python3 REQUIRED)
 foreach(file effects run serve spread up)
   add_test(NAME dev.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(dev.${file} PROPERTIES TIMEOUT 600

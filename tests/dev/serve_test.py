@@ -50,7 +50,7 @@ class Serve(unittest.TestCase):
         self.assertEqual((self.left_behind(), process.stdout.read()), ([], ""))
 
     def test_it_outlives_the_thread_that_started_it_but_not_its_killed_parent(self):
-        parent = self.user.start("/usr/bin/python3", "-c", STARTS_IN_A_THREAD)
+        parent = self.user.start("python3", "-c", STARTS_IN_A_THREAD)
         self.user.env.update(self.addresses(parent)["env"])
         self.user.run("pessoa", "produce", "orders", "--create", stdin="one\n")
         self.assertEqual(self.user.run("pessoa", "consume", "orders", "-e").stdout, "one\n")

@@ -54,7 +54,7 @@ class Sites(unittest.TestCase):
         self.assertIn("the sites are east, west, north", self.refusal("fault", "cut_off", "site south", status=4))
         self.assertEqual(self.user.pessoa("dev", "fault", "cut_off", "site north")["nodes"], [3, 6])
         inside = self.user.pessoa("dev", "status")["nodes"][2]["http"]
-        metrics = ("/usr/bin/python3", "-c", f"import urllib.request as r; print(r.urlopen('http://{inside}/metrics').read().decode())")
+        metrics = ("python3", "-c", f"import urllib.request as r; print(r.urlopen('http://{inside}/metrics').read().decode())")
         until(lambda: "\npessoa_peers_up 1\n" in self.user.run(*metrics).stdout, "node 3 reaches node 6 alone")
 
 

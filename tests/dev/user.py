@@ -34,6 +34,7 @@ class User:
         if self.identity:
             subprocess.run(["chown", "-R", f"{nobody.pw_uid}:{nobody.pw_gid}", self.root], check=True)
         self.env = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
+        # The virtual environment lies in the checkout too, so python3 is the system's.
         self.env.update(HOME=self.path("home"), TMPDIR=self.path("tmp"), PATH=self.path("bin") + ":/usr/bin:/bin")
         self.started = []
 
@@ -83,7 +84,7 @@ class User:
         return json.loads(self.run("pessoa", *arguments, "--output", "json").stdout)
 
     def shop(self, *arguments):
-        return json.loads(self.run("/usr/bin/python3", "shop.py", *arguments).stdout)
+        return json.loads(self.run("python3", "shop.py", *arguments).stdout)
 
     def enter_run(self, *flags):
         """Starts `dev run`; all further commands are as inside it. It ends with its stdin."""

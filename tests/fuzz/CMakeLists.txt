@@ -8,8 +8,7 @@ if(NOT PESSOA_FUZZ)
   target_compile_options(pessoa_fuzz_replay PRIVATE ${test_flags})
 
   # Each target has a bug to find, which still fits the code. Finding it takes a build: plants.py without --check.
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
-  add_test(NAME "fuzz: every target has a bug to find" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/plants.py --check)
+  add_test(NAME "fuzz: every target has a bug to find" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/plants.py --check)
   set_tests_properties("fuzz: every target has a bug to find" PROPERTIES TIMEOUT 60 LABELS fuzz
     REQUIRED_FILES ${CMAKE_SOURCE_DIR}) # it reads the sources that the plants name, so any change may affect it
 endif()

@@ -1,7 +1,6 @@
 # Foreign clients of Debian against the real binary: one ctest per client.
 foreach(file kcat kafka_python confluent groups native_groups changes pycapnp transactions requests)
-  # The clients are packages of Debian's own Python, which is not always the first python3 on the path.
-  add_test(NAME interop.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
+  pessoa_python_test(interop ${file} DEBIAN kafka_python confluent groups native_groups changes transactions)
   set_tests_properties(interop.${file} PROPERTIES
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>" LABELS interop COST ${starts_early} TIMEOUT ${end_to_end_timeout})
 endforeach()

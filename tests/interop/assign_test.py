@@ -1,19 +1,14 @@
 """A recent librdkafka chooses its partitions with assign() and commits, in both group protocols, with and without an instance id.
 
-Run by `scripts/interop assign`, which installs confluent-kafka below the folder that PESSOA_INTEROP_CLIENTS names.
+Run by `scripts/interop assign`.
 """
 import contextlib
 import itertools
-import os
-import sys
 import time
 import unittest
 
 from broker import PATIENCE, Broker
-
-sys.path.insert(0, os.path.join(os.environ["PESSOA_INTEROP_CLIENTS"], "python"))
-
-from confluent_kafka import Consumer, KafkaException, TopicPartition  # noqa: E402
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 
 VARIANTS = list(itertools.product(("classic", "consumer"), (None, "instance")))
 

@@ -1,31 +1,26 @@
 """The registry's verdicts on Avro schemas beside those of Java's Avro, and our Avro records beside those of fastavro.
 
-Run by `scripts/interop avro`, which installs fastavro and avro into the folder that PESSOA_INTEROP_AVRO names.
+Run by `scripts/interop avro`.
 """
 import base64
 import collections
 import datetime
 import decimal
+import importlib.resources
 import io
 import json
-import os
-import pathlib
 import random
 import subprocess
 import sys
 import unittest
 import uuid
 
+import fastavro
 from avro_pairs import kind, pair
 from jvm import java_command
 from records_world import RecordsWorld, json_lines, parse_lines
 from registry_world import avro_record, framed
 from rest_world import RestWorld, schema_body
-
-PACKAGES = pathlib.Path(os.environ["PESSOA_INTEROP_AVRO"])
-sys.path.insert(0, str(PACKAGES))
-
-import fastavro  # noqa: E402
 
 PAIRS, RECORDS, INVALID_SCHEMA = 10_000, 1000, 42201
 # Java 1.12.1 also refuses an object as the default of a recursive field, and a name without a namespace inside a namespace.
@@ -184,7 +179,7 @@ class RoundTrips(RecordsWorld):
             self.assertEqual(data[:5], theirs[:5])
 
     def test_the_interop_schema_of_avro(self):
-        self.round_trip(json.loads((PACKAGES / "avro" / "interop.avsc").read_text()))
+        self.round_trip(json.loads(importlib.resources.read_text("avro", "interop.avsc")))
 
     def test_an_envelope_in_the_style_of_debezium(self):
         self.round_trip(ENVELOPE)

@@ -4,12 +4,13 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import unittest
 
 from broker import HERE, PATIENCE, native
 from groups_test import MEMBER, Member, Sharing, SharingOnACluster
 
-CLIENTS = os.environ["PESSOA_INTEROP_CLIENTS"]  # a folder with go/bin, python, npm and java
+CLIENTS = os.environ["PESSOA_INTEROP_CLIENTS"]  # a folder with go/bin, npm and java
 JARS = os.path.join(CLIENTS, "java", "4.1.1")
 
 
@@ -37,8 +38,7 @@ class Foreign(Sharing):
         elif client in ("franz", "sarama"):
             words = [os.path.join(CLIENTS, "go", "bin", client), self.kafka, self.group, topic, protocol or "classic"]
         elif kind == "confluent/consumer":
-            words = ["env", "PYTHONPATH=" + os.path.join(CLIENTS, "python"), "/usr/bin/python3", "-B", MEMBER, "confluent-consumer",
-                     self.kafka, self.group, topic, *flags]
+            words = [sys.executable, "-B", MEMBER, "confluent-consumer", self.kafka, self.group, topic, *flags]
         elif client == "java":
             settings = {"auto.offset.reset": "earliest", "auto.commit.interval.ms": 100}
             settings |= {"group.protocol": "consumer"} if protocol else {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
@@ -118,8 +118,8 @@ class Consumer(Foreign):
             found = [group.group_id for group in admin.list_consumer_groups(types={ConsumerGroupType.CONSUMER}).result().valid]
             for group, told in admin.describe_consumer_groups(found).items():
                 print(group, *[len(member.assignment.topic_partitions) for member in told.result().members])"""
-        ended = subprocess.run(["/usr/bin/python3", "-B", "-c", script, self.kafka], capture_output=True, text=True, timeout=PATIENCE,
-                               env={**self.env, "PYTHONPATH": os.path.join(CLIENTS, "python")})
+        ended = subprocess.run([sys.executable, "-B", "-c", script, self.kafka], capture_output=True, text=True, timeout=PATIENCE,
+                               env=self.env)
         self.assertEqual(ended.returncode, 0, ended.stderr)
         groups = [line.split() for line in ended.stdout.splitlines()]
         for group, *parts in groups:

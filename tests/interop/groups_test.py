@@ -80,7 +80,7 @@ class Sharing(Broker):
             words = [NATIVE_MEMBER, self.env["PESSOA_BOOTSTRAP"], topic, *flags, f"group.id={self.group}", "auto.offset.reset=earliest",
                      "enable.auto.commit=false"]
         else:
-            words = ["/usr/bin/python3", "-B", MEMBER, kind, self.kafka, self.group, topic, *flags]
+            words = [os.path.join(HERE, "debian_python"), MEMBER, kind, self.kafka, self.group, topic, *flags]
         member = Member(self, words)
         self.addCleanup(member.end)
         self.members.append(member)

@@ -1,19 +1,14 @@
 """A recent librdkafka on three nodes: it fetches by topic id, and follows leader hints when leadership moves.
 
-Run by `scripts/interop leader_hints`, which installs confluent-kafka below the folder that PESSOA_INTEROP_CLIENTS names.
+Run by `scripts/interop leader_hints`.
 """
 import logging
-import os
 import re
-import sys
 import time
 import unittest
 
 from broker import PATIENCE, World
-
-sys.path.insert(0, os.path.join(os.environ["PESSOA_INTEROP_CLIENTS"], "python"))
-
-import confluent_kafka  # noqa: E402
+import confluent_kafka
 
 PARTITIONS = 6
 HINT = r"updated with leader 3 and epoch"  # librdkafka logs this for a hint, and not for an answer to Metadata

@@ -7,7 +7,6 @@ import os
 import random
 import signal
 import subprocess
-import sys
 import threading
 import time
 import unittest
@@ -17,11 +16,8 @@ from pathlib import Path
 from jvm import ApacheKafka, java_command, reserve_address, write_properties
 from secured_world import SecuredWorld
 from world import BINARY, PATIENCE, suspend
-
-sys.path.insert(0, os.path.join(os.environ["PESSOA_INTEROP_CLIENTS"], "python"))
-
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition  # noqa: E402
-from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic,  # noqa: E402
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic,
                                    ScramCredentialInfo, ScramMechanism, UserScramCredentialUpsertion)
 
 BROKER = {"transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1, "transaction.state.log.num.partitions": 1,

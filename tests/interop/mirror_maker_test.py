@@ -5,17 +5,13 @@ Run by `scripts/interop mirror_maker`.
 import json
 import os
 import re
-import sys
 import time
 import unittest
 
 from broker import PATIENCE, ROOT, Broker, Record, World
 from jvm import ApacheKafka, JavaServer
-
-sys.path.insert(0, os.path.join(os.environ["PESSOA_INTEROP_CLIENTS"], "python"))
-
-from confluent_kafka import Consumer, Producer, TopicPartition  # noqa: E402
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic  # noqa: E402
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
 PARTITIONS = {"orders": 3, "documents": 1}
 SETTINGS = {"orders": {"retention.ms": "86400000"}, "documents": {"cleanup.policy": "compact", "max.message.bytes": "104857600"}}

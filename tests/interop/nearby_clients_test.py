@@ -4,6 +4,7 @@ Run by `scripts/interop nearby`.
 """
 import os
 import signal
+import sys
 import unittest
 
 from groups_test import MEMBER, Member
@@ -29,8 +30,7 @@ class Nearby(RackWorld):
             "java": java_command("StaticMember", "orders", f"bootstrap.servers={brokers}", "group.id=readers", *settings),
             "kcat": ["kcat", "-b", brokers, *(f"-X{each}" for each in settings), "-u", "-q", "-f", "%p %o %s\\n",
                      "-G", "readers", "orders"],
-            "confluent": ["env", "CLIENT_RACK=west", f"PYTHONPATH={CLIENTS}/python", "/usr/bin/python3", "-B", MEMBER, "confluent", brokers,
-                          "readers", "orders"],
+            "confluent": ["env", "CLIENT_RACK=west", sys.executable, "-B", MEMBER, "confluent", brokers, "readers", "orders"],
             "franz": [*go, "classic"],
             "sarama": go,
         }[client]

@@ -9,13 +9,9 @@ import sys
 import time
 import unittest
 
+import capnp
 from broker import CODECS, PATIENCE, ROOT, World
 from tier import long_test
-
-LIBRARY = os.path.join(ROOT, "third_party", "python")  # of scripts/setup
-sys.path.insert(0, LIBRARY)
-
-import capnp  # noqa: E402
 
 EXAMPLE = os.path.join(os.environ.get("PESSOA_EXAMPLE_SOURCES", os.path.join(ROOT, "examples")), "python", "echo.py")
 SCHEMA = os.environ["PESSOA_SCHEMA"]
@@ -66,7 +62,7 @@ class Rpc(World):
         with open(self.path("printed"), "wb") as out:
             example = subprocess.Popen([sys.executable, EXAMPLE, node.rpc, topic, group],
                                        stdin=subprocess.PIPE, stdout=out, bufsize=0,
-                                       env={**self.env, "PYTHONPATH": LIBRARY, "PESSOA_SCHEMA": SCHEMA})
+                                       env={**self.env, "PESSOA_SCHEMA": SCHEMA})
         self.addCleanup(example.wait)
         self.addCleanup(example.kill)
         return example

@@ -20,13 +20,10 @@ import unittest
 from broker import FOREIGN, HERE, PATIENCE
 from groups_test import Member, Sharing, SharingOnACluster
 from jvm import java_command
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
-CLIENTS = os.environ["PESSOA_INTEROP_CLIENTS"]  # a folder with go/bin, python and java
-sys.path.insert(0, os.path.join(CLIENTS, "python"))
-
-from confluent_kafka import Consumer, Producer, TopicPartition  # noqa: E402
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic  # noqa: E402
-
+CLIENTS = os.environ["PESSOA_INTEROP_CLIENTS"]  # a folder with go/bin and java
 EXPLICIT = ("java/4.1.1", "java/4.4.0", "franz", "confluent")
 LOCK_SECONDS = 15 if FOREIGN else 3  # Kafka refuses less, unless the broker is set up for it
 
@@ -75,8 +72,7 @@ class Queue(Sharing):
         if kind == "franz":
             words = [os.path.join(CLIENTS, "go", "bin", "franz_queue"), self.kafka, self.group, topic]
         elif kind == "confluent":
-            words = ["env", "PYTHONPATH=" + os.path.join(CLIENTS, "python"), "/usr/bin/python3", "-B",
-                     os.path.join(HERE, "share_worker.py"), self.kafka, self.group, topic]
+            words = [sys.executable, "-B", os.path.join(HERE, "share_worker.py"), self.kafka, self.group, topic]
         else:
             version, mode = kind.split("/")[1], "implicit" if kind.endswith("/implicit") else "explicit"
             words = java_command("QueueWorker", topic, f"bootstrap.servers={self.kafka}", f"group.id={self.group}", "client.id=java",

@@ -34,6 +34,5 @@ pessoa_test(kafka CAF
   LINK pessoa_kafka pessoa_node pessoa_sim_disk)
 target_compile_definitions(test_kafka PRIVATE PESSOA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-add_test(NAME "kafka: the generator" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/generator_test.py)
+add_test(NAME "kafka: the generator" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/generator_test.py)
 set_tests_properties("kafka: the generator" PROPERTIES TIMEOUT 60)

@@ -5,12 +5,12 @@ pessoa_plant_copy(../../tools/cli/topic/copy_order.cpp planted_order)
 pessoa_test(keys SOURCES key_placement_test.cpp copy_order_test.cpp LINK pessoa_client)
 target_sources(test_keys PRIVATE ${planted_placement} ${planted_order})
 
-# On real nodes. Debian's Python has confluent_kafka and kafka-python.
+# On real nodes.
 set(folders system security console connect chaos)
 list(TRANSFORM folders PREPEND ${CMAKE_SOURCE_DIR}/tests/)
 list(JOIN folders : python_path)
 foreach(part partitioner split_tables topic_copy)
-  add_test(NAME keys.${part} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py)
+  pessoa_python_test(keys ${part} DEBIAN partitioner)
   set_tests_properties(keys.${part} PROPERTIES TIMEOUT ${end_to_end_timeout}
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${python_path}:${CMAKE_SOURCE_DIR}/kafka")
 endforeach()

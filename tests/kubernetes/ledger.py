@@ -2,6 +2,7 @@
 import contextlib
 import itertools
 import subprocess
+import sys
 import threading
 import time
 from pathlib import Path
@@ -93,7 +94,7 @@ class Load:
         self.test = test
         self.slow_steps = []
         producers = {"native": [PESSOA, "produce", "native", "-f", "%k:%v\\n", "--report", RECORD],
-                     "librdkafka": ["/usr/bin/python3", Path(__file__).with_name("librdkafka_pipe.py"), test.kafka_settings("ledger"),
+                     "librdkafka": [sys.executable, Path(__file__).with_name("librdkafka_pipe.py"), test.kafka_settings("ledger"),
                                     "librdkafka"]}
         for topic in producers:
             test.pessoa("topic", "create", topic, "--partitions", "10")

@@ -1,5 +1,6 @@
 """Clients on a machine that reaches only the node ports, with TLS and a login."""
 import re
+import sys
 
 from helm_release import PESSOA, ReleaseTest, must, run
 from testbed.layout import MACHINE_ADDRESSES
@@ -40,7 +41,7 @@ class Outside(ReleaseTest):
 
         must(*kcat, "-P", "-K:", stdin=keyed("kcat"))
         must(*OUTSIDE, PESSOA, "produce", "orders", "-f", "%k:%v\\n", *login, stdin=keyed("command"))
-        read = {"Python": must(*OUTSIDE, "/usr/bin/python3", "-c", PYTHON_CLIENT, profile),
+        read = {"Python": must(*OUTSIDE, sys.executable, "-c", PYTHON_CLIENT, profile),
                 "the command": must(*OUTSIDE, PESSOA, "consume", "orders", "-e", *login), "kcat": must(*kcat, "-C", "-e")}
         for client, text in read.items():
             self.assertEqual(sorted(text.splitlines()), lines_of("kcat", "command", "python"), client)

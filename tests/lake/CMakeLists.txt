@@ -10,12 +10,11 @@ pessoa_test(lake
 target_sources(test_lake PRIVATE ${planted_table} ${planted_catalog})
 
 # The program on real nodes, judged by pyiceberg and DuckDB. Spark, MinIO and a real catalog are in scripts/interop.
-find_program(PESSOA_LAKE_PYTHON python3 HINTS /usr/bin REQUIRED) # scripts/setup installs the readers for the system's
-set(paths third_party/lake_readers tests/system tests/chaos tests/connect)
+set(paths tests/system tests/chaos tests/connect)
 list(TRANSFORM paths PREPEND ${CMAKE_SOURCE_DIR}/)
 list(JOIN paths : paths)
 foreach(part catalog faults records tables)
-  add_test(NAME lake.${part} COMMAND ${PESSOA_LAKE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/lake_${part}_test.py)
+  add_test(NAME lake.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/lake_${part}_test.py)
   set_tests_properties(lake.${part} PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${paths}" TIMEOUT 900
     COST ${starts_early})
   pessoa_starts(pessoa-connect lake.${part})

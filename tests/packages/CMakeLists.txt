@@ -16,24 +16,24 @@ function(packages_test name)
 endfunction()
 
 packages_test("a Debian of our own" MAKES debian_root
-  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/debian_root.py ${debian})
+  COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/debian_root.py ${debian})
 packages_test("they are made" MAKES debian_packages
   COMMAND scripts/package --from ${CMAKE_BINARY_DIR} --to ${packages})
 packages_test("installed, started, upgraded, removed, purged" NEEDS debian_root debian_packages
-  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_test.py ${debian} ${packages})
+  COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_test.py ${debian} ${packages})
 packages_test("the image, and three containers that find each other" NEEDS debian_root debian_packages
-  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/image_test.py ${debian} ${CMAKE_BINARY_DIR})
+  COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/image_test.py ${debian} ${CMAKE_BINARY_DIR})
 packages_test("the wheel runs the README's program without a compiler" NEEDS debian_root debian_packages
-  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py ${debian} ${packages} Wheel)
+  COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py ${debian} ${packages} Wheel)
 foreach(minor 12 15)
   packages_test("the wheel of the stable ABI runs on Python 3.${minor}" NEEDS debian_root debian_packages
-    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py ${debian} ${packages} OnPython3${minor})
+    COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py ${debian} ${packages} OnPython3${minor})
 endforeach()
 packages_test("pip installs from a git URL" NEEDS debian_root
-  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/pip_test.py ${debian})
+  COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/pip_test.py ${debian})
 set_tests_properties("packages: pip installs from a git URL" PROPERTIES TIMEOUT 3600 RUN_SERIAL ON) # it compiles the client
 packages_test("the shop runs from them" NEEDS debian_root debian_packages
-  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_shop_test.py ${debian} ${packages})
+  COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_shop_test.py ${debian} ${packages})
 # An archive needs the glibc of the system that made it, or a later one.
 cmake_host_system_information(RESULT own_release QUERY DISTRIB_VERSION_CODENAME)
 set(releases ${own_release} trixie)
@@ -43,17 +43,17 @@ foreach(release IN LISTS releases)
   if(NOT release STREQUAL own_release)
     set(root ${release})
     packages_test("a Debian ${release} of our own" MAKES ${root}_root
-      COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/debian_root.py ${CMAKE_BINARY_DIR}/${root}.tar ${release})
+      COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/debian_root.py ${CMAKE_BINARY_DIR}/${root}.tar ${release})
   endif()
   packages_test("the archive runs on ${release}" NEEDS ${root}_root debian_packages
-    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/archive_test.py ${CMAKE_BINARY_DIR}/${root}.tar ${packages} Archive)
+    COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/archive_test.py ${CMAKE_BINARY_DIR}/${root}.tar ${packages} Archive)
 endforeach()
 if(own_release STREQUAL "bookworm" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   foreach(download archive wheel)
     packages_test("the ${download} runs on the runtimes of RHEL 9" NEEDS debian_root debian_packages
-      COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${download}_test.py ${debian} ${packages} OnRuntimesOfRhel9)
+      COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${download}_test.py ${debian} ${packages} OnRuntimesOfRhel9)
   endforeach()
-  packages_test("symbols that RHEL 9 lacks are refused" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/symbol_versions_test.py)
+  packages_test("symbols that RHEL 9 lacks are refused" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/symbol_versions_test.py)
 endif()
 packages_test("the client, from a git URL and from libpessoa-dev" NEEDS debian_packages
-  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/client_test.py ${packages})
+  COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/client_test.py ${packages})

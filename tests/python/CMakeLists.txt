@@ -11,7 +11,7 @@ set(path ${CMAKE_BINARY_DIR}/python/package:${CMAKE_SOURCE_DIR}/tests/system:${C
 set(plugins "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1;PYTEST_PLUGINS=pessoa.pytest_plugin") # the package is not installed
 foreach(file access admin aio counters examples groups keys login parity plugin process queue_examples queues read_to_end records shop tasks)
   add_test(NAME python.${file}
-    COMMAND ${Python_EXECUTABLE} -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/python_${file}_test.py)
+    COMMAND ${PESSOA_PYTHON} -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/python_${file}_test.py)
   set_tests_properties(python.${file} PROPERTIES TIMEOUT 300
     ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1;${plugins}")
 endforeach()

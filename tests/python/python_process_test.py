@@ -1,5 +1,4 @@
 """Ctrl-C, fork, the end of the interpreter, and nodes that fail."""
-import os
 import signal
 import socket
 from pathlib import Path
@@ -158,7 +157,6 @@ def test_a_record_without_an_answer_is_in_doubt(world):
 @pytest.mark.parametrize("imports", ["capnp, pessoa", "pessoa, capnp"])
 def test_it_works_beside_pycapnp(bootstrap, topic, program, imports):
     root = Path(__file__).resolve().parents[2]
-    env = {**os.environ, "PYTHONPATH": f"{os.environ['PYTHONPATH']}:{root}/third_party/python"}
     process = program(f"""
         import {imports}, runpy, sys
         address, topic = sys.argv[2:4]
@@ -166,6 +164,6 @@ def test_it_works_beside_pycapnp(bootstrap, topic, program, imports):
             del sys.argv[0]
             runpy.run_path(sys.argv[0], run_name="__main__")
             print([record.value for record in cluster.consumer(topic).until_end()])
-        """, root / "examples/python/echo.py", bootstrap.split(",")[0], topic, topic, env=env)
+        """, root / "examples/python/echo.py", bootstrap.split(",")[0], topic, topic)
     assert process.communicate("through pycapnp\n", timeout=PATIENCE) == ("0 0 through pycapnp\n[b'through pycapnp']\n", "")
     assert process.returncode == 0

@@ -16,13 +16,13 @@ add_library(pessoa_registry_store_planted OBJECT ${planted_log} ${planted_state}
 target_link_libraries(pessoa_registry_store_planted PRIVATE pessoa_registry)
 target_compile_options(pessoa_registry_store_planted PRIVATE ${test_flags})
 
-# The commands on real nodes. Debian's Python has confluent_kafka.
+# The commands on real nodes.
 set(folders system chaos connect console security registry)
 list(TRANSFORM folders PREPEND ${CMAKE_SOURCE_DIR}/tests/)
 list(JOIN folders : python_path)
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PYTHONPATH=${python_path}:${CMAKE_SOURCE_DIR}/kafka")
 foreach(part saved_schemas command connect import guard produce_consume remote sql pipeline provenance client_forms encoding_checks columns)
-  add_test(NAME registry.${part} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py)
+  add_test(NAME registry.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py)
   set_tests_properties(registry.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600 COST ${starts_early} PROCESSORS ${busy_slots})
 endforeach()
 
@@ -31,7 +31,7 @@ foreach(entry rest:rest_test.py:Routes rest_secured:rest_test.py:Secured rest_de
     failures:failures_test.py:Failures.test_short failures_long:failures_test.py:Failures.test_long)
   string(REPLACE ":" ";" entry ${entry})
   list(POP_FRONT entry name file cases)
-  add_test(NAME registry.${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${cases})
+  add_test(NAME registry.${name} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${cases})
   set_tests_properties(registry.${name} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 900 COST ${starts_early} PROCESSORS ${busy_slots})
 endforeach()
 set_tests_properties(registry.rest_dev PROPERTIES RESOURCE_LOCK default-ports)

@@ -1,7 +1,7 @@
 # The data of all releases opens whole, the programs of the last one work unchanged, and the interfaces have only grown.
 # Most tests are those of today's examples: PESSOA_EXAMPLE_SOURCES gives them a release's folder in place of examples/.
 set(tests ${CMAKE_SOURCE_DIR}/tests)
-set(python /usr/bin/python3 -B) # Debian's, for pycapnp
+set(python ${PESSOA_PYTHON} -B)
 
 foreach(interface http rpc)
   add_test(NAME released.${interface}_growth COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${interface}_growth_test.py)
@@ -103,7 +103,7 @@ released_test(apply
 released_test(pycapnp
   COMMAND ${python} ${tests}/interop/pycapnp_test.py Rpc.test_the_example_creates_produces_and_consumes_through_each_node)
 if(TARGET pessoa_python AND NOT PESSOA_SANITIZE) # tests/python reports a package that is missing
-  set(pytest ${Python_EXECUTABLE} -m pytest -q -p no:cacheprovider)
+  set(pytest ${PESSOA_PYTHON} -m pytest -q -p no:cacheprovider)
   set(plugins PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 PYTEST_PLUGINS=pessoa.pytest_plugin)
   released_test(python ENVIRONMENT ${plugins}
     COMMAND ${pytest}

@@ -1,11 +1,7 @@
 """What a newer RPC schema has lost or changed of an older one. Both are compared as the compiler lays them out."""
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "third_party" / "python"))  # of scripts/setup
-
-import capnp  # noqa: E402
+import capnp
 
 COMPILED = capnp.load("/usr/include/capnp/schema.capnp", imports=["/usr/include"])
 NOT_IN_A_UNION = 0xffff

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """The scripts are what people meet first: their help, their refusals, and that scripts/demo fails when the product lies."""
 import os
-import re
 import shutil
 import stat
 import subprocess
@@ -67,11 +66,9 @@ class Wheel(unittest.TestCase):
 
     def version_for(self, *options):
         with tempfile.TemporaryDirectory() as root:
-            python = os.path.join(root, "bin/python")
-            files = {"bin/python": '#!/bin/bash\ngrep ^version "${@: -1}/pyproject.toml"; exit 1\n', "bin/strip": "#!/bin/sh\n",
-                     "bin/git": "#!/bin/sh\necho .dev1+abc\n", "built/CMakeCache.txt": f"Python_EXECUTABLE:FILEPATH={python}\n",
-                     "built/python/package/pessoa/_native.x.so": "", "third_party/wheel/auditwheel/x": "",
-                     "third_party/patchelf/bin/patchelf": "", "scripts/wheel": "", "packaging/symbol_versions.py": ""}
+            python = '#!/bin/bash\n[ "$2" = pip ] || exit 0\ngrep ^version "${@: -1}/pyproject.toml"; exit 1\n'
+            files = {"third_party/venv/bin/python3": python, "bin/strip": "#!/bin/sh\n", "bin/git": "#!/bin/sh\necho .dev1+abc\n",
+                     "built/python/package/pessoa/_native.abi3.so": "", "scripts/wheel": ""}
             for name, text in files.items():
                 os.makedirs(os.path.dirname(path := os.path.join(root, name)), exist_ok=True)
                 with open(path, "w", encoding="utf-8") as stream:
@@ -104,6 +101,10 @@ class Wheel(unittest.TestCase):
         for lower, higher in zip(rising, rising[1:]):
             compared = subprocess.run(["dpkg", "--compare-versions", for_debian(lower), "lt", for_debian(higher)])
             self.assertEqual(compared.returncode, 0, f"{lower} < {higher}")
+
+    def test_pip_and_the_tree_build_with_the_same_nanobind(self):
+        pin, = (line for line in Path(ROOT, "requirements.txt").read_text().splitlines() if line.startswith("nanobind"))
+        self.assertIn(f'"{pin}"', Path(ROOT, "python/pyproject.toml").read_text())
 
     def test_cmake_and_python_have_the_same_version(self):
         with open(os.path.join(ROOT, "CMakeLists.txt")) as cmake, open(os.path.join(ROOT, "python/pyproject.toml")) as python:
@@ -147,7 +148,7 @@ class Interop(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         files = {"scripts/setup": '#!/bin/sh\necho setup $* >>calls; flock -n build/interop/lock echo "not locked" >>calls; exit 0\n',
-                 "bin/go": "#!/bin/sh\n", "tests/interop/go/go.mod": "",
+                 "bin/go": "#!/bin/sh\n", "tests/interop/go/go.mod": "", "scripts/python": f'#!/bin/sh\nexec "{sys.executable}" "$@"\n',
                  "tests/interop/kafka_go_test.py": "import os\nos.system('flock -n build/interop/lock echo tested >>calls')\nexit(3)\n"}
         for name, text in files.items():
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
@@ -179,18 +180,19 @@ class Setup(unittest.TestCase):
             os.symlink(shutil.which(tool), os.path.join(self.bin, tool))
         self.calls = os.path.join(self.folder.name, "calls")
         self.stand_in("apt-get", f'echo "apt-get $*" >>{self.calls}')
-        self.stand_in("python3", f'echo "python3 $*" >>{self.calls}')
+        for tool, version in ("c++", "c++ (GCC) 16.2.0"), ("cmake", "cmake version 4.4.0"), ("python3", "Python 3.15.1"):
+            self.stand_in(tool, f"echo '{version}'")
+        self.stand_in("in_environment", f'echo "$*" >>{self.calls}')
+        self.stand_in("python3.14", f'[ "$2" != venv ] || {shutil.which("install")} -D {self.bin}/in_environment "$4/bin/python3"')
         os.mkdir(os.path.join(self.folder.name, "scripts"))
         self.script = shutil.copy(os.path.join(ROOT, "scripts", "setup"), os.path.join(self.folder.name, "scripts"))
         shutil.copy(os.path.join(ROOT, "scripts", "tools-path.sh"), os.path.join(self.folder.name, "scripts"))
-        self.pycapnp = os.path.join(self.folder.name, "third_party", "python", "pycapnp-2.2.4.dist-info")
-        os.makedirs(self.pycapnp)
-        os.makedirs(os.path.join(self.folder.name, "third_party", "nanobind", "nanobind-3.1.0.dist-info"))
+        shutil.copy(os.path.join(ROOT, ".python-version"), self.folder.name)
+        self.requirements = Path(shutil.copy(os.path.join(ROOT, "requirements.txt"), self.folder.name))
         self.stand_in("pkg-config", "exit 0")  # the system has Arrow
-        readers = Path(self.folder.name, "third_party", "lake_readers")
-        readers.mkdir()
-        pins = "\n".join(re.findall(r"(?m)^(?:arrow_version|lake_readers)=.*", Path(self.script).read_text()))
-        (readers / "stamp").write_bytes(subprocess.check_output(["bash", "-c", pins + '\necho "${lake_readers[*]}"']))
+        done = run(self.script, PATH=self.bin, CXX="", PESSOA_SKIP_PACKAGES="1")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        os.remove(self.calls)
 
     def tearDown(self):
         self.folder.cleanup()
@@ -208,7 +210,7 @@ class Setup(unittest.TestCase):
                                     f'{skip}) ;; *) printf "%s=installed " "$name" ;; esac; done')
 
     def setup_script(self, *arguments):
-        return run(self.script, *arguments, PATH=self.bin, PESSOA_SYSTEM_PYTHON="python3")
+        return run(self.script, *arguments, PATH=self.bin, CXX="")
 
     def called(self):
         if not os.path.exists(self.calls):
@@ -223,13 +225,39 @@ class Setup(unittest.TestCase):
         self.assertEqual((done.returncode, self.called()), (0, []), done.stderr)
         self.assertIn("no package is missing", done.stdout)
 
-    def test_pycapnp_is_installed_for_the_tests_only(self):
+    def test_changed_requirements_are_installed_once_for_the_tests_or_the_wheel(self):
         self.installed()
-        os.rmdir(self.pycapnp)
-        self.assertEqual((self.setup_script("--build-only").returncode, self.called()), (0, []))
-        self.assertIn("missing: pycapnp", self.setup_script("--check").stderr)
-        self.assertEqual(self.setup_script().returncode, 0)
-        self.assertEqual([call.split()[-2:] for call in self.called()], [["third_party/python", "pycapnp==2.2.4"]])
+        for options in ([], ["--build-only", "--wheel"]):
+            self.requirements.write_text(self.requirements.read_text() + "another==1\n")
+            self.assertEqual((self.setup_script("--build-only").returncode, self.called()), (0, []))
+            self.assertIn("missing: the libraries of requirements.txt", self.setup_script("--check", *options).stderr)
+            self.assertEqual([self.setup_script(*options).returncode for _ in range(2)], [0, 0])
+            self.assertEqual([call.split()[2] for call in self.called()], ["install", "check"])
+            os.remove(self.calls)
+
+    def test_an_environment_that_pip_could_not_fill_is_still_missing(self):
+        self.installed()
+        self.requirements.write_text("another==1\n")
+        self.stand_in("in_environment", "exit 1")
+        self.assertIn("pip could not install", self.setup_script().stderr)
+        self.assertIn("missing: the libraries", self.setup_script("--check").stderr)
+
+    def test_only_the_environment_needs_exactly_the_python_of_the_project(self):
+        self.installed()
+        shutil.rmtree(os.path.join(self.folder.name, "third_party"))
+        os.remove(os.path.join(self.bin, "python3.14"))
+        self.assertEqual(self.setup_script("--build-only").returncode, 0)
+        self.assertIn("Put python3.14 on the PATH", self.setup_script().stderr)
+
+    def test_a_tool_that_is_too_old_is_named_before_anything_is_installed(self):
+        self.installed(missing=["mold"])
+        self.stand_in("id", "echo 0")
+        for tool, version, needed in (("python3", "Python 3.11.2", "Python 3.14"), ("cmake", "cmake version 3.25.1", "CMake 4.4"),
+                                      ("c++", "c++ (Debian 12.2.0-14) 12.2.0", "GCC 16")):
+            self.stand_in(tool, f"echo '{version}'")
+            done = self.setup_script("--build-only")
+            self.assertEqual((done.returncode, self.called()), (1, []))
+            self.assertRegex(done.stderr, f"{needed} or later is needed.* PATH")
 
     def test_arrow_is_needed_for_the_tests_and_on_request(self):
         self.installed()
@@ -237,13 +265,6 @@ class Setup(unittest.TestCase):
         self.assertEqual(self.setup_script("--check", "--build-only").returncode, 0)
         for options in ([], ["--build-only", "--lake"]):
             self.assertIn("missing: Apache Arrow", self.setup_script("--check", *options).stderr)
-
-    def test_the_tools_for_the_wheel_are_installed_on_request_only(self):
-        self.installed()
-        self.assertEqual((self.setup_script().returncode, self.called()), (0, []))
-        self.assertIn("missing: auditwheel", self.setup_script("--check", "--wheel").stderr)
-        self.assertEqual(self.setup_script("--build-only", "--wheel").returncode, 0)
-        self.assertLessEqual({"auditwheel", "patchelf"}, {call.split()[-1].split("==")[0] for call in self.called()})
 
     def test_the_tools_of_suites_come_from_debian_on_request_unless_the_path_has_them(self):
         self.installed(missing=["default-jdk-headless", "maven", "protobuf-compiler", "unzip"])
@@ -301,7 +322,7 @@ class Setup(unittest.TestCase):
         self.assertEqual((done.returncode, self.called()), (1, []))
         self.assertRegex(done.stderr, r"(?s)has no apt.*CAF 0\.17.*PESSOA_SKIP_PACKAGES=1")
         self.assertNotIn("Catch2", done.stderr)
-        self.assertEqual(run(self.script, "--build-only", PATH=self.bin, PESSOA_SKIP_PACKAGES="1").returncode, 0)
+        self.assertEqual(run(self.script, "--build-only", PATH=self.bin, CXX="", PESSOA_SKIP_PACKAGES="1").returncode, 0)
 
     def test_a_package_that_the_system_lacks_is_named(self):
         self.installed(missing=["mold", "libcctz-dev"])

@@ -1,10 +1,10 @@
-# Secured nodes of the real binary. The clients are packages of Debian's own Python.
+# Secured nodes of the real binary.
 foreach(file secured_nodes secured_login token_login kafka_rights rpc_rights rolling quotas foreign_producer equal_rights
   bucket_rights queue_rights letter_rights printed_settings trust_anchors unmatched_entries secured_mirror secured_source audit_sync
   exposure file_modes self_enforcing worker_rights secret_flags outgoing_logins)
-  add_test(NAME security.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
+  pessoa_python_test(security ${file} DEBIAN secured_login token_login)
   set_tests_properties(security.${file} PROPERTIES COST ${starts_early} TIMEOUT ${end_to_end_timeout} ENVIRONMENT
-    "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/console:${CMAKE_SOURCE_DIR}/tests/connect:${CMAKE_SOURCE_DIR}/tests/chaos:${CMAKE_SOURCE_DIR}/kafka:${CMAKE_SOURCE_DIR}/third_party/python")
+    "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/console:${CMAKE_SOURCE_DIR}/tests/connect:${CMAKE_SOURCE_DIR}/tests/chaos:${CMAKE_SOURCE_DIR}/kafka")
 endforeach()
 set_tests_properties(security.secured_nodes PROPERTIES RESOURCE_LOCK default-ports) # for `pessoa dev up`
 set_tests_properties(security.exposure security.outgoing_logins PROPERTIES SKIP_RETURN_CODE 77) # where no network of its own is to be had

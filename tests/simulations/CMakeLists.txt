@@ -23,7 +23,6 @@ pessoa_compile_alone(disk_leveldb_test.cpp)
 add_executable(plain_sim no_planted_bugs.cpp)
 target_link_libraries(plain_sim PRIVATE pessoa_sim_main)
 
-find_program(PESSOA_PYTHON python3 REQUIRED)
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PESSOA_SANITIZE=${PESSOA_SANITIZE}" "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system"
   PYTHONDONTWRITEBYTECODE=1)
 set(short_environment ${environment} "PESSOA_SIM=$<TARGET_FILE:plain_sim>" PESSOA_SHORT_TIER=1)

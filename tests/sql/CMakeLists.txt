@@ -1,7 +1,6 @@
 pessoa_test(sql SOURCES text_test.cpp retraction_test.cpp LINK pessoa_sql)
 
 # The command on real nodes, and beside a real PostgreSQL.
-find_program(PESSOA_PYTHON python3 REQUIRED)
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>"
   "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/chaos:${CMAKE_SOURCE_DIR}/tests/connect")
 foreach(part equivalence functions insert members oracle postgres reports results saved_forms select split_keys types windows)

@@ -13,7 +13,6 @@ pessoa_test(streams
   LINK pessoa_streams pessoa_sim_disk)
 
 # The library on real nodes, through the examples as users build them (tests/client has the fixture).
-find_program(PESSOA_PYTHON python3 REQUIRED)
 add_test(NAME "examples: stream applications" COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py)
 set_tests_properties("examples: stream applications" PROPERTIES FIXTURES_REQUIRED built_examples TIMEOUT 300
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_EXAMPLES=${CMAKE_BINARY_DIR}/examples")

@@ -1,5 +1,4 @@
 # The real binary, end to end: one ctest per file; each makes its own world (world.py).
-find_program(PESSOA_PYTHON python3 REQUIRED)
 add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
 set(files apply apply_rights backup_queues bucket_catalogs bucket_command bucket_unsaved
@@ -18,12 +17,11 @@ set_tests_properties(system.bucket_credentials system.bucket_stores system.bucke
 add_test(NAME system.eviction_checks COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/eviction_checks_test.py)
 set_tests_properties(system.eviction_checks PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
   "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/connect:${CMAKE_SOURCE_DIR}/tests/chaos")
-# pycapnp is built for Debian's own Python.
-add_test(NAME system.mirror_metrics COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_metrics_test.py)
+add_test(NAME system.mirror_metrics COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_metrics_test.py)
 set_tests_properties(system.mirror_metrics PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
-  "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp;PYTHONPATH=${CMAKE_SOURCE_DIR}/third_party/python")
+  "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp")
 foreach(file columns_travel mirror mirror_clients mirror_faults mirror_groups mirror_promotion mirror_sources owners writers)
-  add_test(NAME system.${file} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
+  pessoa_python_test(system ${file} DEBIAN owners)
   set_tests_properties(system.${file} PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
     "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 endforeach()
@@ -34,12 +32,11 @@ set_tests_properties(system.tutorial PROPERTIES RUN_SERIAL ON) # its page has no
 # For secured_world.py, and for kafka_wire.py, which reads the definitions of Kafka's messages.
 set_property(TEST system.apply system.apply_rights system.backup_queues system.bucket_catalogs system.bucket_unsaved system.group_list system.index system.leases
   system.coordinator system.queue system.queue_command system.queue_dead system.queue_metrics APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
-# confluent_kafka is a package of Debian's own Python.
-add_test(NAME system.nearby COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/nearby_test.py)
-add_test(NAME system.evicted COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/evicted_test.py)
-add_test(NAME system.local_start COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/local_start_test.py)
-add_test(NAME system.load COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/load_test.py)
-add_test(NAME system.retention COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/retention_test.py)
+add_test(NAME system.nearby COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/nearby_test.py)
+add_test(NAME system.evicted COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/evicted_test.py)
+add_test(NAME system.local_start COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/local_start_test.py)
+add_test(NAME system.load COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/load_test.py)
+add_test(NAME system.retention COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/retention_test.py)
 set_tests_properties(system.retention system.nearby system.evicted system.load system.local_start PROPERTIES TIMEOUT ${end_to_end_timeout}
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 

@@ -19,7 +19,6 @@ foreach(folder client services/streams testkit)
   target_include_directories(test_testkit PRIVATE ${CMAKE_SOURCE_DIR}/${folder}/include)
 endforeach()
 
-find_program(PESSOA_PYTHON python3 REQUIRED)
 add_test(NAME "testkit: what a test's process prints"
   COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/reports_test.py $<TARGET_FILE:test_testkit>)
 set(example_flags "${CMAKE_CXX_FLAGS} -O0")

@@ -7,11 +7,11 @@ execute_process(
 string(REPLACE "\n" ";" rules "${rules}")
 foreach(rule IN LISTS rules)
   add_test(NAME "tidy: ${rule}"
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --root ${CMAKE_SOURCE_DIR} --build ${CMAKE_BINARY_DIR} ${rule})
+    COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --root ${CMAKE_SOURCE_DIR} --build ${CMAKE_BINARY_DIR} ${rule})
   set_tests_properties("tidy: ${rule}" PROPERTIES TIMEOUT 180 LABELS tidy PROCESSORS ${busy_slots})
 endforeach()
 add_test(NAME "tidy: every rule finds its planted violation"
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy_test.py)
+  COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/tidy_test.py)
 set_tests_properties("tidy: every rule finds its planted violation" PROPERTIES TIMEOUT 120 LABELS tidy)
 
 # clang-tidy. After a change to a common header it keeps every core busy for minutes, so it runs alone.
@@ -22,8 +22,8 @@ add_test(NAME "tidy: clang-tidy reports new files only" COMMAND ${Python3_EXECUT
 set_tests_properties("tidy: clang-tidy reports new files only" PROPERTIES TIMEOUT 120 LABELS tidy)
 
 # The linter and the type checker of Python, with .flake8 and mypy.ini; scripts/setup installs them.
-add_test(NAME "tidy: flake8" COMMAND flake8)
-add_test(NAME "tidy: mypy" COMMAND mypy --cache-dir ${CMAKE_BINARY_DIR}/mypy)
+add_test(NAME "tidy: flake8" COMMAND ${PESSOA_PYTHON} -m flake8)
+add_test(NAME "tidy: mypy" COMMAND ${PESSOA_PYTHON} -m mypy --cache-dir ${CMAKE_BINARY_DIR}/mypy)
 set_tests_properties("tidy: flake8" "tidy: mypy" PROPERTIES WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} TIMEOUT 180 LABELS tidy
   PROCESSORS ${busy_slots})
 
