@@ -1,9 +1,13 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Apache Kafka's broker and tools, for bench/compare. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>pessoa</groupId>
+  <parent>
+    <groupId>pessoa</groupId>
+    <artifactId>parent</artifactId>
+    <version>1</version>
+    <relativePath>../../tests/interop/java/parent.xml</relativePath>
+  </parent>
   <artifactId>beside-kafka</artifactId>
-  <version>1</version>
   <properties>
     <kafka>4.4.0</kafka>
   </properties>
@@ -20,8 +24,8 @@
     </dependency>
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
-      <artifactId>log4j-slf4j-impl</artifactId>
-      <version>2.25.5</version>
+      <artifactId>log4j-slf4j2-impl</artifactId>
+      <version>2.26.1</version>
     </dependency>
   </dependencies>
 </project>

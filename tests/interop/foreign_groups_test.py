@@ -11,7 +11,7 @@ from broker import HERE, PATIENCE, native
 from groups_test import MEMBER, Member, Sharing, SharingOnACluster
 
 CLIENTS = os.environ["PESSOA_INTEROP_CLIENTS"]  # a folder with go/bin, npm and java
-JARS = os.path.join(CLIENTS, "java", "4.1.1")
+JARS = os.path.join(CLIENTS, "java", "4.4.0")
 
 
 class ConsoleConsumer(Member):

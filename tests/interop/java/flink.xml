@@ -1,9 +1,13 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Flink in one process, with its Kafka connector of the version that -Dkafka names. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>pessoa</groupId>
+  <parent>
+    <groupId>pessoa</groupId>
+    <artifactId>parent</artifactId>
+    <version>1</version>
+    <relativePath>parent.xml</relativePath>
+  </parent>
   <artifactId>interop-flink</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.flink</groupId>
@@ -28,7 +32,6 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
     </dependency>
   </dependencies>
 </project>

@@ -1,9 +1,13 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- What scripts/interop copies into build/interop/java: Kafka's programs and what they need, of the version -Dkafka names. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>pessoa</groupId>
+  <parent>
+    <groupId>pessoa</groupId>
+    <artifactId>parent</artifactId>
+    <version>1</version>
+    <relativePath>parent.xml</relativePath>
+  </parent>
   <artifactId>interop</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
@@ -35,11 +39,9 @@
       <artifactId>kafka-streams</artifactId>
       <version>${kafka}</version>
     </dependency>
-    <!-- Logs to stderr without a configuration file, whichever logger Kafka ships. -->
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
     </dependency>
   </dependencies>
 </project>

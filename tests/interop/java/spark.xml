@@ -1,9 +1,13 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Iceberg for Spark, of the version that -Dkafka names, for scripts/interop lake. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>pessoa</groupId>
+  <parent>
+    <groupId>pessoa</groupId>
+    <artifactId>parent</artifactId>
+    <version>1</version>
+    <relativePath>parent.xml</relativePath>
+  </parent>
   <artifactId>interop-spark</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.iceberg</groupId>

@@ -1,9 +1,13 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Kafka Streams with its test driver, of the version -Dkafka names: for `scripts/interop stream_operators` and bench/nexmark. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>pessoa</groupId>
+  <parent>
+    <groupId>pessoa</groupId>
+    <artifactId>parent</artifactId>
+    <version>1</version>
+    <relativePath>parent.xml</relativePath>
+  </parent>
   <artifactId>streams</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
@@ -18,7 +22,6 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
     </dependency>
   </dependencies>
 </project>
