@@ -11,13 +11,15 @@ import subprocess
 import sys
 from pathlib import Path
 
-from symbol_versions import fit_to_rhel_9, newest_needed
+from symbol_versions import GLIBC_OF_RHEL_9, check, glibc_needed
 
 HERE = Path(__file__).resolve().parent
 PROGRAMS = {"pessoa": "pessoa", "pessoa-streams": "pessoa", "pessoa-console": "pessoa", "pessoa-connect": "pessoa-connect",
             "pessoa-sim": "pessoa-testkit"}  # with their packages
-# The host has the C and C++ runtimes and OpenSSL. libcurl is the host's too, and is loaded at run time.
-FROM_HOST = re.compile(r"(ld-linux[\w-]*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+|ssl|crypto))\.so\.")
+# The host has glibc and OpenSSL. libcurl is the host's too, and is loaded at run time.
+FROM_HOST = re.compile(r"(ld-linux[\w-]*|lib(c|m|dl|rt|pthread|resolv|ssl|crypto))\.so\.")
+# These come with the package pessoa. They keep their names, because a process must have only one of each.
+GCC_RUNTIME = ("libstdc++.so.6", "libgcc_s.so.1")
 LOADED_AT_RUN_TIME = "libpq.so.5"
 PARQUET_MODULE = "libpessoa_parquet.so"
 # Packages whose code is compiled into the programs.
@@ -40,7 +42,7 @@ def libraries_of(file: Path) -> dict[str, Path]:
     queue = [file]
     while queue:
         for name in run("patchelf", "--print-needed", queue.pop()).split():
-            if name not in out and not FROM_HOST.match(name):
+            if name not in out and name not in GCC_RUNTIME and not FROM_HOST.match(name):
                 out[name] = Path(found[name]).resolve(strict=True)
                 queue.append(out[name])
     return out
@@ -55,6 +57,8 @@ def private_name(soname: str) -> str:
 def add_libraries(folder: Path) -> list[Path]:
     """Copies the libraries of the folder's programs into it, and makes each file look there. Returns the originals."""
     programs = [folder / name for name in [*PROGRAMS, PARQUET_MODULE]]
+    for program in programs:
+        run("patchelf", "--set-rpath", "$ORIGIN", program)
     libpq = Path(run("pkg-config", "--variable=libdir", "libpq").strip(), LOADED_AT_RUN_TIME).resolve(strict=True)
     libraries = {LOADED_AT_RUN_TIME: libpq}
     for file in [libpq, *programs]:
@@ -63,11 +67,11 @@ def add_libraries(folder: Path) -> list[Path]:
     copies = [Path(shutil.copyfile(original, folder / private_name(soname))) for soname, original in libraries.items()]
     for copy in copies:
         run("patchelf", "--set-soname", copy.name, copy)
+        run("patchelf", "--set-rpath", "$ORIGIN", copy)
     for file in [*programs, *copies]:
         for name in run("patchelf", "--print-needed", file).split():
             if name in libraries:
                 run("patchelf", "--replace-needed", name, private_name(name), file)
-        run("patchelf", "--set-rpath", "$ORIGIN", file)
     return list(libraries.values())
 
 
@@ -88,15 +92,13 @@ def add_licences(folder: Path, libraries: list[Path]) -> None:
     (folder / "README").write_text(
         "This archive contains code of the Debian packages below. PACKAGE.txt has the notices of each, and common-licenses/ the\n"
         "licence texts that they refer to. `apt-get source NAME=VERSION` on Debian gets their sources. The libraries in lib/pessoa\n"
-        "differ from Debian's only in their sonames, the sonames that they need, their run path, and the version of\n"
-        "std::condition_variable::wait that they ask for.\n"
+        "differ from Debian's only in their sonames, the sonames that they need, and their run path.\n"
+        "libstdc++ and libgcc_s are those of the compiler; their notices are in share/doc/pessoa/copyright.gcc.\n"
         f"libarrow and libparquet are Apache Arrow's own builds; their notices are in share/doc/pessoa-connect/arrow.\n\n{versions}")
 
 
-def add_launchers(top: Path) -> None:
-    text = (HERE / "launcher.sh").read_text().replace("@ARCH@", os.uname().machine)
-    for family in "GLIBC", "GLIBCXX":
-        text = text.replace(f"@{family}@", newest_needed(family, list((top / "lib/pessoa").iterdir())))
+def add_launchers(top: Path, glibc: str) -> None:
+    text = (HERE / "launcher.sh").read_text().replace("@ARCH@", os.uname().machine).replace("@GLIBC@", glibc)
     (top / "bin").mkdir()
     for name in PROGRAMS:
         (top / "bin" / name).write_text(text)
@@ -119,13 +121,16 @@ def make(stage: Path, archive: Path) -> None:
     for program, package in PROGRAMS.items():
         shutil.copy(stage / package / "usr/bin" / program, private)
     add_licences(top / "share/licences", add_libraries(private))
-    fit_to_rhel_9(sorted(private.iterdir()))
-    add_launchers(top)
+    files = sorted(private.iterdir())
+    # A compiler that was built on this system has a runtime for its glibc, which no change of our code can lower.
+    check([file for file in files if file.name not in GCC_RUNTIME], GLIBC_OF_RHEL_9)
+    glibc = glibc_needed(files)
+    add_launchers(top, glibc)
     add_units(stage, top)
     shutil.copyfile(HERE / "archive.txt", top / "README")
     run("tar", "--create", "--use-compress-program=gzip -n", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--mode=go=rX",
         f"--mtime=@{os.environ.get('SOURCE_DATE_EPOCH', '0')}", "--force-local", "--file", archive, "--directory", top.parent, top.name)
-    print(f"package: {archive}: {archive.stat().st_size} bytes")
+    print(f"package: {archive}: {archive.stat().st_size} bytes, for glibc {glibc} or later")
 
 
 if __name__ == "__main__":

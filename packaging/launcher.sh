@@ -24,12 +24,11 @@ check_libraries() {
       cannot_run "$pessoa_program may not be executed" "unpack the archive with tar, on a file system that is not mounted with noexec" ;;
     *"version \`GLIBC_"*)
       cannot_run "this system's C library is older than glibc @GLIBC@" "use a newer distribution, or the container image" ;;
-    *"version \`GLIBCXX_"*|*"version \`CXXABI_"*)
-      cannot_run "this system's libstdc++ is older than GLIBCXX_@GLIBCXX@" "use a newer distribution, or the container image" ;;
+    *"version \`GLIBCXX_"*|*"version \`CXXABI_"*|*"version \`GCC_"*|*"libstdc++.so.6 => not found"*|*"libgcc_s.so.1 => not found"*)
+      cannot_run "the C++ runtime in ${pessoa_program%/*} is missing, or an older one hides it" \
+        "unset LD_LIBRARY_PATH and LD_PRELOAD, or unpack the archive again" ;;
     *"libssl.so.3 => not found"*|*"libcrypto.so.3 => not found"*)
       cannot_run "OpenSSL 3 is not installed" "install the package libssl3, or openssl-libs" ;;
-    *"libstdc++.so.6 => not found"*|*"libgcc_s.so.1 => not found"*)
-      cannot_run "the C++ runtime is not installed" "install the package libstdc++6, or libstdc++" ;;
     *"(failed)")
       cannot_run "${loaded%%$'\n'*}" "this archive needs Linux on @ARCH@, with glibc @GLIBC@ or later" ;;
   esac

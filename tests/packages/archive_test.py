@@ -99,6 +99,8 @@ class Archive(unittest.TestCase):
                    "--bucket 's3://b?endpoint=http://127.0.0.1:1'", "needs libcurl: install the package libcurl4")
         self.fails(self.bare, f"cp '{self.top}/bin/pessoa' . && ./pessoa --version", "link to bin/pessoa")
         self.ok(self.bare, f"ln -s '{self.top}/bin/pessoa' linked && ./linked --version")
+        self.fails(self.bare, "LD_LIBRARY_PATH=$(dirname /usr/lib/*-linux-gnu/libstdc++.so.6) pessoa --version",
+                   "an older one hides it\ntry: unset LD_LIBRARY_PATH")
         [library] = glob.glob(self.bare.at("usr/lib/*/libssl.so.3"))
         os.rename(library, library + ".away")
         self.addCleanup(os.rename, library + ".away", library)
@@ -149,6 +151,7 @@ class Archive(unittest.TestCase):
         top = Path(self.bare.at(self.top))
         for name in "bash-completion/completions/pessoa", "zsh/vendor-completions/_pessoa", "fish/vendor_completions.d/pessoa.fish":
             self.assertIn("pessoa", (top / "share" / name).read_text())
+        self.assertIn("GCC RUNTIME LIBRARY EXCEPTION", (top / "share/doc/pessoa/copyright.gcc").read_text())
         for library in (top / "lib/pessoa").glob("libpessoa-*"):
             owner = subprocess.run(["dpkg-query", "--search", "*/" + library.name.replace("pessoa-", "")], capture_output=True, text=True)
             packages = [line.split(":")[0] for line in owner.stdout.splitlines()]

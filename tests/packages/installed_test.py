@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import glob
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -138,9 +139,21 @@ class Installed(unittest.TestCase):
     def test_the_testkit_brings_the_simulator_and_its_library(self) -> None:
         self.assertIn(b"pessoa-testkit", self.at.run("pessoa", "simulate").stdout)
         self.at.ok("apt-get", "install", "-y", "--no-install-recommends", *TESTKIT_PACKAGES.values())
-        self.assertNotIn("not found", self.at.ok("sh", "-c", "ldd /usr/lib/libpessoa_testkit.so"))
+        self.assertNotIn("not found", self.at.ok("LD_LIBRARY_PATH=/usr/lib/pessoa", "ldd", "/usr/lib/libpessoa_testkit.so"))
         self.assertIn("simulate", self.at.ok("pessoa", "--help"))
         self.assertIn('"verdict":"ok"', self.at.ok("pessoa", "simulate", "--scenario", "/usr/share/pessoa/scenarios/example.toml"))
+
+    def test_no_file_looks_for_libraries_where_it_was_built(self) -> None:
+        self.at.ok("apt-get", "install", "-y", "--no-install-recommends", CONNECT_PACKAGE, *TESTKIT_PACKAGES.values())
+        files = [file for pattern in ("usr/bin/pessoa*", "usr/lib/pessoa/*", "usr/lib/libpessoa*")
+                 for file in glob.glob(self.at.at(pattern))]
+        sections = subprocess.run(["readelf", "--dynamic", *files], capture_output=True, text=True, check=True).stdout
+        self.assertEqual(set(re.findall(r"Library r\w*path: \[(.*)\]", sections)), {"$ORIGIN", "$ORIGIN/../lib/pessoa:/usr/lib/pessoa"})
+
+    def test_other_programs_keep_the_runtime_of_the_system(self) -> None:
+        self.at.ok("ldconfig")
+        self.assertRegex(self.at.ok("ldd", "/usr/bin/pessoa"), r"libstdc\+\+.so.6 => \S*/lib/pessoa/")
+        self.assertNotIn("pessoa", self.at.ok("ldd", "/usr/bin/apt-get"))
 
     def test_systemd_takes_the_unit(self) -> None:
         self.verify_unit("pessoa.service")

@@ -59,7 +59,9 @@ def build(name, programs):
     programs = [*programs, *(shutil.which(tool, path="/usr/bin:/bin") for tool in TOOLS)]
     for program in programs:
         copy(program, root, f"usr/bin/{Path(program).name}")
-    for path in [*libraries_of(programs), *DATA]:
+    for path in libraries_of(programs):  # the image's loader knows only the system's folders, and not the compiler's
+        copy(path, root, path if path.startswith(("/lib", "/usr/lib")) else f"usr/lib/{Path(path).name}")
+    for path in DATA:
         copy(path, root, path)
     (root / "etc/passwd").write_text(f"root:x:0:0::/root:/bin/bash\npessoa:x:{USER_ID}:{GROUP_ID}::/tmp:/usr/sbin/nologin\n")
     (root / "etc/group").write_text(f"root:x:0:\npessoa:x:{GROUP_ID}:\n")
