@@ -24,9 +24,9 @@ jobs:
     container: debian:12
     timeout-minutes: 120
     steps:
-      - name: Install git
-        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
-      - uses: actions/checkout@v4
+      - name: Install git and the C library's headers
+        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates libc6-dev
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Compare the tag with the version that the programs print
@@ -36,6 +36,13 @@ jobs:
             "v$own" | "v$own"-*) ;;
             *) echo "This tree is $own. Raise CMakeLists.txt and python/pyproject.toml, and tag again." >&2; exit 1 ;;
           esac
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - name: Install GCC, CMake and Python
+        run: |
+          packaging/toolchain.sh /usr/local/toolchain
+          echo /usr/local/toolchain/bin >>"$GITHUB_PATH"
       - name: Make the downloads
         run: |
           git config --global --add safe.directory "$PWD"
@@ -45,7 +52,7 @@ jobs:
           mkdir build/unpacked
           tar -xzf build/packages/pessoa-*-linux-*.tar.gz -C build/unpacked --strip-components 1
           PESSOA="$PWD/build/unpacked/bin/pessoa" scripts/demo
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: downloads
           path: build/packages/
@@ -56,10 +63,10 @@ jobs:
     runs-on: ubuntu-24.04 # it has docker and helm
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: downloads
           path: build/packages
@@ -79,7 +86,7 @@ jobs:
           packaging/chart.sh "${GITHUB_REF_NAME#v}" "$IMAGE" build/packages
           cd build/packages
           sha256sum -- pessoa-*-image-*.tar.gz pessoa-*.tgz >>SHA256SUMS
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: build/packages/
@@ -91,7 +98,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - name: Check the files

@@ -1,6 +1,7 @@
 # A project of somebody else: it knows where the package was installed, and nothing of the tree it came from.
 cmake_minimum_required(VERSION 4.4)
 project(uses_pessoa LANGUAGES CXX)
+set(CMAKE_CXX_STANDARD 20) # the oldest that the public headers promise
 find_package(pessoa ${pessoa_VERSION_WANTED} REQUIRED)
 if(SANITIZE)
   add_compile_options(-fsanitize=${SANITIZE})

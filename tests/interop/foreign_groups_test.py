@@ -44,8 +44,8 @@ class Foreign(Sharing):
             settings |= {"group.protocol": "consumer"} if protocol else {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
             words = ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", JARS + "/*",
                      "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", self.kafka, "--topic", topic, "--group",
-                     self.group, "--property", "print.partition=true", "--property", "print.offset=true",
-                     *(word for pair in settings.items() for word in ("--consumer-property", "%s=%s" % pair))]
+                     self.group, "--formatter-property", "print.partition=true", "--formatter-property", "print.offset=true",
+                     *(word for pair in settings.items() for word in ("--command-property", "%s=%s" % pair))]
         else:
             return super().member(kind, topic, *flags)
         member = (ConsoleConsumer if client == "java" else Member)(self, words)

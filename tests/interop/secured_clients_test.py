@@ -68,8 +68,8 @@ class SecuredClients(SecuredWorld):
         logins.append(scram.replace("SCRAM-SHA-256", "OAUTHBEARER") + f"sasl.jaas.config={bearer}LoginModule required;\n"
                       f"sasl.login.callback.handler.class={bearer}LoginCallbackHandler\nsasl.oauthbearer.token.endpoint.url={token_url}\n")
         for number, login in enumerate(logins):
-            self.tool("ConsoleProducer", "--producer.config", self.save("app", login), "--topic", "orders", "--sync", stdin=f"{number}\n")
-        read = self.tool("org.apache.kafka.tools.consumer.ConsoleConsumer", "--consumer.config", self.save("app", scram), "--topic",
+            self.tool("ConsoleProducer", "--command-config", self.save("app", login), "--topic", "orders", "--sync", stdin=f"{number}\n")
+        read = self.tool("org.apache.kafka.tools.consumer.ConsoleConsumer", "--command-config", self.save("app", scram), "--topic",
                          "orders",
                          "--group", "billing", "--from-beginning", "--max-messages", "5")
         self.assertEqual(read.split(), ["0", "1", "2", "3", "4"])

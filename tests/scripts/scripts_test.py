@@ -154,8 +154,7 @@ class Interop(unittest.TestCase):
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             (self.root / name).write_text(text)
             (self.root / name).chmod(stat.S_IRWXU)
-        for name in "interop", "tools-path.sh":
-            shutil.copy(Path(ROOT, "scripts", name), self.root / "scripts")
+        shutil.copy(Path(ROOT, "scripts/interop"), self.root / "scripts")
 
     def calls_of(self, status, *options):
         done = run(self.root / "scripts/interop", "--pessoa", "/bin/true", "kafka_go", *options, PATH=f"{self.root}/bin:/usr/bin:/bin")
@@ -186,7 +185,6 @@ class Setup(unittest.TestCase):
         self.stand_in("python3.14", f'[ "$2" != venv ] || {shutil.which("install")} -D {self.bin}/in_environment "$4/bin/python3"')
         os.mkdir(os.path.join(self.folder.name, "scripts"))
         self.script = shutil.copy(os.path.join(ROOT, "scripts", "setup"), os.path.join(self.folder.name, "scripts"))
-        shutil.copy(os.path.join(ROOT, "scripts", "tools-path.sh"), os.path.join(self.folder.name, "scripts"))
         shutil.copy(os.path.join(ROOT, ".python-version"), self.folder.name)
         self.requirements = Path(shutil.copy(os.path.join(ROOT, "requirements.txt"), self.folder.name))
         self.stand_in("pkg-config", "exit 0")  # the system has Arrow
@@ -267,23 +265,22 @@ class Setup(unittest.TestCase):
             self.assertIn("missing: Apache Arrow", self.setup_script("--check", *options).stderr)
 
     def test_the_tools_of_suites_come_from_debian_on_request_unless_the_path_has_them(self):
-        self.installed(missing=["default-jdk-headless", "maven", "protobuf-compiler", "unzip"])
+        self.installed(missing=["man-db", "protobuf-compiler", "unzip"])
         self.assertEqual(self.setup_script("--check").returncode, 0)
-        self.stand_in("mvn", "")
-        self.assertIn("missing: default-jdk-headless protobuf-compiler unzip\n",
-                      self.setup_script("--check", "--tools=java,protoc,unzip").stderr)
-        self.stand_in("javac", "echo javac 17.0.15")
-        self.assertEqual((self.setup_script("--tools=java").returncode, self.called()), (0, []))
+        self.stand_in("man", "")
+        self.assertIn("missing: protobuf-compiler unzip\n", self.setup_script("--check", "--tools=man,protoc,unzip").stderr)
+        self.assertEqual((self.setup_script("--tools=man").returncode, self.called()), (0, []))
         self.assertEqual(self.setup_script("--tools=rust").returncode, 2)
 
-    def test_a_go_that_is_too_old_is_replaced_once_from_conda_forge(self):
-        self.stand_in("go", "echo go version go1.19.8 linux/amd64")
-        self.assertIn("micromamba is missing", self.setup_script("--tools=go").stderr)
-        self.stand_in("recent", "echo go version go1.26.3 linux/amd64")
-        self.stand_in("micromamba", f'echo "$*" >>{self.calls}; mkdir -p "$5/bin"; {shutil.which("cp")} {self.bin}/recent "$5/bin/go"')
-        self.assertIn("missing: go 1.26", self.setup_script("--check", "--tools=go").stderr)
-        self.assertEqual([self.setup_script("--tools=go").returncode for _ in range(2)], [0, 0])
-        self.assertEqual([call.split()[-2:] for call in self.called()], [["conda-forge", "go-nocgo=1.26"]])
+    def test_a_language_of_the_suites_that_is_too_old_is_named(self):
+        for tool, old, recent, needed in (("javac", "javac 17.0.15", "javac 25", "JDK 25"),
+                                          ("mvn", "Apache Maven 3.9.9", "Apache Maven 3.10.3", "Maven 3.10"),
+                                          ("go", "go version go1.26.3 linux/amd64", "go version go1.27.0 linux/amd64", "Go 1.27"),
+                                          ("node", "v22.22.0", "v26.0.0", "Node.js 26")):
+            self.stand_in(tool, f"echo {old}")
+            self.assertRegex(self.setup_script("--tools=java,go,node").stderr, f"{needed} or later is needed.* PATH")
+            self.stand_in(tool, f"echo {recent}")
+        self.assertEqual((self.setup_script("--tools=java,go,node").returncode, self.called()), (0, []))
 
     def test_a_user_who_may_do_neither_gets_the_exact_line(self):
         self.installed(missing=["libcaf-dev", "mold"])

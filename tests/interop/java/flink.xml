@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Flink in one process, with its Kafka connector of the version that -Dkafka names. -->
+  <!-- Flink in one process, with its Kafka connector of the version that -Dkafka names. That version also names Flink's. -->
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>pessoa</groupId>
