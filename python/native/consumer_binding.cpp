@@ -236,19 +236,12 @@ namespace {
 // Takes the fields. It bypasses the type's constructor, which is written in Python, and costs more than all
 // the rest of a record.
 nb::object make_named_tuple(PyTypeObject* type, std::span<nb::object> fields) {
-#if defined(Py_LIMITED_API) || PY_VERSION_HEX >= 0x030E0000
-  // From Python 3.14 on a tuple caches its hash, which tp_alloc would leave at 0.
+  // A tuple caches its hash, which tp_alloc would leave at 0.
   static const auto new_tuple = reinterpret_cast<newfunc>(PyType_GetSlot(&PyTuple_Type, Py_tp_new));
   const auto plain = steal_or_raise(PyTuple_New(std::ssize(fields)));
   for (Py_ssize_t i = 0; auto& field : fields)
     PyTuple_SetItem(plain.ptr(), i++, field.release().ptr());
   return steal_or_raise(new_tuple(type, nb::make_tuple(plain).ptr(), nullptr));
-#else
-  auto out = steal_or_raise(type->tp_alloc(type, std::ssize(fields)));
-  for (Py_ssize_t i = 0; auto& field : fields)
-    PyTuple_SET_ITEM(out.ptr(), i++, field.release().ptr());
-  return out;
-#endif
 }
 
 } // namespace

@@ -4,7 +4,6 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
-from typing import TypeVar
 
 from . import aio
 from . import types as t
@@ -15,10 +14,8 @@ from ._session import Closable
 from ._settings import FilePath, for_connection
 from ._waiting import BlockingWaiter, blocking, run
 
-_Self = TypeVar("_Self")
 
-
-def _enter(self: _Self) -> _Self:
+def _enter[T](self: T) -> T:
     return self
 
 

@@ -5,7 +5,7 @@ import atexit
 import sys
 import weakref
 from types import TracebackType
-from typing import TypeVar
+from typing import Self
 
 from . import _native
 from ._waiting import BlockingWaiter, Waiter, run
@@ -14,8 +14,6 @@ from .types import Error
 CLOSE_TIMEOUT = 30.0
 # Ctrl-C and a cancelled task must not wait long for a cluster that does not answer.
 INTERRUPTED_CLOSE_TIMEOUT = 2.0
-
-_Self = TypeVar("_Self", bound="Closable")
 
 
 class Closable:
@@ -29,7 +27,7 @@ class Closable:
             raise ValueError("a timeout is a number of seconds, 0 or more")
         await self._close(timeout, failed=False)
 
-    async def __aenter__(self: _Self) -> _Self:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:

@@ -65,7 +65,9 @@ class Clients:
         consumer.assign([TopicPartition(TOPIC, 0, OFFSET_BEGINNING)])
         while self.reading:
             if (message := consumer.poll(0.1)) is not None and message.error() is None:
-                self.read[message.offset()] = message.value()
+                offset, value = message.offset(), message.value()
+                assert offset is not None and value is not None
+                self.read[offset] = value
                 self.read_at.append(time.monotonic())
         consumer.close()
 

@@ -80,7 +80,7 @@ def group_reads(run: Run) -> None:
     values: list[str] = []
 
     def has_read() -> bool:
-        values.extend(message.value().decode() for message in consumer.consume(100, 0.1) if not message.error())
+        values.extend((message.value() or b"").decode() for message in consumer.consume(100, 0.1) if not message.error())
         return len(values) >= len(unread)
 
     run.wait(has_read, "the member reads")
@@ -129,7 +129,7 @@ def fill_without_retention(run: Run, remedy: str, *topic_settings: str) -> None:
     for node in run.nodes:
         fill(node, RESERVE + 24 * MIB)
     producer = Producer({**settings(run), "message.timeout.ms": 2000})
-    acknowledged: list[int] = []
+    acknowledged: list[int | None] = []
     failures: list[object] = []
     warnings = ""
     for _ in range(1000):

@@ -1,4 +1,4 @@
-"""librdkafka within the process of a scenario, which Debian's own Python must therefore run."""
+"""librdkafka within the process of a scenario."""
 from __future__ import annotations
 
 from collections.abc import Sequence

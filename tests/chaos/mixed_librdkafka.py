@@ -97,7 +97,7 @@ def reader(common: Settings, session: str) -> None:
     for _ in paced(load.POLL_PAUSE):
         while (record := consumer.poll(0)) is not None:
             if is_record(record):
-                note("read", record.topic(), record.partition(), record.offset(), record.value().decode())
+                note("read", record.topic(), record.partition(), record.offset(), (record.value() or b"").decode())
 
 
 def copy(consumer: Any, producer: Any, records: list[Any], aborts: bool) -> bool:

@@ -3,8 +3,8 @@
 partition changes its leader more than twice.
 
 With --measure each fault lasts 20 s, the nodes have default settings, and the longest time without an acknowledgement must be below
-3 s for the native client and 5 s for Kafka's. PESSOA_INTEROP_JAVA names the jars of the Java client, and PESSOA_INTEROP_CLIENTS a
-newer librdkafka than Debian's; `scripts/interop partial` installs both and measures.
+3 s for the native client and 5 s for Kafka's. PESSOA_INTEROP_JAVA names the jars of the Java client;
+`scripts/interop partial` installs them and measures.
 """
 from __future__ import annotations
 

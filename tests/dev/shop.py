@@ -29,8 +29,12 @@ else:
     consumer = Consumer({**settings, "group.id": "shop", "enable.partition.eof": True, "fetch.wait.max.ms": 10})
     consumer.assign([TopicPartition(topic, 0, 0)])
     records = 0
-    while not (message := consumer.poll(60)).error() or message.error().code() != KafkaError._PARTITION_EOF:
-        records += not message.error()
+    while True:
+        message = consumer.poll(60)
+        assert message is not None, "the end of the partition never came"
+        if (error := message.error()) and error.code() == KafkaError._PARTITION_EOF:
+            break
+        records += not error
     consumer.close()
     seen["records"] = records
 print(json.dumps(seen))

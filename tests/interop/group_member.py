@@ -16,7 +16,7 @@ def say(partition, offset, value):
 
 
 # A flag, because an exception from a handler may be caught, or leave a lock of the client behind.
-stopped = []
+stopped: list[bool] = []
 
 
 def stop(*_):

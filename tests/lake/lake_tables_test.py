@@ -348,7 +348,7 @@ class Tables(LakeWorld):
         self.fill("t")
         self.assertEqual(self.by_key("t"), model)
         self.assertEqual(self.verify("t")["equal"], len(model))
-        print(f"Spark's calls that succeeded: { {call: done.count(call) for call in set(done)} }")
+        print("Spark's calls that succeeded:", {call: done.count(call) for call in set(done)})
 
 
 if __name__ == "__main__":

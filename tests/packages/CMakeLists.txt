@@ -25,10 +25,8 @@ packages_test("the image, and three containers that find each other" NEEDS debia
   COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/image_test.py ${debian} ${CMAKE_BINARY_DIR})
 packages_test("the wheel runs the README's program without a compiler" NEEDS debian_root debian_packages
   COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py ${debian} ${packages} Wheel)
-foreach(minor 12 15)
-  packages_test("the wheel of the stable ABI runs on Python 3.${minor}" NEEDS debian_root debian_packages
-    COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py ${debian} ${packages} OnPython3${minor})
-endforeach()
+packages_test("the wheel runs on Python 3.15" NEEDS debian_root debian_packages
+  COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py ${debian} ${packages} OnPython315)
 packages_test("pip installs from a git URL" NEEDS debian_root
   COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/pip_test.py ${debian})
 set_tests_properties("packages: pip installs from a git URL" PROPERTIES TIMEOUT 3600 RUN_SERIAL ON) # it compiles the client

@@ -1,4 +1,4 @@
-"""What Debian lacks, from conda-forge: other Pythons, and the runtimes of RHEL 9. Without micromamba or a network a test is skipped."""
+"""What Debian lacks, from conda-forge: Python, and the runtimes of RHEL 9. Without micromamba or a network a test is skipped."""
 from __future__ import annotations
 
 import shutil
@@ -16,6 +16,15 @@ def install(prefix: str, *packages: str) -> None:
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900, check=False)
     if done.returncode != 0:
         debian_root.skip(f"micromamba could not install {' '.join(packages)}: {done.stdout[-2000:]}")
+
+
+def install_python(root: Root, version: str = "3.14") -> str:
+    """Returns its path inside that system."""
+    install(root.at("opt/python"), f"python={version}")
+    for pattern in "libstdc++.so*", "libgcc_s.so*":  # they would hide the system's
+        for runtime in Path(root.at("opt/python/lib")).glob(pattern):
+            runtime.unlink()
+    return "/opt/python/bin/python"
 
 
 def use_runtimes_of_rhel_9(*roots: Root) -> None:

@@ -5,7 +5,6 @@ goes with it. Needs root: without it, without network or without debootstrap a t
 """
 from __future__ import annotations
 
-import ctypes
 import os
 import shutil
 import subprocess
@@ -15,7 +14,6 @@ import time
 
 SKIPPED = 77  # SKIP_RETURN_CODE in CMakeLists.txt
 INSIDE = "PESSOA_PACKAGES_INSIDE"
-NEW_NETWORK = 0x40000000  # CLONE_NEWNET; Python 3.11 has no os.unshare
 PATIENCE = 120.0
 FRESH = 7 * 86400.0  # seconds; later the mirror may no longer have what the lists in it name
 MEMORY = "/mnt"  # inside, all that we make lies there, and is gone with us
@@ -43,8 +41,10 @@ def enter() -> None:
 
 def leave_network() -> None:
     """From here on this process and its children have a network of their own, where every port is free."""
-    if ctypes.CDLL(None, use_errno=True).unshare(NEW_NETWORK) != 0:
-        skip(f"this machine gives us no network of our own: {os.strerror(ctypes.get_errno())}")
+    try:
+        os.unshare(os.CLONE_NEWNET)
+    except OSError as refusal:
+        skip(f"this machine gives us no network of our own: {refusal.strerror}")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 

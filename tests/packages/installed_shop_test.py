@@ -10,6 +10,7 @@ import sys
 import unittest
 from pathlib import Path
 
+import conda
 import debian_root
 
 TAR, PACKAGES = sys.argv[1:3]
@@ -29,11 +30,12 @@ class InstalledShop(unittest.TestCase):
         no_services = Path(debian.at("usr/sbin/policy-rc.d"))  # PostgreSQL's package would start a server on the machine's network
         no_services.write_text("#!/bin/sh\nexit 101\n", encoding="ascii")
         no_services.chmod(0o755)
-        for packages in (["postgresql"], ["python3-venv"], [copied("pessoa_*.deb"), copied("pessoa-connect_*.deb")]):
+        for packages in (["postgresql"], [copied("pessoa_*.deb"), copied("pessoa-connect_*.deb")]):
             debian.ok("apt-get", "install", "-y", "--no-install-recommends", *packages)
+        python = conda.install_python(debian)
         debian_root.leave_network()
-        debian.ok("python3", "-m", "venv", "/opt/venv")
-        debian.ok(PYTHON, "-m", "pip", "install", "--no-index", copied("pessoa-*-cp*-cp*.whl"))
+        debian.ok(python, "-m", "venv", "/opt/venv")
+        debian.ok(PYTHON, "-m", "pip", "install", "--no-index", copied("pessoa-*.whl"))
         shutil.copytree(SHOP, debian.at("opt/shop"))
 
         printed = debian.ok("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "env", "HOME=/nonexistent", PYTHON,

@@ -52,12 +52,10 @@ with pessoa.connect() as cluster:
 
 class Wheel(SecuredWorld):
     debian: Root
-    module = "_native.cpython-"
 
     @classmethod
     def install_python(cls) -> str:
-        cls.debian.ok("apt-get", "install", "-y", "--no-install-recommends", "python3-venv")
-        return "python3"
+        return conda.install_python(cls.debian)
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -69,9 +67,6 @@ class Wheel(SecuredWorld):
         cls.debian.ok(python, "-m", "venv", "/opt/venv")
         print(cls.debian.ok(PYTHON, "--version"), flush=True)
         cls.debian.ok(PYTHON, "-m", "pip", "install", "--no-index", "--find-links", "/tmp", "--pre", "pessoa")
-
-    def test_pip_has_chosen_the_wheel_for_this_python(self) -> None:
-        self.assertIn(self.module, self.debian.ok(PYTHON, "-c", "import pessoa; print(pessoa._native.__file__)"))
 
     def test_a_record_is_a_tuple_with_its_hash_and_a_wrong_type_is_named(self) -> None:
         self.assertEqual(self.debian.ok(f"PESSOA_BOOTSTRAP={self.start().rpc}", PYTHON, "-c", RECORDS).splitlines(),
@@ -106,29 +101,23 @@ class Wheel(SecuredWorld):
         self.assertEqual(len(libraries), 4, libraries)
         self.assertNotIn(b" UNIQUE ", subprocess.run(["readelf", "--dyn-syms", *libraries], capture_output=True, check=True).stdout)
 
+    def test_it_works_beside_the_systems_cpp_runtime(self) -> None:
+        """That one is too old for the module, and another package may have loaded it first."""
+        program = "import ctypes; ctypes.CDLL('libstdc++.so.6')\n" + EVERY_LIBRARY
+        self.assertEqual(self.debian.ok(f"PESSOA_BOOTSTRAP={self.start().rpc}", PYTHON, "-c", program), "gzip snappy lz4 zstd\n")
+
     def test_the_types_and_the_pytest_plugin_are_installed(self) -> None:
         files = self.debian.ok(PYTHON, "-m", "pip", "show", "--files", "--verbose", "pessoa").split()
         self.assertLessEqual({"pessoa/py.typed", "pessoa/_native.pyi", "pessoa/licences/libssl3", "[pytest11]"}, set(files))
 
 
-class OnPython312(Wheel):
-    module = "_native.abi3.so"
-    version = "3.12"
-
+class OnPython315(Wheel):
     @classmethod
     def install_python(cls) -> str:
-        conda.install(cls.debian.at("opt/python"), f"python={cls.version}")
-        for pattern in "libstdc++.so*", "libgcc_s.so*":  # they would hide the system's
-            for runtime in Path(cls.debian.at("opt/python/lib")).glob(pattern):
-                runtime.unlink()
-        return "/opt/python/bin/python"
+        return conda.install_python(cls.debian, "3.15")
 
 
-class OnPython315(OnPython312):
-    version = "3.15"
-
-
-class OnRuntimesOfRhel9(OnPython312):
+class OnRuntimesOfRhel9(Wheel):
     @classmethod
     def install_python(cls) -> str:
         conda.use_runtimes_of_rhel_9(cls.debian)

@@ -78,7 +78,7 @@ def test_ctrl_c_ends_connecting(program, until, silent, call):
 def test_a_fork_is_told_to_connect_again_and_leaves_the_parent_alone(bootstrap, ten, program):
     process = program("""
         import os, sys, warnings, pessoa
-        warnings.filterwarnings("ignore", ".*use of fork")  # from Python 3.12 on
+        warnings.filterwarnings("ignore", ".*use of fork")
         address, topic = sys.argv[1:]
         with pessoa.connect(address) as cluster:
             producer, consumer = cluster.producer(settings={"linger.ms": 100_000}), cluster.consumer(topic, group=topic)

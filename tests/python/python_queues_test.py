@@ -323,7 +323,7 @@ def test_ctrl_c_ends_a_wait_and_counts_against_no_record(bootstrap, cluster, adm
 def test_a_fork_is_told_to_connect_again_and_leaves_the_jobs_alone(bootstrap, queue, program):
     process = program("""
         import os, sys, warnings, pessoa
-        warnings.filterwarnings("ignore", ".*use of fork")  # from Python 3.12 on
+        warnings.filterwarnings("ignore", ".*use of fork")
         cluster = pessoa.connect(sys.argv[1])
         worker = cluster.queue(sys.argv[2])
         for job in worker:

@@ -9,11 +9,12 @@ from secured_world import SecuredWorld
 DENIALS = {29, 30, 31, 53}
 RESOURCES = {"T": ["--topic", "orders"], "G": ["--group", "billing"], "X": ["--transactional-id", "ledger"], "C": ["--cluster"],
              "Q": ["--group", "mail"], "D": ["--topic", "dead"]}
-VALUES = {"name": "orders", "topic": "orders", "topic_names": "orders", "resource_name": "orders", "subscribed_topic_names": "orders",
-          "resource_type": 2, "acks": 1, "num_partitions": 1, "replication_factor": 1, "assignments": [], "configs": [],
-          "configuration_keys": None, "timeout_ms": 100, "transactional_id": "ledger", "transactional_ids": "ledger",
-          "validate_only": True,
-          **dict.fromkeys(("group_id", "group_ids", "groups", "groups_names", "key", "coordinator_keys"), "billing")}
+VALUES: dict[str, object] = {
+    "name": "orders", "topic": "orders", "topic_names": "orders", "resource_name": "orders", "subscribed_topic_names": "orders",
+    "resource_type": 2, "acks": 1, "num_partitions": 1, "replication_factor": 1, "assignments": [], "configs": [],
+    "configuration_keys": None, "timeout_ms": 100, "transactional_id": "ledger", "transactional_ids": "ledger",
+    "validate_only": True,
+    **dict.fromkeys(("group_id", "group_ids", "groups", "groups_names", "key", "coordinator_keys"), "billing")}
 QUEUE_VALUES = {"group_id": "mail", "group_ids": "mail", "topic_name": "orders", "member_id": "worker", "max_records": 1,
                 "acknowledge_types": ACCEPT, "forgotten_topics_data": []}
 QUEUE_SETTINGS = {"resource_type": 32, "resource_name": "mail", "configuration_keys": None}
