@@ -1,6 +1,6 @@
 """usage: symbol_versions.py FILE...
 
-On Debian 12, fails if one of these programs or libraries needs a later C or C++ runtime than RHEL 9 has.
+On Debian 12, fails if one of these programs or libraries needs a later glibc or libgcc than RHEL 9 has.
 """
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 GLIBC_OF_RHEL_9 = {"GLIBC": "2.34"}
-RUNTIMES_OF_RHEL_9 = GLIBC_OF_RHEL_9 | {"GLIBCXX": "3.4.29", "CXXABI": "1.3.13", "GCC": "7.0.0"}
+RUNTIMES_OF_RHEL_9 = GLIBC_OF_RHEL_9 | {"GCC": "7.0.0"}
 
 
 def objdump(option: str, file: Path) -> str:

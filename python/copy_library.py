@@ -27,16 +27,19 @@ def weaken_unique_symbols(image: bytearray) -> None:
                 image[st_info] = STB_WEAK << 4 | image[st_info] & 0xF
 
 
+def copy_library(library: Path, copy: Path) -> None:
+    image = bytearray(library.read_bytes())
+    if not image.startswith(ELF64_LITTLE_ENDIAN):
+        sys.exit(f"{library} is not a 64-bit little-endian ELF file: the Python package needs such a Linux, as on x86-64 or AArch64")
+    weaken_unique_symbols(image)
+    copy.unlink(missing_ok=True)  # a running program may have mapped it
+    copy.write_bytes(image)
+
+
 def main(folder: str, *libraries: str) -> None:
     Path(folder).mkdir(parents=True, exist_ok=True)
     for library in (Path(name).resolve() for name in libraries if not name.endswith(".a")):
-        image = bytearray(library.read_bytes())
-        if not image.startswith(ELF64_LITTLE_ENDIAN):
-            sys.exit(f"{library} is not a 64-bit little-endian ELF file: the Python package needs such a Linux, as on x86-64 or AArch64")
-        weaken_unique_symbols(image)
-        copy = Path(folder, library.name)
-        copy.unlink(missing_ok=True)  # a running program may have mapped it
-        copy.write_bytes(image)
+        copy_library(library, Path(folder, library.name))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,7 @@
-"""What Debian lacks, from conda-forge: Python, and the runtimes of RHEL 9. Without micromamba or a network a test is skipped."""
+"""What Debian lacks, from conda-forge: Python, the build's tools, and the runtimes of RHEL 9.
+
+Without micromamba or a network a test is skipped.
+"""
 from __future__ import annotations
 
 import shutil
@@ -9,13 +12,24 @@ import debian_root
 from debian_root import Root
 
 
-def install(prefix: str, *packages: str) -> None:
+def fetch(what: str, *command: str | Path) -> None:
     if shutil.which("micromamba") is None:
-        debian_root.skip(f"micromamba is not installed; it fetches {' '.join(packages)} from conda-forge")
-    done = subprocess.run(["micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", *packages],
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900, check=False)
+        debian_root.skip(f"micromamba is not installed; it fetches {what} from conda-forge")
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900, check=False)
     if done.returncode != 0:
-        debian_root.skip(f"micromamba could not install {' '.join(packages)}: {done.stdout[-2000:]}")
+        debian_root.skip(f"micromamba could not install {what}: {done.stdout[-2000:]}")
+
+
+def install(prefix: str, *packages: str) -> None:
+    fetch(" ".join(packages), "micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", *packages)
+
+
+def install_toolchain(root: Root) -> str:
+    """Returns the folder with GCC, CMake and Python. It has the same path inside that system, because its files contain that."""
+    top = debian_root.memory()
+    fetch("GCC, CMake and Python", Path(__file__).resolve().parents[2] / "packaging/toolchain.sh", top)
+    subprocess.run(["mount", "--bind", "--mkdir", top, root.at(top)], check=True)
+    return f"{top}/bin"
 
 
 def install_python(root: Root, version: str = "3.14") -> str:

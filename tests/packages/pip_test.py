@@ -1,4 +1,4 @@
-"""pip builds the Python package from a git URL, in a Debian that has only the packages which the manual names.
+"""pip builds the Python package from a git URL, in a Debian that has only the tools and packages which the manual names.
 
 pip_test.py ROOT.tar
 """
@@ -11,6 +11,7 @@ import tomllib
 import unittest
 from pathlib import Path
 
+import conda
 import debian_root
 import tree_repository
 
@@ -35,15 +36,16 @@ class Pip(World):
         debian = debian_root.unpack(TAR)
         [packages] = re.findall(r"^sudo apt-get install (.*)", (TREE / "docs/python.md").read_text().replace("\\\n", " "), re.M)
         subprocess.run(debian.command("apt-get", "install", "-y", "--no-install-recommends", *packages.split()), check=True)
-        # Only this machine's pip knows the way to the index. The backend asks for CMake and Ninja, which that system lacks.
+        # Only this machine's pip knows the way to the index. The backend asks for Ninja, which that system lacks.
         requirements = tomllib.loads((TREE / "python/pyproject.toml").read_text())["build-system"]["requires"]
-        subprocess.run([sys.executable, "-m", "pip", "download", "--quiet", "--dest", debian.at("opt/wheels"), *requirements,
-                        "cmake", "ninja"], check=True)
+        subprocess.run([sys.executable, "-m", "pip", "download", "--quiet", "--dest", debian.at("opt/wheels"), *requirements, "ninja"],
+                       check=True)
         tree_repository.create(debian.at("opt/pessoa.git"))
+        path = f"PATH={conda.install_toolchain(debian)}:/usr/bin:/bin"
         debian_root.leave_network()
 
-        debian.ok("python3", "-m", "venv", "/opt/venv")
-        subprocess.run(debian.command(PYTHON, "-m", "pip", "install", "--no-index", "--find-links", "/opt/wheels",
+        debian.ok(path, "python3", "-m", "venv", "/opt/venv")
+        subprocess.run(debian.command(path, PYTHON, "-m", "pip", "install", "--no-index", "--find-links", "/opt/wheels",
                                       "git+file:///opt/pessoa.git#subdirectory=python"), check=True)
         self.assertEqual(debian.ok(f"PESSOA_BOOTSTRAP={self.start().rpc}", PYTHON, "-c", PROGRAM), "built by pip\n")
 

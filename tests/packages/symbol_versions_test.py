@@ -8,7 +8,6 @@ from pathlib import Path
 SCRIPT = Path(__file__).resolve().parents[2] / "packaging/symbol_versions.py"
 PROGRAM = """
 #include <cstdlib>
-#include <string>
 int main(int count, char**) { EXTRA; }
 """
 
@@ -28,9 +27,8 @@ class SymbolVersions(unittest.TestCase):
         done = self.checked("delete new int")
         self.assertEqual((done.returncode, done.stderr), (0, ""))
 
-    def test_a_later_libstdcxx_is_refused(self):
-        self.refused('return std::string{"ab"}[count]', "-D_GLIBCXX_ASSERTIONS",
-                     says="program needs GLIBCXX_3.4.30, for .*__glibcxx_assert_fail")
+    def test_a_later_libgcc_is_refused(self):
+        self.refused("volatile _Float16 half = count; return float{half} > 1", says="program needs GCC_12.0.0, for .*hfsf2")
 
     def test_a_later_glibc_is_refused(self):
         self.refused("arc4random()", says="program needs GLIBC_2.36, for arc4random\n")

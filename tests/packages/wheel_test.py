@@ -97,7 +97,7 @@ class Wheel(SecuredWorld):
 
     def test_no_library_shares_symbols_with_pycapnp(self) -> None:
         """python/copy_library.py says why a "unique" symbol of Cap'n Proto would crash a program that imports both."""
-        libraries = [path for path in Path(self.debian.at("opt/venv")).rglob("lib*.so") if re.match("libkj|libcapnp", path.name)]
+        libraries = [path for path in Path(self.debian.at("opt/venv")).rglob("lib*.so") if re.match("libpessoa-(kj|capnp)", path.name)]
         self.assertEqual(len(libraries), 4, libraries)
         self.assertNotIn(b" UNIQUE ", subprocess.run(["readelf", "--dyn-syms", *libraries], capture_output=True, check=True).stdout)
 
