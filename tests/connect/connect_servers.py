@@ -219,6 +219,7 @@ class Search(Server, Indexes):
         self.url = f"http://127.0.0.1:{self.port}"
         subprocess.run(["unzip", "-q", os.environ["PESSOA_SEARCH_ZIP"], "-d", self.root], check=True)
         self.home = next(self.root.iterdir())
+        (self.root / "tmp").mkdir()  # Elasticsearch refuses one that contains its own modules
         self.hand_over()
         self.start()
 
@@ -232,5 +233,5 @@ class Search(Server, Indexes):
         java = os.environ.get("JAVA_HOME") or str(Path(shutil.which("java")).resolve().parents[1])
         self.launch([self.home / "bin" / name, *("-E" + setting for setting in settings)],
                     {f"{variable}_JAVA_HOME": java, f"{variable}_JAVA_OPTS": "-Xms384m -Xmx384m -XX:TieredStopAtLevel=1",
-                     f"{variable}_TMPDIR": str(self.root)})
+                     f"{variable}_TMPDIR": str(self.root / "tmp")})
         self.await_ready(lambda: self.request("GET", "_cluster/health?wait_for_status=yellow&timeout=1s")[0] == 200, 300)

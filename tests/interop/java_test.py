@@ -78,7 +78,7 @@ def lines(numbers: Iterable[int]) -> bytes:
 
 class Tools(Java):
     def test_topics_and_their_settings(self) -> None:
-        topics, configs = TOOLS + "TopicCommand", "kafka.admin.ConfigCommand"
+        topics, configs = TOOLS + "TopicCommand", CONFIGS
         self.tool(topics, "--create", "--topic", "t", "--partitions", "3", "--replication-factor", "3",
                   "--config", "cleanup.policy=compact")
         self.tool(topics, "--alter", "--topic", "t", "--partitions", "4")
@@ -221,9 +221,10 @@ class Streams(Java):
         self.until(program, "WordCount", lambda: in_windows() == dict.fromkeys(("one", "two", "three"), 2000))
 
 
-# Kafka 4 has moved it.
+# Kafka 4 has moved these.
 BEFORE_4 = any("-3." in name for name in os.listdir(JARS) if name.startswith("kafka-tools"))
 PRODUCER = ("kafka.tools." if BEFORE_4 else TOOLS) + "ConsoleProducer"
+CONFIGS = ("kafka.admin." if BEFORE_4 else TOOLS) + "ConfigCommand"
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

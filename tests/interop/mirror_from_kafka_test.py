@@ -467,8 +467,8 @@ class SecuredKafka(FromKafka):
     def test_a_quota_slows_the_mirror_down(self):
         self.start_kafka({"quota.window.num": 2})
         self.start()
-        limit = java_command("kafka.admin.ConfigCommand", "--bootstrap-server", self.source, "--alter", "--entity-type", "clients",
-                             "--entity-name", "pessoa-mirror", "--add-config", "consumer_byte_rate=500000")
+        limit = java_command("org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", self.source, "--alter",
+                             "--entity-type", "clients", "--entity-name", "pessoa-mirror", "--add-config", "consumer_byte_rate=500000")
         subprocess.run(limit, check=True, capture_output=True, timeout=PATIENCE, env=self.env)
         self.create("orders")
         self.send("orders", 600, self.producer(batch_size=100_000), size=10_000)

@@ -27,7 +27,7 @@ class SecuredClients(SecuredWorld):
                   *oauth_flags(self.save("jwks", json.dumps({"keys": [key.public()]}))))
 
     def test_kafka_configs_sets_and_shows_quotas(self):
-        root = ["kafka.admin.ConfigCommand", "--command-config", self.user("root", "--admin", family="java")]
+        root = ["ConfigCommand", "--command-config", self.user("root", "--admin", family="java")]
         self.tool(*root, "--user", "app", "--client-defaults", "--alter", "--add-config",
                   "producer_byte_rate=1024,controller_mutation_rate=2.5")
         self.tool(*root, "--user", "app", "--client-defaults", "--alter", "--delete-config", "producer_byte_rate")
@@ -53,7 +53,7 @@ class SecuredClients(SecuredWorld):
         printed = self.user("root", "--admin", family="java")
         root = ["--command-config", printed]
         entity = [*root, "--entity-type", "users", "--entity-name", "app"]
-        self.tool("kafka.admin.ConfigCommand", *entity, "--alter", "--add-config",
+        self.tool("ConfigCommand", *entity, "--alter", "--add-config",
                   "SCRAM-SHA-256=[password=password-of-app],SCRAM-SHA-512=[password=password-of-app]")
         self.tool("AclCommand", *root, "--add", "--allow-principal", "User:app", "--allow-principal", "User:CN=app", "--producer",
                   "--consumer", "--topic", "orders", "--group", "billing")
