@@ -8,6 +8,17 @@
 #include "services/registry/formats/value_fault.hpp"
 #include "services/registry/json_schema/value_rules.hpp"
 
+// valijson wraps these in std::optional while their iterators are incomplete. Without these lines nlohmann would then
+// test whether they are ranges, which does not compile.
+namespace valijson::adapters {
+class NlohmannJsonArray;
+class NlohmannJsonObject;
+} // namespace valijson::adapters
+template <>
+struct nlohmann::adl_serializer<valijson::adapters::NlohmannJsonArray> {};
+template <>
+struct nlohmann::adl_serializer<valijson::adapters::NlohmannJsonObject> {};
+
 #include <valijson/adapters/nlohmann_json_adapter.hpp>
 #include <valijson/schema.hpp>
 #include <valijson/validation_results.hpp>

@@ -11,8 +11,8 @@ namespace {
 
 std::string spell_column(const syntax& node) {
   if (node.qualifier.empty() || node.written_qualifier.empty()) return to_sql(node.path);
-  const bool has_full_name = node.qualifier.starts_with(node.written_qualifier + ".");
-  return (has_full_name ? node.qualifier : to_sql({{node.written_qualifier}}) + ".") + to_sql(node.path);
+  if (node.qualifier.starts_with(node.written_qualifier + ".")) return node.qualifier + to_sql(node.path);
+  return to_sql({{node.written_qualifier}}) + "." + to_sql(node.path);
 }
 
 // In a form that a cast can follow. None for the operands whose normal form is no SQL.

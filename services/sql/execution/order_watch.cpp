@@ -163,8 +163,8 @@ order_watch::find_misordered(const watched_member& member,
 std::string order_watch::name_in_statement(const watched_member& member) const {
   const auto& watched = source_.fields[member.slot];
   if (watched.from != field::origin::member) return watched.name;
-  const bool is_qualified = plan_.sources.size() > 1 && !source_.qualifiers.empty();
-  return (is_qualified ? to_sql({{*source_.qualifiers.begin()}}) + "." : "") + to_sql(watched.path);
+  if (plan_.sources.size() <= 1 || source_.qualifiers.empty()) return to_sql(watched.path);
+  return to_sql({{*source_.qualifiers.begin()}}) + "." + to_sql(watched.path);
 }
 
 std::string order_watch::describe_fault(const watched_member& member, const types::local_form& form) const {

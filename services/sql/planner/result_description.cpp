@@ -141,7 +141,7 @@ private:
     const auto& described = plan_.sources[node.source].description;
     if (read->from == field::origin::key_member && described && described->key)
       for (const auto& each : *described->key)
-        if (read->path == member_path{path_step{each.name}} && !each.column.empty())
+        if (const member_path path{path_step{each.name}}; read->path == path && !each.column.empty())
           return described->find(each.column);
     return read->described;
   }
