@@ -226,9 +226,8 @@ private:
     lock.unlock();
     bool is_certain = copying.size() == copy.partitions.size();
     for (const auto& one : copying) {
-      if (!one.anchor || one.anchor->last_offset < one.start
-          || find_anchors(*mirror_.source, {{one.place, *one.anchor}}).front())
-        continue;
+      if (!one.anchor || one.anchor->last_offset < one.start) continue;
+      if (find_anchors(*mirror_.source, {{one.place, *one.anchor}}).front()) continue;
       is_certain = false;
       const std::lock_guard again{mirror_.mutex};
       if (one.copy->is_copying()) one.copy->check_again();

@@ -4,6 +4,7 @@
 #include "schema/base/result.hpp"
 
 #include <algorithm>
+#include <climits>
 
 namespace pessoa::connect {
 
