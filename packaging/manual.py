@@ -78,7 +78,9 @@ def describe(binary: str, words: list[str], page: list[str]) -> None:
 
 def manual(binary: str) -> str:
     version = subprocess.run([binary, "--version"], capture_output=True, text=True, check=True).stdout.strip()
-    page = [f'.TH PESSOA 1 "" "{escape(version)}" "User Commands"', ".SH NAME", "pessoa \\- an event\\-streaming platform",
+    page = [f'.TH PESSOA 1 "" "{escape(version)}" "User Commands"',
+            ".ad l", ".ds AD l",  # not justified, because the options of a URL fill a line without a space
+            ".SH NAME", "pessoa \\- an event\\-streaming platform",
             ".SH SYNOPSIS", ".B pessoa", ".I COMMAND", "[\\fIOPTIONS\\fR]", ".SH COMMANDS"]
     describe(binary, [], page)
     page += [".SH FILES",

@@ -1,8 +1,8 @@
-// @platformatic/kafka 1.35.0, which knows modern versions only. Arguments: HOST:PORT TOPIC.
+// @platformatic/kafka 2.20.0, which knows modern versions only. Arguments: HOST:PORT TOPIC.
 // Prints "ok: ..." for each thing shown; the first that does not hold ends it with 1.
 //
 // Its streams join a group, so reading is its `fetch`, one request at a time. It names topics by id whatever the version:
-// where the broker's Fetch ends at 12, the name is given in the id's place. zstd needs Node 22.
+// where the broker's Fetch ends at 12, the name is given in the id's place.
 // The topic TOPIC-gzip stays: the caller reads it with another client.
 import assert from 'node:assert/strict'
 import { Admin, Consumer, Producer, stringSerializers } from '@platformatic/kafka'
