@@ -5,6 +5,10 @@
         for record in cluster.consumer("orders", group="billing"):
             print(record.value)
 """
+# A Python from conda has its own OpenSSL, under the name of the system's. If the extension loaded the system's older one first,
+# Python's ssl module could no longer be imported.
+import ssl as _ssl  # noqa: F401
+
 from . import aio, types
 from ._blocking import Admin, Cluster, Consumer, KeyedTopic, Producer, QueueWorker, connect
 from ._job import Job

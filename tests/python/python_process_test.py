@@ -154,6 +154,16 @@ def test_a_record_without_an_answer_is_in_doubt(world):
         assert raised.value.in_doubt and not raised.value.retriable
 
 
+def test_pythons_own_openssl_and_zstandard_work_after_the_import(program):
+    process = program("""
+        import pessoa, ssl
+        from compression import zstd
+        ssl.create_default_context()
+        print(zstd.decompress(zstd.compress(b"both")))
+        """)
+    assert process.communicate(timeout=PATIENCE) == ("b'both'\n", "")
+
+
 @pytest.mark.parametrize("imports", ["capnp, pessoa", "pessoa, capnp"])
 def test_it_works_beside_pycapnp(bootstrap, topic, program, imports):
     root = Path(__file__).resolve().parents[2]
