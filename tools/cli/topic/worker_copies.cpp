@@ -2,6 +2,7 @@
 
 #include "client/worker/topic_access.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/shell_word.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/program/json.hpp"
@@ -25,7 +26,7 @@ client::result<bool> is_in_topology(const client::cluster& cluster, const std::s
     if (record.key == "#stages") stages = record.value.value_or("");
     return client::result<void>{};
   }));
-  const auto parsed = program::json::parse(stages, nullptr, false);
+  const auto parsed = json_io::try_parse<program::json>(stages);
   if (!parsed.contains("stages")) return false;
   for (const auto& stage : parsed["stages"])
     for (const auto* side : {"inputs", "outputs"})
