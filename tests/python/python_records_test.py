@@ -29,7 +29,8 @@ def test_a_table_is_compacted_on_request(cluster, name):
     with cluster.producer() as producer:
         for value in "old", "new":
             producer.send(name, value, key="ana").result()
-    assert [each.kind for each in admin.compact_topic(name, patience=0).remaining] == ["min.compaction.lag.ms"]
+    # Each replica is named, and a follower may not know yet that the last record is committed.
+    assert {each.kind for each in admin.compact_topic(name, patience=0).remaining} - {"replica"} == {"min.compaction.lag.ms"}
     admin.alter_topic(name, config={"min.compaction.lag.ms": 0})
     assert admin.compact_topic(name).remaining == []
     assert [record.value for record in cluster.consumer(name).until_end()] == [b"new"]
