@@ -173,7 +173,8 @@ class Records(LakeWorld, SinkHistory):
         self.fill("t", "--partition-by", "day(at)", "--memory", "1MiB")
         self.assertEqual([row["at"] for row in self.rows("t")], [*times, None])
         self.assertEqual([row["_offset"] for row in self.rows("t", "\"at\" = '1970-01-01T23:30:00+00:00'")], [31, 101])
-        before_1970 = self.table("t").scan("at = '1969-12-31T23:30:00+00:00'")  # DuckDB rounds such a day up, and finds nothing
+        self.assertEqual([row["_offset"] for row in self.rows("t", "\"at\" = '1969-12-31T23:30:00+00:00'")], [30, 100])
+        before_1970 = self.table("t").scan("at = '1969-12-31T23:30:00+00:00'")
         self.assertEqual(sorted(before_1970.to_arrow()["_offset"].to_pylist()), [30, 100])
         self.assertLessEqual(len(list(before_1970.plan_files())), 2)
         self.produce("t", [{"at": times[-1].isoformat()}])
