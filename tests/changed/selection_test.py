@@ -108,6 +108,7 @@ class Selection(unittest.TestCase):
         for record in filter(None, records.split("\n\n")):
             output, *read = (os.path.normpath(os.path.join(BUILD, line.split(": #deps")[0].strip())) for line in record.splitlines())
             ours = {path for path in read if path.startswith(f"{ROOT}/") and "/third_party/" not in path}
+            ours -= {path for path in ours if path.startswith(f"{ROOT}/cmake/")}  # a change there affects everything
             if not (unknown := ours - reachable([output], inputs)) or output not in self.project.graph.rules:
                 continue
             if all(map(os.path.exists, [output, *ours])) and os.path.getmtime(output) > max(map(os.path.getmtime, ours)):  # not outdated
