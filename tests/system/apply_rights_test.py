@@ -1,5 +1,6 @@
 """`pessoa apply`: a listed user has the rights of its entry and no others, and all that stays is named."""
 import os
+import shlex
 import unittest
 
 from apply_test import ApplyWorld
@@ -108,6 +109,41 @@ class Rights(ApplyWorld):
         narrowed = queue + "[users.ana]\npassword_file = 'password'\n"
         self.assertEqual((self.apply(narrowed)[0], self.apply(narrowed)), ("alter queue q", []))
         self.assertIsNone(self.shown("queue", "describe", "q")["letterRefusal"])
+
+    def chooser(self):
+        return self.shown("queue", "describe", "q")["lettersChosenBy"]
+
+    def test_a_run_does_not_lend_its_rights_to_a_reader_of_dead_letters(self):
+        for topic in "public", "payroll":
+            self.ok("topic", "create", topic)
+        queue = "[queues.q]\ntopics = 'public'\n"
+        self.apply(queue)
+        mal = "--client-settings", self.user("mal", "--consume", "public")
+        self.ok("acl", "add", "mal", "all", "--group", "q", "--topic", "q.dead")
+        for setting in "topic.name=q.dead", "copy.record.enable=false":
+            self.ok("queue", "alter", "q", "-c", "errors.deadletterqueue." + setting, *mal)
+            if setting.endswith("dead"):
+                self.ok("produce", "payroll", stdin=b"salary\n")
+                self.ok("queue", "work", "q", "--from", "payroll", "-n", "1", "--", "sh", "-c", "exit 65")
+            self.assertEqual((self.apply(queue), self.chooser(), self.leftovers), ([], "User:mal", ["queue q"]))
+            self.assertNotIn(b"salary", self.ok("consume", "q.dead", "-e", *mal).out)
+        self.ok(*shlex.split(self.notes.split("as an administrator: ")[1].splitlines()[0])[1:])
+        self.assertEqual((self.apply(queue.replace("'public'", "['public', 'payroll']")), self.leftovers), ([], []))
+
+    def test_a_revoked_right_is_not_given_back_through_dead_letters(self):
+        self.ok("topic", "create", "payroll")
+        eve = "--client-settings", self.user("eve")
+        text = ("[queues.q]\ntopics = 'payroll'\n[users.eve]\npassword_file = 'password'\nconsume = ['payroll', 'q.dead']\n"
+                "produce = 'q.dead'\n" + rule("eve", "all", "groups = 'q'"))
+        self.apply(text)
+        self.ok("queue", "alter", "q", "-c", "errors.deadletterqueue.topic.name=q.dead", *eve)
+        narrowed = text.replace("['payroll', ", "[")
+        self.assertEqual((self.apply(narrowed), self.chooser()), (["delete acl allow User:eve: read on topic 'payroll'"], "User:eve"))
+        self.assertRegex(self.notes, "queue q may lose .* User:eve reads topic q.dead")
+        self.assertEqual((self.apply(narrowed), self.leftovers), ([], ["queue q"]))
+        self.ok("acl", "add", "eve", "read", "--topic", "payroll", "--deny")
+        self.ok("acl", "add", "*", "read", "--topic", "*")
+        self.assertEqual((self.apply(narrowed), self.chooser()), ([], "User:eve"))
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ pessoa_library(pessoa_cli_apply PRECOMPILED pessoa_cli_headers
     apply/ownership_log.cpp
     apply/plan.cpp
     apply/plan_access.cpp
+    apply/plan_letters.cpp
     apply/plan_output.cpp
     apply/plan_queues.cpp
     apply/plan_revocations.cpp

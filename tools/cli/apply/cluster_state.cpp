@@ -3,8 +3,10 @@
 #include "client/access_control.hpp"
 #include "client/backup_access.hpp"
 #include "client/queue_state.hpp"
+#include "schema/base/text.hpp"
 #include "schema/kafka_topic_config.hpp"
 #include "services/registry/store/store.hpp"
+#include "tools/cli/apply/planner.hpp"
 
 #include "pessoa/bucket_admin.hpp"
 
@@ -24,11 +26,14 @@ public:
     out_.default_retention_ms = info.default_retention_ms;
     for (const auto& node : info.nodes)
       if (std::ranges::count(node.marks, "leaving") == 0) ++out_.nodes;
+    PESSOA_CHECK(read_login());
     PESSOA_CHECK(read_topics());
     if (!wanted_.queues.empty() || has_created(kinds::queue) || may_harm_queue()) PESSOA_CHECK(read_queues());
     if (!wanted_.users.empty() || !wanted_.rules.empty() || has_created(kinds::user)
         || has_created(kinds::rule) || has_listed_access())
       PESSOA_CHECK(read_users_and_rules());
+    if (!out_.knows_rules && may_replace_chooser())
+      if (auto rules = read_users_and_rules(); !rules && rules.error().code != ec::denied) return rules;
     if (!wanted_.quotas.empty() || !wanted_.users.empty() || has_created(kinds::quota))
       PESSOA_CHECK(read_quotas());
     if (!wanted_.subjects.empty() || has_created(kinds::subject)) PESSOA_CHECK(read_schemas());
@@ -59,6 +64,26 @@ private:
     };
     return std::ranges::any_of(wanted_.topics, sets_policy)
            || std::ranges::any_of(out_.owned.creators, is_left_over);
+  }
+
+  [[nodiscard]] bool may_replace_chooser() const {
+    return out_.has_login && std::ranges::any_of(wanted_.queues, [this](const auto& queue) {
+             const auto present = out_.queues.find(queue.first);
+             return present != out_.queues.end()
+                    && (!present->second.letter_refusal.empty()
+                        || changes_letters(present->second, queue.second));
+           });
+  }
+
+  client::result<void> read_login() {
+    const auto& given = cluster_.settings();
+    PESSOA_TRY(out_.login, given.get("sasl.username"));
+    PESSOA_TRY(const auto secret, given.get("cluster.secret"));
+    PESSOA_TRY(const auto secret_file, given.get("cluster.secret.file"));
+    PESSOA_TRY(const auto security, given.get("security.protocol"));
+    out_.has_login = !out_.login.empty() || !secret.empty() || !secret_file.empty()
+                     || (!security.empty() && lower_case(security) != "plaintext");
+    return {};
   }
 
   client::result<void> read_topics() {
@@ -116,7 +141,7 @@ private:
     }
     for (const auto& user : users)
       out_.users[user.name] = user;
-    PESSOA_TRY(out_.login, cluster_.settings().get("sasl.username"));
+    out_.knows_rules = true;
     return {};
   }
 

@@ -16,6 +16,8 @@ struct cluster_state {
   bool has_bucket = true;            // asked only if a topic needs one
   int64_t default_retention_ms = -1; // of new topics
   std::string login;                 // the user whose password this connection has; may be empty
+  bool has_login = true;             // of any kind
+  bool knows_rules = false;          // `rules` and `users` have been read
   std::map<std::string, client::topic_info> topics;
   std::map<std::string, setting_map> chosen_configs; // of the topics that the file lists
   std::set<std::string> topics_with_records;         // likewise

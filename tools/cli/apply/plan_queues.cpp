@@ -61,19 +61,9 @@ void plan_present_queue(planner& p, const client::queue_description& present, co
                      " forgets its progress there"));
   auto keys = names_in(queue.config);
   keys.merge(names_in(present.chosen_config));
-  for (const auto& key : keys) {
-    const auto before = value_in(present.chosen_config, key), after = value_in(queue.config, key);
-    if (before == after) continue;
-    update.config[key] = after;
-    details.push_back(joined(key, before.empty() ? "" : " from " + before, " to ",
-                             !after.empty()                     ? after
-                             : key == dead_letter_topic_setting ? "none"
-                                                                : "the default"));
-  }
-  if (const auto letters = value_in(present.config, dead_letter_topic_setting);
-      update.config.contains(dead_letter_topic_setting) && !letters.empty() && present.counts().dead > 0)
-    p.note(joined("queue ", present.name, " has dead jobs; those with a letter in ", letters,
-                  " can be listed and retried only while that is its dead-letter topic"));
+  for (const auto& key : keys)
+    if (std::ranges::count(letter_settings, key) == 0)
+      plan_queue_setting(present, queue, key, update, details);
   if (!details.empty())
     p.out.changes.push_back(
         {verb::alter, {kinds::queue, present.name}, std::move(update), std::move(details)});
@@ -98,46 +88,17 @@ void check_remaining_queue(planner& p, const client::queue_description& queue) {
                          " uses it: keep the topic in the file, or delete the queue"));
 }
 
-// Whether the plan may take from the chooser of a queue's dead letters what they need. Without one, any rule may matter.
-bool may_stop_letters(const plan& planned, const std::string& chooser) {
-  const auto concerns = [&](const std::string& principal) {
-    return chooser.empty() || principal == chooser || principal == "User:*";
-  };
-  const auto narrows = [&](const change& next) {
-    const auto* access = std::get_if<access_update>(&next.how);
-    if (access == nullptr) return false;
-    const auto& made = access->change;
-    return std::ranges::any_of(
-               made.users,
-               [&](const auto& user) { return user.admin != true && concerns("User:" + user.name); })
-           || std::ranges::any_of(made.removed, concerns, &access_rule::principal)
-           || std::ranges::any_of(made.added, [&](const auto& rule) {
-                return chooser.empty() || (rule.deny && concerns(rule.principal));
-              });
-  };
-  return chooser != letter_chooser::secret && std::ranges::any_of(planned.changes, narrows);
-}
-
 } // namespace
 
-void plan_letter_choices(planner& p) {
-  auto& changes = p.out.changes;
-  for (const auto& [name, queue] : p.wanted.queues) {
-    const auto present = p.found.queues.find(name);
-    const auto letters = value_in(queue.config, dead_letter_topic_setting);
-    if (present == p.found.queues.end() || letters.empty()) continue;
-    const auto& chooser = present->second.letters_chosen_by;
-    if (present->second.letter_refusal.empty()
-        && (chooser == "User:" + p.found.login || !may_stop_letters(p.out, chooser)))
-      continue;
-    const resource what{kinds::queue, name};
-    auto at = std::ranges::find_if(changes, [&](const change& next) {
-      return next.what == what || std::holds_alternative<access_update>(next.how);
-    });
-    if (at == changes.end() || at->what != what) at = changes.insert(at, {verb::alter, what, queue_update{}});
-    if (std::get<queue_update>(at->how).config.emplace(dead_letter_topic_setting, letters).second)
-      at->details.push_back(joined("dead letters go to ", letters, " with the rights of this run's login"));
-  }
+void plan_queue_setting(const client::queue_description& present, const wanted_queue& queue,
+                        const std::string& key, queue_update& update, std::vector<std::string>& details) {
+  const auto before = value_in(present.chosen_config, key), after = value_in(queue.config, key);
+  if (before == after) return;
+  update.config[key] = after;
+  details.push_back(joined(key, before.empty() ? "" : " from " + before, " to ",
+                           !after.empty()                     ? after
+                           : key == dead_letter_topic_setting ? "none"
+                                                              : "the default"));
 }
 
 void plan_queues(planner& p) {

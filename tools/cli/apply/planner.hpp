@@ -1,8 +1,11 @@
 // The planners of all kinds share the two states, the plan so far, and the rules of ownership.
 #pragma once
 
+#include "schema/records/queue_progress.hpp"
 #include "schema/topic_config.hpp"
 #include "tools/cli/apply/plan.hpp"
+
+#include <array>
 
 namespace pessoa::cli::apply {
 
@@ -54,6 +57,14 @@ void plan_queues(planner& p);
 void plan_access(planner& p);
 // Requires: plan_access() has run.
 void plan_letter_choices(planner& p);
+
+// -- parts of plan_queues() and plan_letter_choices() ---
+// To set one is to become the chooser of the queue's dead letters.
+inline const std::array<std::string, 2> letter_settings{dead_letter_topic_setting, dead_letter_copy_setting};
+bool changes_letters(const client::queue_description& present, const wanted_queue& queue);
+// Adds the setting if the file has another value.
+void plan_queue_setting(const client::queue_description& present, const wanted_queue& queue,
+                        const std::string& key, queue_update& update, std::vector<std::string>& details);
 
 // -- parts of plan_access() ---
 std::string user_of(const access_rule& rule);
