@@ -2,6 +2,7 @@
 #include "schema/base/crypto.hpp"
 #include "schema/base/text.hpp"
 #include "schema/bucket_address.hpp"
+#include "schema/ids.hpp"
 #include "schema/topic_config.hpp"
 
 #include <algorithm>
@@ -27,18 +28,12 @@ int errno_unless(bool succeeded) { return succeeded ? 0 : errno; }
 
 bool is_absent(int number) { return number == ENOENT || number == ENOTDIR; }
 
-// The rights that the bucket's folders and files may have. Nodes of several users share it through a group that may write it.
+// The rights that the bucket's folders and files may have. Nodes of several users share it through a group that may write it and that
+// new files inherit. The write bit alone may stem from a umask.
 mode_t rights_in(int root) {
+  constexpr mode_t shared = S_IWGRP | S_ISGID;
   struct stat about {};
-  return ::fstat(root, &about) == 0 && (about.st_mode & S_IWGRP) != 0 ? S_IRWXU | S_IRWXG : S_IRWXU;
-}
-
-// It may be from a time when folders followed the umask. The root itself may hold other things, and stays as it is.
-void restrict_top_folder(int root, const std::string& key, mode_t rights) {
-  const auto top = key.substr(0, key.find('/'));
-  const mode_t excess = ACCESSPERMS & ~rights;
-  if (struct stat about{}; ::fstatat(root, top.c_str(), &about, 0) == 0 && (about.st_mode & excess) != 0)
-    (void)::fchmodat(root, top.c_str(), about.st_mode & ALLPERMS & ~excess, 0); // only its owner can
+  return ::fstat(root, &about) == 0 && (about.st_mode & shared) == shared ? S_IRWXU | S_IRWXG : S_IRWXU;
 }
 
 class open_file {
@@ -112,6 +107,21 @@ int read_folder(int root, const std::string& path, std::vector<std::string>& nam
       is_folder = ::fstatat(::dirfd(entries.get()), entry->d_name, &about, 0) == 0 && S_ISDIR(about.st_mode);
     names.emplace_back(entry->d_name).append(is_folder ? "/" : "");
   }
+}
+
+// They may be from a time when folders followed the umask. The root may hold other things, and stays as it is, as they do.
+int restrict_own_folders(int root) {
+  const mode_t excess = ACCESSPERMS & ~rights_in(root);
+  std::vector<std::string> names{std::string{bucket_work_folder} + '/'};
+  if (const int number = read_folder(root, "", names); number != 0) return number;
+  for (const auto& name : names) {
+    const auto stem = std::string_view{name}.substr(0, name.size() - 1);
+    if (!name.ends_with('/') || (stem != bucket_work_folder && !parse_uuid(stem))) continue;
+    if (struct stat about{}; ::fstatat(root, name.c_str(), &about, 0) == 0 && about.st_uid == ::geteuid()
+                             && (about.st_mode & excess) != 0)
+      (void)::fchmodat(root, name.c_str(), about.st_mode & ALLPERMS & ~excess, 0); // it may be read-only
+  }
+  return 0;
 }
 
 int write_synced(int file, byte_view content) {
@@ -271,9 +281,7 @@ private:
   result<bool> put(const std::string& key, byte_view content, bool replaces) {
     PESSOA_TRY(const auto root, open_for(key));
     const auto temporary = std::string{bucket_work_folder} + '/' + to_hex(secure_random(16));
-    const auto rights = rights_in(root.get());
-    restrict_top_folder(root.get(), key, rights);
-    const open_file file{root.get(), temporary, O_WRONLY | O_CREAT | O_EXCL, rights};
+    const open_file file{root.get(), temporary, O_WRONLY | O_CREAT | O_EXCL, rights_in(root.get())};
     if (file.failure() != 0) return failure("write", key, file.failure());
     remove_leftovers(root.get(), file.get());
     int number = write_synced(file.get(), content);
@@ -303,6 +311,8 @@ private:
                                                              + bucket_work_folder
                                                              + "; check that its file system is mounted"}
                                : unavailable(number);
+    if (const int number = may_make ? restrict_own_folders(root.get()) : 0; number != 0)
+      return unavailable(number);
     if (may_make) (void)sync_folder(root.get(), "../"); // the parent may be closed to this user
     was_found_ = true;
     return root;

@@ -2,6 +2,7 @@
 import os
 import stat
 import unittest
+import uuid
 from pathlib import Path
 
 from console_world import ConsoleWorld
@@ -59,11 +60,20 @@ class FileModes(ConsoleWorld):
         self.assertEqual([mode_of(root) for root in (self.path("data"), archive, self.path("backup"))], [0o700] * 3)
         self.assertEqual(mode_of(self.path("bucket")), 0o755)
 
-    def test_a_group_that_may_write_the_bucket_shares_it(self):
+    def test_a_group_that_may_write_a_setgid_bucket_shares_it(self):
         os.mkdir(self.path("bucket"), 0o777)
+        os.chmod(self.path("bucket"), 0o2777)
         self.start_with_bucket()
         [archive] = self.upload("first")
-        self.assertEqual((mode_of(archive), open_to(archive, 0o007)), (0o770, []))
+        self.assertEqual((mode_of(archive), open_to(archive, 0o007)), (0o2770, []))
+
+    def test_a_umask_shares_no_bucket_and_older_archives_are_closed(self):
+        older, foreign = self.path("bucket", str(uuid.uuid4())), self.path("bucket", "photos")
+        for folder in self.path("bucket"), older, foreign:
+            os.mkdir(folder, 0o775)
+        self.start_with_bucket()
+        archives = [each for each in self.upload("first") if each.name != "photos"]
+        self.assertEqual(([open_to(each, 0o077) for each in archives], mode_of(foreign)), ([[], []], 0o775))
 
     def test_a_directory_that_is_refused_keeps_its_mode(self):
         os.makedirs(self.path("site", "pages"), 0o755)
