@@ -2,6 +2,7 @@
 
 #include "api/letter_defaults.hpp"
 #include "api/rights.hpp"
+#include "protocol/queue/deleted_chooser.hpp"
 #include "protocol/queue/letter_rights.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
@@ -86,13 +87,20 @@ void add_letter_refusal(const actors::routing_snapshot& routes, const std::strin
                         const letter_chooser& chooser, queue_report& report) {
   const auto config = protocol::queue_config::parse(report.settings);
   if (!config) return;
+  // A permissive cluster enforces by itself, so its letters are judged as they will be then.
+  std::optional<protocol::access_state> later;
+  if (routes.access->mode == security_mode::permissive) {
+    later = *routes.access;
+    later->mode = security_mode::enforcing;
+  }
+  const auto& access = later ? *later : *routes.access;
   for (const auto& partition : report.partitions) {
     if (partition.key.index != partition_id{0}) continue;
-    report.letter_refusal =
-        protocol::judge_letters(*routes.access, queue, *config, chooser, partition.topic).refusal;
+    report.letter_refusal = protocol::judge_letters(access, queue, *config, chooser, partition.topic).refusal;
     if (report.letter_refusal.empty()) continue;
-    report.letter_remedy =
-        protocol::letter_remedy(queue, *config, chooser, routes.feature_level >= level_with_safe_defaults);
+    if (later) report.letter_refusal += " (this takes effect when the cluster enforces its security)";
+    report.letter_remedy = protocol::letter_remedy(queue, *config, protocol::unless_deleted(access, chooser),
+                                                   routes.feature_level >= level_with_safe_defaults);
     return;
   }
 }

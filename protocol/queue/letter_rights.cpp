@@ -1,6 +1,7 @@
 #include "protocol/queue/letter_rights.hpp"
 
 #include "protocol/access/decision.hpp"
+#include "protocol/queue/deleted_chooser.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/records/queue_defaults.hpp"
@@ -10,10 +11,10 @@ namespace pessoa::protocol {
 
 namespace {
 
-// Empty if the chooser has the right. A deleted user leaves its rules behind, but its password no longer logs in.
+// Empty if the chooser has the right.
 std::string find_lack(const access_state& access, const letter_chooser& chooser, access_operation operation,
                       const std::string& topic) {
-  if (chooser.has_password && access.account_of(chooser.principal) == nullptr) return "has been deleted";
+  if (is_deleted(access, chooser)) return "has been deleted";
   if (decide_access(access, {chooser.principal, chooser.host, operation, resource_kind::topic, topic})
           .allowed)
     return {};

@@ -1,4 +1,5 @@
 // The steps by which a partition's dying records become done, and dead ones open again.
+#include "protocol/queue/deleted_chooser.hpp"
 #include "protocol/queue/queue_partition.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
@@ -53,9 +54,10 @@ std::optional<letter_origin> queue_partition::admit_letters() {
   if (!verdict.refusal.empty() && !letters_->has_intent()) {
     letters_->drop_batch();
     fail_letters(
-        {ec::topic_denied, joined(verdict.refusal, "; ",
-                                  letter_remedy(context_.group, config, context_.chooser,
-                                                cluster.feature_level() >= level_with_safe_defaults))});
+        {ec::topic_denied,
+         joined(verdict.refusal, "; ",
+                letter_remedy(context_.group, config, unless_deleted(cluster.access(), context_.chooser),
+                              cluster.feature_level() >= level_with_safe_defaults))});
     return std::nullopt;
   }
   // It is stored with the first intent.

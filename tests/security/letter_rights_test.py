@@ -96,6 +96,7 @@ class Letters(LetterWorld):
         self.create(*self.ana)
         self.ok("user", "delete", "ana")
         self.withholds("news", b"weather", "User:ana .* has been deleted")
+        self.assertRegex(self.described()["letterRemedy"], "^choose a dead-letter topic")
         self.follow_remedy(b"weather")
 
     @long_test
@@ -150,6 +151,10 @@ class OtherLogins(LetterWorld):
         node.end()
         self.env["PESSOA_SECRET_FILE"] = self.save("secret", self.ok("security", "secret").out)
         self.start(self.path("data"), "--peer-listen", node.at["peer"], "--secret-file", self.path("secret"), new=False)
+        self.ok("acl", "add", "ana", "read", "--topic", "mine")
+        findings = self.run_command("status", "--output", "json").json()["findings"]
+        self.assertRegex(str([each["message"] for each in findings if each["part"] == "queues"]),
+                         "User:ana could read jobs of topic .*news.* when the cluster enforces")
         self.ok("security", "enforce", "--yes")
         self.grant("ana")
         self.copies("news", b"weather")
