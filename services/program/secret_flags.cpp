@@ -13,9 +13,9 @@ namespace {
 
 enum class flag_value : uint8_t {
   other,
-  data,                 // records, expressions and another program's arguments may look like anything
-  address,              // may lack a scheme
-  setting,              // KEY=VALUE
+  data,    // records, templates, expressions and another program's arguments may look like anything
+  address, // may lack a scheme
+  setting, // KEY=VALUE
   setting_or_reference, // and the value may be env:NAME or file:PATH
 };
 
@@ -39,6 +39,19 @@ constexpr std::array flag_rules{
     flag_rule{"", "--value", flag_value::data},
     flag_rule{"", "--where", flag_value::data},
     flag_rule{"", "--select", flag_value::data},
+    flag_rule{"", "--time", flag_value::data},
+    flag_rule{"", "--sum", flag_value::data},
+    flag_rule{"", "--min", flag_value::data},
+    flag_rule{"", "--max", flag_value::data},
+    flag_rule{"", "--mean", flag_value::data},
+    flag_rule{"", "--format", flag_value::data},
+    flag_rule{"", "--report", flag_value::data},
+    flag_rule{"", "--null", flag_value::data},
+    flag_rule{"", "--columns", flag_value::data},
+    flag_rule{"", "--key-field", flag_value::data},
+    flag_rule{"", "--number-column", flag_value::data},
+    flag_rule{"", "--date-column", flag_value::data},
+    flag_rule{"", "--partition-by", flag_value::data},
     flag_rule{"", "STATEMENT", flag_value::data},
     flag_rule{"", "PROGRAM", flag_value::data},
     flag_rule{"", "CMD", flag_value::data},

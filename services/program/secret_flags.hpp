@@ -1,6 +1,6 @@
 // Secrets on a command line, which every user of the machine can read in the list of processes.
 //
-// Every flag and argument of every program is searched, except those that hold records, expressions or another program's arguments.
+// Every flag and argument of every program is searched, except those that hold records, templates, expressions or another program's arguments.
 #pragma once
 
 #include <optional>

@@ -56,6 +56,10 @@ class SecretFlags(SecuredWorld):
                         "--client-config", "cluster.secret.file=", "--client-config", "client.id=ana:1@host")
         self.assertEqual(found.out, b"n\n1\n")
         self.assertIn(url.encode(), self.ok("queue", "work", "visits", "--topic", "links", "-e", "--", "echo", url).out)
+        for template in "https://shop.example/unsubscribe?token=%k", "ssh://%k@%v":
+            printed = self.ok("consume", "links", "-e", "-f", template, "-Z", "x://a@b").out.decode()
+            self.assertEqual(printed, template.replace("%k", url).replace("%v", url))
+        self.ok("produce", "links", "-f", "csv", "--columns", "x://a@b", "--key-field", "x://a@b", "--report", "ssh://%k@%o", stdin=b"1\n")
         self.ok("backup", self.path("ana:1@host"))
 
     def test_a_password_moves_from_the_flag_into_a_file_of_settings(self):
