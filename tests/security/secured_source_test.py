@@ -95,6 +95,8 @@ class SecuredSource(SecuredWorld):
         login = Path(self.java).read_text() + f"ssl.truststore.location={authority}"
         self.assert_copies(self.settings(login, "ssl.endpoint.identification.algorithm="))
         self.assert_refused("address mismatch", self.settings(login))
+        public = [line for line in login.splitlines() if not line.startswith("ssl.truststore")]
+        self.assert_refused("any server with a public certificate", self.settings(*public, "ssl.endpoint.identification.algorithm="))
 
     def test_another_cluster_at_the_address_of_the_source_is_not_read(self):
         first = self.start(self.path("first"))

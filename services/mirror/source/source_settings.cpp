@@ -208,6 +208,11 @@ result<source_settings> parse_source_settings(std::string_view properties) {
   }
   if (has_login) {
     PESSOA_TRY(out.login, login_of(given));
+    if (out.tls && !out.tls->checks_host_name && out.tls->authorities.origin.empty())
+      return bad_property(
+          "without a check of host names, any server with a public certificate would get the login: "
+          "remove ssl.endpoint.identification.algorithm, or name the brokers' own authority in "
+          "ssl.truststore.location or ssl.ca.location");
   }
   return out;
 }

@@ -150,8 +150,8 @@ client::error source_socket::tls_failure() const {
         ec::invalid_config,
         joined("the certificate of ", name(), " is not accepted: ", X509_verify_cert_error_string(verdict)),
         verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH
-            ? "use a name that the certificate has, or leave ssl.endpoint.identification.algorithm empty in "
-              "--from-config"
+            ? "use a name that the certificate has, or name the brokers' own authority and leave "
+              "ssl.endpoint.identification.algorithm empty in --from-config"
             : "name the authority that has issued it in ssl.truststore.location of --from-config");
   if (code == SSL_R_WRONG_VERSION_NUMBER)
     return source_error(ec::wrong_protocol, name() + " does not speak TLS");
