@@ -80,6 +80,9 @@ bool is_loopback_url(const std::string& url) {
   return is_loopback_host(host) || host.ends_with(".localhost");
 }
 
+// Replaces a proxy whose login is refused. libcurl applies no_proxy first, and otherwise rejects this scheme before it connects.
+constexpr const char* refused_proxy = "refused://localhost";
+
 // libcurl takes the first of these variables that is set, and speaks plain HTTP to a proxy without a scheme.
 result<void> check_proxy_login(const std::string& url) {
   const bool has_tls = url_part(url, CURLUPART_SCHEME) == "https";
@@ -198,9 +201,8 @@ result<void> http_transport::prepare(const std::string& url, bool avoids_proxy) 
   // A proxy would carry a login for this machine to another one.
   const bool is_direct = avoids_proxy || is_loopback_url(url);
   if (is_direct) curl.easy_setopt(handle, CURLOPT_PROXY, "");
-  const auto proxy = is_direct ? result<void>{} : check_proxy_login(url);
-  has_refused_proxy_ = !proxy;
-  PESSOA_CHECK(proxy);
+  if (!is_direct && !check_proxy_login(url)) curl.easy_setopt(handle, CURLOPT_PROXY, refused_proxy);
+  has_refused_proxy_ = false;
   if (!options_.ca_file.empty()) {
     curl.easy_setopt(handle, CURLOPT_CAINFO, options_.ca_file.c_str());
     curl.easy_setopt(handle, CURLOPT_CAPATH, nullptr);
@@ -220,6 +222,8 @@ result<void> http_transport::perform(const std::string& url) {
   const auto code = curl.easy_perform(handle_.get());
   curl.easy_setopt(handle_.get(), CURLOPT_ERRORBUFFER, nullptr);
   if (code == CURLE_OK) return {};
+  has_refused_proxy_ = std::string_view{details}.contains(refused_proxy);
+  if (has_refused_proxy_) PESSOA_CHECK(check_proxy_login(url));
   auto message = joined(authority_of(url), ": ",
                         code == CURLE_WRITE_ERROR ? "its answer is too large"
                         : details[0] != '\0'      ? details

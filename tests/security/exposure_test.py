@@ -84,6 +84,12 @@ class Exposure(SecuredWorld, ConsoleWorld):
             self.fails(2, BOTH_WAYS.format("a secured cluster"), program, "--listen", "0.0.0.0:0", env={"PESSOA_INSECURE": "false"})
             self.fails(2, "give true or false", program, "--listen", "0.0.0.0:0", env={"PESSOA_INSECURE": "no"})
 
+    def test_a_public_url_counts_by_its_host(self):
+        self.start()
+        self.env.pop("PESSOA_INSECURE", None)
+        self.server("console", "--listen", "127.0.0.1:0", "--public-url", "http://localhost:8080")
+        self.fails(2, "beyond loopback", "console", "--listen", "127.0.0.1:0", "--public-url", "http://localhost.example:8080")
+
     def test_two_colons_take_both_families(self):
         if has_ipv6():
             with open("/proc/sys/net/ipv6/bindv6only", "w", encoding="ascii") as of_our_network:

@@ -18,7 +18,7 @@ from local_server import LocalServer
 from own_network import enter
 from secured_world import SecuredWorld
 from tier import long_test
-from world import PATIENCE
+from world import BINARY, PATIENCE
 
 ELSEWHERE = "192.0.2.7"
 SSL_REQUEST = bytes.fromhex("0000000804d2162f")
@@ -175,6 +175,15 @@ class Proxies(LoginWorld):
         self.ok(*hook, env={"http_proxy": "http://" + proxy})
         self.assertEqual([request.headers["Proxy-Authorization"] for request in self.proxy.requests],
                          ["Basic " + base64.b64encode(b"rui:hunter3").decode()])
+
+    def test_the_login_of_a_proxy_that_is_not_used_does_not_matter(self):
+        server = self.enterContext(socket.create_server((ELSEWHERE, 0)))
+        server.settimeout(PATIENCE)
+        proxies = {"http_proxy": self.proxy.url.replace("http://", "rui:hunter3@"), "no_proxy": f"other.invalid,{ELSEWHERE}"}
+        hook = self.hook(f"http://{ELSEWHERE}:{server.getsockname()[1]}/")
+        self.addCleanup(self.enterContext(subprocess.Popen([BINARY, *hook], env=self.env | proxies)).kill)
+        server.accept()[0].close()
+        self.assertEqual(self.proxy.requests, [])
 
 
 if __name__ == "__main__":

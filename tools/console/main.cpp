@@ -94,7 +94,7 @@ exposure exposure_of(const console_options& o, const session_store& sessions) {
                why_unsafe(o, sessions),
                "use a secured cluster, with --tls-cert and --tls-key or an https --public-url"};
   const auto& [published, allowed_hosts] = o.settings.names;
-  if (published) out.hosts.push_back((published->https ? "https://" : "http://") + published->authority);
+  if (published) out.hosts.push_back(published->host);
   out.hosts.insert(out.hosts.end(), allowed_hosts.begin(), allowed_hosts.end());
   return out;
 }

@@ -22,8 +22,7 @@ bool is_own_host(const request& head, const served_names& names) {
   const auto host = host_in(head.header("host"));
   return !host.empty()
          && (host == "localhost" || host == "127.0.0.1" || host == "::1"
-             || host == host_in(head.local_address)
-             || (names.published && host == host_in(names.published->authority))
+             || host == host_in(head.local_address) || (names.published && host == names.published->host)
              || std::ranges::count(names.allowed_hosts, host) > 0);
 }
 
@@ -48,7 +47,7 @@ result<public_url> parse_public_url(const std::string& text) {
   if (host_in(authority).empty())
     return error{ec::invalid_argument,
                  pessoa::quoted(text) + " is not a URL without a path, such as https://console.example.com"};
-  return public_url{https, authority};
+  return public_url{https, authority, host_in(authority)};
 }
 
 result<void> allow_hosts(served_names& names, const std::string& list) {

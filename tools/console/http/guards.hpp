@@ -10,6 +10,7 @@ namespace pessoa::console {
 struct public_url {
   bool https = false;
   std::string authority; // in lower case, without the scheme's default port
+  std::string host;
 };
 // Error: invalid_argument.
 result<public_url> parse_public_url(const std::string& text);
