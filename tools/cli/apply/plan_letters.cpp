@@ -1,6 +1,6 @@
 // Plans the dead-letter settings of present queues. A run that sets one becomes the chooser, and lends its rights to the letters of every
 // topic that the queue has or gets. So it replaces another chooser only if no reader of the letters can gain by that.
-#include "protocol/access/decision.hpp"
+#include "node/entry_checks.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
 #include "tools/cli/apply/planner.hpp"
@@ -32,18 +32,18 @@ bool may_stop_letters(const plan& planned, const std::string& chooser) {
 }
 
 // One who may not read every topic. Only a rule for all topics matches the empty name, and only a denial takes something from that.
-const access_rule* find_limited_reader(const protocol::access_state& access, const std::string& letters) {
-  const auto* found = protocol::find_wider_reader(access, letters, "");
+const access_rule* find_limited_reader(const node::access_state& access, const std::string& letters) {
+  const auto* found = node::find_wider_reader(access, letters, "");
   for (const auto& rule : access.rules)
     if (found == nullptr && rule.deny && rule.kind == resource_kind::topic)
-      found = protocol::find_wider_reader(access, letters, rule.name);
+      found = node::find_wider_reader(access, letters, rule.name);
   return found;
 }
 
 // Against the run as the chooser of the topic `letters`; empty if there is none. Queues change before rules do, so both states count.
 std::string find_objection(const planner& p, const std::string& letters) {
   if (!p.found.knows_rules) return "this login may not see who reads topic " + letters;
-  protocol::access_state present{.users = {}, .rules = p.found.rules, .quotas = {}};
+  node::access_state present{.users = {}, .rules = p.found.rules, .quotas = {}};
   for (const auto& [name, user] : p.found.users)
     present.users[name].admin = user.admin == true;
   auto future = present;
