@@ -3,6 +3,7 @@
 
 #include "pessoa/streams/topology.hpp"
 #include "services/query/followed_tables.hpp"
+#include "services/query/state_names.hpp"
 #include "services/query/stream_schemas.hpp"
 #include "services/sql/execution/row_mapper.hpp"
 #include "services/streams/core/failure.hpp"
@@ -11,9 +12,6 @@ namespace pessoa::query {
 
 // The rules that a recorded statement names behind its checksum. None if they are those of a later release.
 std::optional<sql::rule_set> recorded_rules(std::string_view recorded);
-
-// The names of stored state.
-inline constexpr const char *groups_name = "groups", *totals_name = "totals";
 
 // It ignores spaces. The recorded one goes on with a semicolon if it has a suffix.
 std::string statement_checksum(std::string_view text);

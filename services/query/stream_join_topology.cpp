@@ -29,8 +29,6 @@ namespace pessoa::query {
 namespace {
 
 // The names of stored state.
-constexpr const char* matches_name = "matches";
-constexpr const char* side_names[] = {"left", "right"};
 
 } // namespace
 

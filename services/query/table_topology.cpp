@@ -31,8 +31,6 @@ using streams::detail::stored_row;
 // None is a tombstone.
 using record_value = std::optional<std::string>;
 
-constexpr const char* rows_name = "rows";
-
 struct row_too_large {};
 
 class stored_entries final : public sql::value_entries {

@@ -52,6 +52,32 @@ class WorkerRights(SecuredWorld):
         self.fails(5, "connect.lines", "consume", "connect.lines", "-e", *query)
         self.fails(5, "orders", "produce", "orders", *query, stdin=b"{}\n")
 
+    def test_each_kind_of_query_runs_and_reads_nothing_of_one_whose_name_extends_its_own(self):
+        self.node()
+        self.ok("topic", "create", "salaries", "-p", "1", "--config", "cleanup.policy=compact")
+        self.ok("topic", "create", "orders", "-p", "1")
+        self.ok("topic", "create", "payments", "-p", "1")
+        for topic in "salaries", "orders", "payments":
+            self.ok("produce", topic, "--key", "a", stdin=b'{"id": "a", "amount": 2, "at": "2026-01-01T00:00:00Z"}\n')
+        statements = {"totals": "SELECT o.id, p.amount AS total FROM orders o JOIN payments p ON o.id = p.id"
+                                " AND p.at BETWEEN o.at AND o.at + INTERVAL '1 minute'",
+                      "totals.eu": "SELECT id, sum(amount) AS total FROM salaries GROUP BY id"}
+        logins = {}
+        for target, select in statements.items():
+            sql = ["sql", f'INSERT INTO "{target}" {select}', "--grace", "0s"]
+            logins[target] = self.user_with(target, self.rights(*sql, "--rights"))
+            with subprocess.Popen([BINARY, *sql, *logins[target]], env=self.env) as process:
+                try:
+                    self.await_everywhere(lambda _: b'"total":2' in self.run_command("consume", target, "-e").out)
+                finally:
+                    process.terminate()
+            self.assertEqual(process.returncode, 0)
+        for topic in "sql-totals.eu.groups.repartition", "sql-totals.eu.rows.changelog":
+            self.ok("consume", topic, "-e", *logins["totals.eu"])
+            self.fails(5, topic, "consume", topic, "-e", *logins["totals"])
+        self.fails(5, "sql-totals.eu.salaries.0", "produce", "totals", "--atomic", "--transactional-id", "sql-totals.eu.salaries.0",
+                   *logins["totals"], stdin=b"{}\n")
+
     def test_rights_need_neither_a_cluster_nor_the_other_system(self):
         file = self.save("connect.toml", """
             [client]
@@ -79,6 +105,7 @@ class WorkerRights(SecuredWorld):
         self.assertEqual([line.split()[2] for line in rights if line.startswith("write")], ["back.*", "eu.Order_Items", "public.orders"])
         self.assertEqual([line.split()[2] for line in rights if line.startswith("read")],
                          ["__pessoa_schemas", "back.*", "connect.other", "eu.Order_Items", "public.orders", "sales"])
+        self.assertEqual([line.split()[2] for line in rights if "transactional" in line], ["connect.back.0", "connect.shop.0"])
         self.assertEqual(self.rights("sql", "SELECT * FROM a", "--decode", "--rights"), ["read topic __pessoa_schemas", "read topic a"])
         self.fails(2, "a*", "sql", 'SELECT * FROM "a*"', "--rights")
 

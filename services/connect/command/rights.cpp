@@ -1,4 +1,5 @@
 // pessoa connect rights
+#include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "services/connect/command/verbs.hpp"
 #include "services/connect/runtime/topic_naming.hpp"
@@ -12,7 +13,8 @@ result<void> add_rights(const definition& of, program::needed_rights& into) {
   const auto home = state_topic_of(of.name);
   into.add_own(resource_kind::topic, home);
   into.add_own(resource_kind::group, home);
-  if (of.is_source()) into.add_own(resource_kind::transactional_id, home + ".*");
+  for (int32_t task = 0; of.is_source() && task < of.tasks; ++task)
+    into.add_own(resource_kind::transactional_id, joined(home, '.', task));
   if (of.on_bad_record == bad_record_policy::dead_letter)
     into.add_own(resource_kind::topic, dead_letter_topic_of(of.name));
   if (of.make_conversion) into.add_input(std::string{schemas_topic});

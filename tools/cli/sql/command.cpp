@@ -1,13 +1,17 @@
 #include "tools/cli/sql/command.hpp"
 
+#include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
 #include "services/formats/input_source.hpp"
 #include "services/formats/text_encoding.hpp"
 #include "services/program/needed_rights.hpp"
 #include "services/program/values.hpp"
+#include "services/query/state_names.hpp"
 #include "services/query/stream_schemas.hpp"
 #include "services/sql/parser/parser.hpp"
+#include "services/streams/core/plan.hpp"
+#include "services/streams/status/application_reports.hpp"
 #include "tools/cli/sql/continuous.hpp"
 #include "tools/cli/sql/result_printer.hpp"
 
@@ -107,6 +111,31 @@ int run_select(const client::cluster& cluster, const query::planned_query& query
   return program::exit_ok;
 }
 
+// The prefix "APP." would cover the application APP.eu too. The operators depend on the topics' settings and on
+// earlier statements, so it names those of all kinds of queries.
+void add_own_rights(const sql::statement& statement, const std::string& application,
+                    program::needed_rights& into) {
+  const auto add_topic = [&into](const std::string& topic) { into.add_own(resource_kind::topic, topic); };
+  // A task's transactional id is APP.INPUT.PARTITION.
+  const auto add_tasks = [&](const std::string& input) {
+    into.add_own(resource_kind::transactional_id, joined(application, '.', input, ".*"));
+  };
+  into.add_own(resource_kind::group, application);
+  add_topic(streams::topology_topic(application));
+  add_topic(streams::reports_topic(application));
+  add_topic(application + ".dead");
+  for (const auto* name : query::store_names)
+    add_topic(streams::changelog_topic(application, name));
+  for (const auto* name : query::repartition_names) {
+    const auto repartition = joined(application, '.', name, ".repartition");
+    add_topic(repartition);
+    add_topic(streams::changelog_topic(application, name));
+    add_tasks(repartition);
+  }
+  for (const auto& source : statement.sources)
+    add_tasks(source.topic);
+}
+
 int print_rights(const sql::statement& statement, const sql_options& o, program::console& term) {
   program::needed_rights rights;
   std::vector<std::string> names; // checked, because a quoted one could end with *
@@ -116,9 +145,7 @@ int print_rights(const sql::statement& statement, const sql_options& o, program:
   if (statement.target) {
     rights.add_output(names.emplace_back(*statement.target));
     const auto application = names.emplace_back(application_of(o.continuous, *statement.target));
-    rights.add_own(resource_kind::group, application);
-    rights.add_own(resource_kind::topic, application + ".*");
-    rights.add_own(resource_kind::transactional_id, application + ".*");
+    add_own_rights(statement, application, rights);
   }
   for (const auto& name : names)
     if (const auto valid = check_topic_name(name); !valid)

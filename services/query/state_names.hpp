@@ -1,0 +1,16 @@
+// The names of the operators of continuous queries. Each gives its name to topics, so it cannot change.
+#pragma once
+
+#include <array>
+
+namespace pessoa::query {
+
+inline constexpr const char *groups_name = "groups", *totals_name = "totals", *rows_name = "rows",
+                            *matches_name = "matches";
+inline constexpr std::array side_names{"left", "right"};
+
+// The rights of a query follow from these two lists. Any operator may have a changelog.
+inline constexpr std::array repartition_names{groups_name, side_names[0], side_names[1]};
+inline constexpr std::array store_names{totals_name, rows_name, matches_name};
+
+} // namespace pessoa::query
