@@ -46,6 +46,25 @@ TEST_CASE("kubernetes: a pattern that is no prefix gives no rule", "[kubernetes]
   CHECK_FALSE(program::needed_rights::parse("read orders").ok());
 }
 
+TEST_CASE("kubernetes: no worker's prefix covers what another writes", "[kubernetes]") {
+  const auto check = [](std::string_view one, std::string_view other) {
+    return check_workers_apart({{"one", rights(one)}, {"other", rights(other)}});
+  };
+  const auto* ids = "all group sql-a\nall transactional-id sql-a.eu.*";
+  const auto* nested_ids = "all group sql-a.eu\nall transactional-id sql-a.eu.pay.*";
+  CHECK_THAT(check(ids, nested_ids).error().message,
+             Catch::StartsWith("one needs the transactional ids sql-a.eu.*"));
+  CHECK_THAT(check(nested_ids, ids).error().message, Catch::StartsWith("other needs"));
+  CHECK_FALSE(check(ids, "all group sql-a.eu\nall transactional-id sql-a.eu.*").ok());
+  CHECK_FALSE(check("write topic back.*", "write topic back.eu.*").ok());
+  CHECK_FALSE(check("write topic sql*", "all topic sql-a.topology").ok());
+
+  CHECK(check(ids, ids).ok());
+  CHECK(check(ids, "all transactional-id sql-a.europe.*\nall topic sql-a.eu.topology").ok());
+  CHECK(check("write topic back.*", "write topic back.*\nread topic back.orders").ok());
+  CHECK(check("read topic shop.*", "write topic shop.orders").ok());
+}
+
 TEST_CASE("kubernetes: replaced pods do not keep a cluster permissive, but other recent clients do",
           "[kubernetes]") {
   const auto seen = [](const char* host, int64_t age_ms) {

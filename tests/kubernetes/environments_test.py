@@ -59,5 +59,15 @@ class Environments(ReleaseTest):
             self.check_deployed()
             self.assertIn(topic, self.pessoa("topic", "list"))
 
+    def test_failed_rollout_of_a_rendered_chart_is_repeated_by_the_step_of_the_manual(self):
+        self.values |= {"replicas": 1, "spread": "machines", "apply": {"file": "[topics.a]\npartitions = 1\n"}}
+        good = must(*self.helm("template", NAME, CHART, "--values=-"), stdin=json.dumps(self.values))
+        # The Jobs keep their names, as when the cause lies outside the values.
+        for manifests, state in ((good.replace("partitions = 1", "partitons = 1"), "Failed"), (good, "Complete")):
+            self.kubectl("delete", "jobs", f"--selector=app.kubernetes.io/instance={NAME}")
+            must("kubectl", "--namespace", self.namespace, "apply", "--filename=-", stdin=manifests)
+            wait_until(lambda: "" if self.get_jobs() == [state] * 2 else f"the Jobs are {self.get_jobs()}")
+        self.check_deployed()
+
     def get_jobs(self):
         return [line.split()[1] for line in self.kubectl("get", "jobs", "--no-headers").splitlines()]

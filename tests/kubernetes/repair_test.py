@@ -24,6 +24,7 @@ class Repair(ReleaseTest):
         printed = self.failing_upgrade(
             settings={"auto-create": "on"}, external={"enabled": True, "host": "h", "firstNodePort": first_node_port},
             podLabels={"team": "data"}, serviceAccountAnnotations={"role": "r"}, resources={"limits": {"memory": "2Gi"}},
+            topologySpreadConstraints=[{"topologyKey": "rack", "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"}],
             tolerations=[{"operator": "Exists"}], queries={"q": {"sql": "INSERT INTO b SELECT * FROM a"}},
             apply={"file": "[topics.a]\npartitons = 1\n"})
         self.assertIn("did you mean partitions", printed)

@@ -84,6 +84,22 @@ class Security(ReleaseTest):
         self.pessoa("produce", "orders", stdin=ORDER)
         self.await_records("totals", '"total":4')
 
+    def test_kept_volumes_of_an_open_release_are_installed_open_and_then_secured(self):
+        self.install_last_release(replicas=1, apply=TOPICS)
+        self.pessoa("produce", "orders", stdin=ORDER)
+        must(*self.helm("uninstall", NAME, "--wait"))
+        wait_until(lambda: "pods are left" if self.node_pods() else "")
+        self.assertIn("kept volumes", self.failing_upgrade(image=IMAGE))
+        self.upgrade(image=IMAGE, insecure=True)
+        self.upgrade(insecure=False)
+        self.assertNotEqual(self.as_stranger("topic", "list")[0], 0)
+        self.assertEqual(self.pessoa("consume", "orders", "-e"), ORDER)
+
+    def test_workers_whose_prefixes_nest_are_refused(self):
+        queries = {"a": {"sql": "INSERT INTO totals SELECT * FROM eu"}, "b": {"sql": 'INSERT INTO "totals.eu" SELECT * FROM payroll'}}
+        self.assertIn("sql-totals.eu.*", self.failing_upgrade(replicas=1, queries=queries))
+        self.assertFalse(self.node_pods())
+
     def test_clients_without_a_login_keep_a_release_open(self):
         self.install_last_release()
         load = Load(self)

@@ -22,6 +22,24 @@ user_change stable_user(const std::string& deployment, const std::string& secret
   return user;
 }
 
+bool is_written(const program::needed_right& right) {
+  return right.operation == access_operation::all || right.operation == access_operation::write;
+}
+
+// Sources may share their topics.
+bool reaches_into(const program::needed_right& own, const program::needed_right& other) {
+  if (!own.pattern.ends_with('*') || own.kind != other.kind || !is_written(own) || !is_written(other))
+    return false;
+  return other.pattern.starts_with(own.pattern.substr(0, own.pattern.size() - 1))
+         && (own.pattern != other.pattern || own.kind != resource_kind::topic);
+}
+
+bool share_a_group(const program::needed_rights& one, const program::needed_rights& other) {
+  return std::ranges::any_of(one.all(), [&other](const program::needed_right& right) {
+    return right.kind == resource_kind::group && other.all().contains(right);
+  });
+}
+
 } // namespace
 
 std::string user_of(const std::string& deployment) { return joined(user_prefix, deployment); }
@@ -43,6 +61,23 @@ result<std::vector<access_rule>> rules_for(const std::string& deployment,
     rules.push_back(client::rule_for(user_of(deployment), each.operation, each.kind, each.pattern));
   }
   return rules;
+}
+
+result<void> check_workers_apart(const deployment_rights& wanted) {
+  for (const auto& [deployment, rights] : wanted)
+    for (const auto& [neighbour, its_rights] : wanted) {
+      if (deployment == neighbour || share_a_group(rights, its_rights)) continue;
+      for (const auto& own : rights.all())
+        for (const auto& other : its_rights.all())
+          if (reaches_into(own, other))
+            return error{ec::invalid_argument,
+                         joined(deployment, " needs the ",
+                                own.kind == resource_kind::topic ? "topics " : "transactional ids ",
+                                own.pattern, ", which include ", other.pattern, " of ", neighbour,
+                                ": give one of them other names (a query takes --name in args), or give ",
+                                deployment, " a loginSecret")};
+    }
+  return {};
 }
 
 result<std::vector<access_changed>> plan_users(const deployment_rights& wanted, const std::string& secret_key,

@@ -22,6 +22,9 @@ std::string password_of(const std::string& deployment, const std::string& secret
 result<std::vector<access_rule>> rules_for(const std::string& deployment,
                                            const program::needed_rights& rights);
 
+// Error: invalid_argument, if a prefix under which one worker writes covers a name that another writes.
+result<void> check_workers_apart(const deployment_rights& wanted);
+
 // One change for each user that is wanted, or that has to go. Denials stay, and so do the connections of a wanted user.
 result<std::vector<access_changed>> plan_users(const deployment_rights& wanted, const std::string& secret_key,
                                                const std::vector<user_change>& users,

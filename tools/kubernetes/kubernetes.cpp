@@ -50,7 +50,7 @@ result<void> add_rights(const std::string& path, deployment_rights& into) {
   PESSOA_TRY(const auto text, read_text_file(path));
   PESSOA_TRY(into[deployment], program::needed_rights::parse(text));
   PESSOA_CHECK(rules_for(deployment, into[deployment]));
-  return {};
+  return check_workers_apart(into);
 }
 
 client::result<void> print_occasion(release& of, const std::string& revision) {
@@ -70,7 +70,11 @@ client::result<std::string> await_job(release& of) {
   auto message = "the Job " + of.name() + " has failed";
   for (const auto& pod : pods)
     message += trouble_of_pod(pod);
-  return with_remedy(ec::invalid_config, message, "mend the cause, and upgrade again");
+  // Only Helm gives each attempt's Jobs new names.
+  return with_remedy(ec::invalid_config, message,
+                     is_applied_by_helm(job)
+                         ? "mend the cause, and upgrade again"
+                         : "mend the cause, delete the release's failed Jobs, and apply the chart again");
 }
 
 // A rack that all nodes share would let two replicas be on one machine.

@@ -67,6 +67,8 @@ client::result<void> remember_objects(release& of, const json& state) {
   return store_earlier(of, all);
 }
 
+bool has_rolled_out(const json& state) { return !objects_in(state, earlier_key).empty(); }
+
 client::result<void> remove_leftovers(release& of) {
   PESSOA_TRY(const auto state, of.api().get(of.api().path_of("configmaps", of.state_name())));
   const auto present = objects_in(state, present_key);

@@ -10,5 +10,7 @@ namespace pessoa::kubernetes {
 client::result<void> remember_objects(release& of, const program::json& state);
 // Deletes the objects, and removes the fields, that only earlier revisions have.
 client::result<void> remove_leftovers(release& of);
+// Whether a rollout has begun since the release was installed.
+bool has_rolled_out(const program::json& state);
 
 } // namespace pessoa::kubernetes

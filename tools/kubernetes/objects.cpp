@@ -12,18 +12,38 @@ namespace {
 
 using program::json;
 
-// Kubernetes merges such a list by its elements, and replaces any other as a whole.
-bool is_list_of_named(const json& value) {
-  return value.is_array() && !value.empty() && value.front().contains("name");
+// Kubernetes merges a list by this field of its elements. Null: it replaces the list as a whole.
+const char* merge_key_of(std::string_view list_name, const json& list) {
+  if (!list.is_array() || list.empty()) return nullptr;
+  if (list_name == "topologySpreadConstraints") return "topologyKey";
+  if (list_name == "volumeMounts") return "mountPath";
+  if (list_name == "ports") return list.front().contains("containerPort") ? "containerPort" : "port";
+  return list.front().contains("name") ? "name" : nullptr;
 }
 
-void remove_stale_elements(json& live, const json& earlier, const json& wanted) {
+// Two constraints may have one topologyKey if they differ in this.
+bool has_same_effect(const json& one, const json& other) {
+  return field_at(one, {"whenUnsatisfiable"}) == field_at(other, {"whenUnsatisfiable"});
+}
+
+const json& find_counterpart(const json& list, const json& element, const char* key) {
+  static const json missing;
+  const json* found = &missing;
+  for (const auto& each : list)
+    if (field_at(each, {key}) == field_at(element, {key})
+        && (found->is_null() || has_same_effect(each, element)))
+      found = &each;
+  return *found;
+}
+
+void remove_stale_elements(json& live, const json& earlier, const json& wanted, const char* key) {
   auto kept = json::array();
   for (auto& element : live) {
-    const auto name = text_at(element, {"name"});
-    const auto& former = find_named(earlier, name);
-    const auto& present = find_named(wanted, name);
-    if (!former.is_null() && present.is_null()) continue;
+    const auto& former = find_counterpart(earlier, element, key);
+    const auto& present = find_counterpart(wanted, element, key);
+    if (!former.is_null()
+        && (present.is_null() || (has_same_effect(former, element) && !has_same_effect(present, element))))
+      continue;
     remove_stale_fields(element, former, present);
     kept.push_back(std::move(element));
   }
@@ -60,6 +80,10 @@ std::string as_value(std::string_view name, const json& value) {
 
 const json& node_container_in(const json& pod_spec) {
   return find_named(field_at(pod_spec, {"containers"}), "pessoa");
+}
+
+bool mounts_secret(const json& pod) {
+  return !find_named(field_at(pod, {"spec", "volumes"}), "secret").is_null();
 }
 
 } // namespace
@@ -111,17 +135,40 @@ client::result<bool> has_any_item(const std::function<client::result<json>(const
 }
 
 void remove_stale_fields(json& live, const json& earlier, const json& wanted) {
-  if (live.is_array() && is_list_of_named(earlier)) remove_stale_elements(live, earlier, wanted);
   if (!live.is_object() || !earlier.is_object()) return;
   for (auto former = earlier.begin(); former != earlier.end(); ++former) {
     const auto field = live.find(former.key());
     if (field == live.end()) continue;
     const auto& present = field_at(wanted, {former.key().c_str()});
+    const auto* merge_key = merge_key_of(former.key(), *former);
+    if (merge_key != nullptr && field->is_array()) remove_stale_elements(*field, *former, present, merge_key);
     remove_stale_fields(*field, *former, present);
-    const bool may_be_shared = former->is_object() || is_list_of_named(*former);
+    const bool may_be_shared = former->is_object() || merge_key != nullptr;
     if (present.is_null() && !former->is_null() && (!may_be_shared || field->empty()))
       live.erase(former.key());
   }
+}
+
+nodes_secret find_secret_before_apply(const json& stateful_set, const std::vector<json>& claims) {
+  if (stateful_set.is_null()) return claims.empty() ? nodes_secret::none : nodes_secret::unknown;
+  return mounts_secret(field_at(stateful_set, {"spec", "template"})) ? nodes_secret::mounted
+                                                                     : nodes_secret::none;
+}
+
+nodes_secret find_secret_after_apply(const json& stateful_set, const std::vector<json>& claims,
+                                     const std::vector<json>& pods, bool has_rolled_out) {
+  // A pod that waits for the missing Secret is pending.
+  const auto has_started_with_secret = [](const json& pod) {
+    return mounts_secret(pod) && text_at(pod, {"status", "phase"}) == "Running";
+  };
+  if (std::ranges::any_of(pods, has_started_with_secret)) return nodes_secret::mounted;
+  if (!std::ranges::all_of(pods, mounts_secret)) return nodes_secret::none;
+  const auto has_data = [&](const json& claim) {
+    return has_rolled_out || stateful_set.is_null()
+           || text_at(claim, {"metadata", "creationTimestamp"})
+                  < text_at(stateful_set, {"metadata", "creationTimestamp"});
+  };
+  return std::ranges::any_of(claims, has_data) ? nodes_secret::unknown : nodes_secret::none;
 }
 
 std::vector<std::string> find_missing_values(const json& live, const json& wanted) {

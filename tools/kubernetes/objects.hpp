@@ -28,6 +28,20 @@ has_any_item(const std::function<client::result<program::json>(const std::string
 // Removes what `earlier` has and `wanted` lacks. Defaults, and the fields of other programs, stay.
 void remove_stale_fields(program::json& live, const program::json& earlier, const program::json& wanted);
 
+// What Kubernetes's objects tell of the secret of nodes that do not answer.
+enum class nodes_secret : uint8_t {
+  none,    // they are new, or open
+  mounted, // they have one
+  unknown, // they have data, and may have one
+};
+// Before the chart's objects are applied. `stateful_set` is null if there is none.
+nodes_secret find_secret_before_apply(const program::json& stateful_set,
+                                      const std::vector<program::json>& claims);
+// Afterwards the StatefulSet mounts the Secret in any case, and has claims at once.
+nodes_secret find_secret_after_apply(const program::json& stateful_set,
+                                     const std::vector<program::json>& claims,
+                                     const std::vector<program::json>& pods, bool has_rolled_out);
+
 // Both take the `spec` of the plain manifests' pods, and that of the chart's.
 // The values that would keep what the pods have, such as "nodeSelector: {disk: ssd}".
 std::vector<std::string> find_missing_values(const program::json& live, const program::json& wanted);

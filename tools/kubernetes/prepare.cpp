@@ -273,11 +273,10 @@ client::result<void> check_same_class(const program::json& claim_template,
       joined("set storage.class to \"", text_at(claim_template, {"spec", "storageClassName"}), '"'));
 }
 
-client::result<void> provide_secret(release& of, const wanted_shape& wanted,
-                                    const program::json& stateful_set,
+client::result<void> provide_secret(release& of, const wanted_shape& wanted, nodes_secret by_objects,
                                     const std::optional<client::cluster>& cluster) {
   if (!wanted.creates_secret) return {};
-  PESSOA_TRY(const bool is_missing, needs_new_secret(of, stateful_set, cluster));
+  PESSOA_TRY(const bool is_missing, needs_new_secret(of, by_objects, cluster));
   if (!is_missing) return {};
   return create_secret(of);
 }
@@ -321,7 +320,7 @@ client::result<void> prepare_objects(release& of, const wanted_shape& wanted,
     if (wanted.replicas > count) PESSOA_CHECK(check_can_join(of, *cluster, count));
   }
 
-  PESSOA_CHECK(provide_secret(of, wanted, stateful_set, cluster));
+  PESSOA_CHECK(provide_secret(of, wanted, find_secret_before_apply(stateful_set, claims), cluster));
   PESSOA_CHECK(end_earlier_rollouts(of));
   if (is_installed) PESSOA_CHECK(remember_objects(of, state));
   if (!is_installed) PESSOA_CHECK(forget_rollback(of));
@@ -336,8 +335,12 @@ client::result<void> prepare_objects(release& of, const wanted_shape& wanted,
 
 // The objects have changed already, and their rollout runs. A Job cannot change, so this one makes room for the next.
 client::result<void> prepare_beside_rollout(release& of, const wanted_shape& wanted,
-                                            const std::string& revision) {
-  PESSOA_CHECK(provide_secret(of, wanted, program::json{}, std::nullopt));
+                                            const std::string& revision, const program::json& stateful_set,
+                                            const program::json& state) {
+  PESSOA_TRY(const auto claims, of.claims());
+  PESSOA_TRY(const auto pods, of.api().list("pods", name_label, of.name()));
+  const auto by_objects = find_secret_after_apply(stateful_set, claims, pods, has_rolled_out(state));
+  PESSOA_CHECK(provide_secret(of, wanted, by_objects, std::nullopt));
   PESSOA_CHECK(end_earlier_rollouts(of, revision));
   PESSOA_TRY(const auto own, of.api().get(of.api().path_of("jobs", of.name() + "-prepare")));
   if (own.is_null()) return {};
@@ -349,9 +352,10 @@ client::result<void> prepare_beside_rollout(release& of, const wanted_shape& wan
 client::result<void> prepare(release& of, const wanted_shape& wanted, const std::string& revision) {
   PESSOA_CHECK(check_settings(of, wanted));
   PESSOA_TRY(const auto run_as, of.find_occasion(revision));
-  if (run_as == occasion::plain_apply) return prepare_beside_rollout(of, wanted, revision);
   PESSOA_TRY(const auto stateful_set, of.stateful_set());
   PESSOA_TRY(const auto state, of.api().get(of.api().path_of("configmaps", of.state_name())));
+  if (run_as == occasion::plain_apply)
+    return prepare_beside_rollout(of, wanted, revision, stateful_set, state);
   return prepare_objects(of, wanted, stateful_set, state);
 }
 

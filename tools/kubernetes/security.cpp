@@ -26,13 +26,19 @@ size_t count_mode(const std::vector<node_security_status>& nodes, security_mode 
   return static_cast<size_t>(std::ranges::count(nodes, mode, &node_security_status::mode));
 }
 
-bool has_other_secret(const release& of, const program::json& stateful_set,
-                      const std::optional<client::cluster>& cluster) {
-  if (cluster)
-    if (const auto nodes = client::access_control{*cluster}.status())
-      return count_mode(*nodes, security_mode::none) < nodes->size();
-  const auto& volume = find_named(field_at(stateful_set, {"spec", "template", "spec", "volumes"}), "secret");
-  return !volume.is_null() && text_at(volume, {"secret", "secretName"}) != of.name();
+// A new secret means a new authority, which no client knows.
+client::error refuse_new_secret(const release& of, nodes_secret found) {
+  const bool is_certain = found == nodes_secret::mounted;
+  return with_remedy(
+      ec::invalid_argument,
+      joined(is_certain ? "the nodes have a secret" : "the kept volumes may be those of a secured cluster",
+             ", and there is no Secret ", of.name()),
+      joined(
+          "restore that Secret, or name theirs in the value secret. ",
+          is_certain ? "If it is lost" : "If it is lost, or the cluster was open",
+          ", create the Secret with the output of 'pessoa security secret' as its key 'secret'; all clients "
+          "then need the new authority",
+          is_certain ? "" : ". An open cluster stays open with the value insecure"));
 }
 
 std::string login_text(const std::string& deployment, const program::needed_rights& rights,
@@ -82,7 +88,7 @@ client::error held_open(const release& of, std::vector<std::string> holders) {
 
 } // namespace
 
-client::result<bool> needs_new_secret(release& of, const program::json& stateful_set,
+client::result<bool> needs_new_secret(release& of, nodes_secret by_objects,
                                       const std::optional<client::cluster>& cluster) {
   PESSOA_TRY(const auto secret, of.api().get(of.api().path_of("secrets", of.name())));
   if (!text_at(secret, {"data", "secret"}).empty()) return false;
@@ -91,10 +97,12 @@ client::result<bool> needs_new_secret(release& of, const program::json& stateful
                        joined("the Secret ", of.name(), " exists, and lacks the key 'secret'"),
                        "add that key with the output of 'pessoa security secret', or name another Secret in "
                        "the value secret");
-  if (has_other_secret(of, stateful_set, cluster))
-    return with_remedy(ec::invalid_argument,
-                       joined("the nodes have a secret, and there is no Secret ", of.name()),
-                       "name their Secret in the value secret");
+  auto found = by_objects;
+  if (cluster)
+    if (const auto nodes = client::access_control{*cluster}.status())
+      found = count_mode(*nodes, security_mode::none) < nodes->size() ? nodes_secret::mounted
+                                                                      : nodes_secret::none;
+  if (found != nodes_secret::none) return refuse_new_secret(of, found);
   return true;
 }
 

@@ -2,13 +2,14 @@
 #pragma once
 
 #include "tools/kubernetes/access_rules.hpp"
+#include "tools/kubernetes/objects.hpp"
 #include "tools/kubernetes/release.hpp"
 
 namespace pessoa::kubernetes {
 
 // Whether the Secret with the release's name has yet to be created. Changes nothing. `cluster` is none if it does not
-// answer. Error: invalid_argument, if that Secret lacks its key, or if the nodes have another secret.
-client::result<bool> needs_new_secret(release& of, const program::json& stateful_set,
+// answer. Error: invalid_argument, if that Secret lacks its key, or if the nodes may have another secret.
+client::result<bool> needs_new_secret(release& of, nodes_secret by_objects,
                                       const std::optional<client::cluster>& cluster);
 // Neither Helm nor Argo CD knows this Secret, so it outlives the release as the volumes do.
 client::result<void> create_secret(release& of);

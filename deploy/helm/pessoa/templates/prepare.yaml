@@ -22,6 +22,7 @@
 - {apiGroups: [""], resources: [services], resourceNames: [{{ quote $name }}], verbs: [get]}
 - {apiGroups: [policy], resources: [poddisruptionbudgets], resourceNames: [{{ quote $name }}], verbs: [get]}
 - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list, patch]}
+- {apiGroups: [""], resources: [pods], verbs: [list]}
 - {apiGroups: [batch], resources: [jobs], verbs: [get, list, delete]}
 {{- if not (or .Values.insecure .Values.secret) }}
 - {apiGroups: [""], resources: [secrets], resourceNames: [{{ quote $name }}], verbs: [get]}
