@@ -80,6 +80,7 @@ pessoa_library(pessoa_client PLANTED
     admin_columns.cpp
     admin_ownership.cpp
     admin_compaction.cpp
+    surviving_values.cpp
   LINK pessoa_wire)
 # tests/client links a copy with planted bugs in its place.
 set_source_files_properties(core/split_keys.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

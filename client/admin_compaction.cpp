@@ -2,6 +2,7 @@
 #include "client/cluster_state.hpp"
 #include "client/group_survey.hpp"
 #include "client/rpc/compaction_calls.hpp"
+#include "client/surviving_values.hpp"
 #include "pessoa/admin.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
@@ -54,6 +55,32 @@ result<std::vector<remaining_copy>> await_groups(const cluster& on, const std::s
   }
 }
 
+// These remedies serve all partitions at once. Other remnants each name a place that the user needs.
+bool has_common_remedy(const remnant& of) {
+  return of.kind == "queue" || of.kind == "min.compaction.lag.ms" || of.kind == "backup" || of.kind == "group"
+         || of.kind == "bucket";
+}
+
+std::vector<remaining_copy> merge_remnants(const std::vector<remnant>& remnants) {
+  std::vector<remaining_copy> out;
+  std::vector<size_t> others;
+  for (const auto& each : remnants) {
+    const auto same = std::ranges::find_if(out, [&each](const remaining_copy& named) {
+      return has_common_remedy(each) && named.kind == each.kind && named.remedy == each.remedy;
+    });
+    if (same != out.end()) {
+      ++others[static_cast<size_t>(same - out.begin())];
+      continue;
+    }
+    out.push_back({each.kind, each.message, each.remedy});
+    others.push_back(0);
+  }
+  for (size_t i = 0; i < out.size(); ++i)
+    if (others[i] > 0)
+      out[i].message += joined("; likewise ", others[i], others[i] == 1 ? " more replica" : " more replicas");
+  return out;
+}
+
 } // namespace
 
 result<topic_compaction> admin::compact_topic(std::string_view topic,
@@ -69,8 +96,15 @@ result<topic_compaction> admin::compact_topic(std::string_view topic,
     PESSOA_TRY(out.remaining, await_groups(cluster_, known.name, progress.tombstones_end,
                                            progress.remnants.empty() ? wait : duration{0}));
   }
-  for (const auto& each : progress.remnants)
-    out.remaining.push_back({each.kind, each.message, each.remedy});
+  std::ranges::move(merge_remnants(progress.remnants), std::back_inserter(out.remaining));
+  PESSOA_TRY(const auto all, cluster_.topics());
+  // Until then a key's deleted values would count too. The table may have grown meanwhile.
+  if (!progress.has(remnant::outlook::waiting)) {
+    const auto present = std::ranges::find(all, known.id, &topic_info::id);
+    if (auto split = find_split_key(cluster_, present != all.end() ? *present : known, all))
+      out.remaining.push_back(std::move(*split));
+  }
+  std::ranges::move(find_letter_copies(cluster_, known.name, all), std::back_inserter(out.remaining));
   return out;
 }
 

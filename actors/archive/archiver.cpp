@@ -136,7 +136,15 @@ private:
     fetches_->expire();
     expire_searches();
     env_->bucket->report(key_, report);
+    tell_of_kept_records();
     timer_.schedule(self, next_deadline(), *env_->time);
+  }
+
+  void tell_of_kept_records() {
+    const bool may_be = parts_ != nullptr ? parts_->may_keep_records() : !told_of_no_archive_;
+    if (std::exchange(told_of_records_, may_be) != may_be)
+      self->send(leader_,
+                 std::make_shared<archive_request>(archive_request{archive_request::records_kept{may_be}}));
   }
 
   [[nodiscard]] std::optional<instant> next_deadline() const {
@@ -223,6 +231,7 @@ private:
   std::shared_ptr<partition_archive> parts_; // null: there is no archive yet
   std::optional<bool> was_confirmed_;        // nullopt: never so far
   bool told_of_no_archive_ = false;
+  bool told_of_records_ = true;
   retry_pause archive_pause_{std::chrono::seconds{5}};
   std::optional<held_records> held_;
   std::optional<evicted_fetches> fetches_;

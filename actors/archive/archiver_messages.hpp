@@ -59,6 +59,9 @@ struct archive_request {
   struct head_found { // answered by a log_changed
     offset end;
   };
+  struct records_kept { // by any object, also below the log start; true before the first such message
+    bool may_be = true;
+  };
   struct raise_log_start {
     offset to;
   };
@@ -68,7 +71,8 @@ struct archive_request {
     instant checked_at = {}; // the oldest check of the objects
   };
 
-  std::variant<read_block, measure, compare, head_found, raise_log_start, raise_local_start> what;
+  std::variant<read_block, measure, compare, head_found, records_kept, raise_log_start, raise_local_start>
+      what;
 };
 
 } // namespace pessoa::actors

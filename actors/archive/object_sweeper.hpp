@@ -14,6 +14,10 @@ public:
 
   void advance();
 
+  // No object below this one's path is left, but abandoned ones.
+  [[nodiscard]] bool has_swept(const protocol::object_header& newest) const {
+    return newest.first == 0 || (!running_ && newest_ != nullptr && newest_->first == newest.first);
+  }
   [[nodiscard]] const std::optional<error>& failure() const { return failure_; }
   [[nodiscard]] std::optional<instant> next_deadline() const { return pause_.end(context_.now()); }
 

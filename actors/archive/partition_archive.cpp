@@ -30,6 +30,14 @@ void partition_archive::trim() {
     eviction.advance();
 }
 
+bool partition_archive::may_keep_records() const {
+  if (!chain.is_current() || uploads.state() == archive_report::state::uploading) return true;
+  const auto& newest = chain.newest();
+  return newest != nullptr
+         && (!newest->blocks.empty() || newest->first < newest->number || !newest->abandoned.empty()
+             || !sweeper.has_swept(*newest));
+}
+
 void partition_archive::fill(archive_report& report) const {
   report.what = uploads.state();
   report.failure = chain.failure()      ? chain.failure()

@@ -30,6 +30,8 @@ struct partition_archive {
   // After each message: begins all that is due.
   void advance();
   [[nodiscard]] std::optional<instant> next_deadline() const;
+  // Whether any object may have records, also deleted ones.
+  [[nodiscard]] bool may_keep_records() const;
   void fill(archive_report& report) const;
 
 private:

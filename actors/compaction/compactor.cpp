@@ -220,6 +220,13 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
     obstacle_ = {};
     return wait_for_upkeep(config);
   }
+  if (const auto floor = floors_.held_from();
+      floor && obstacle_.why == compaction_obstacle::cause::queue && !floors_.is_waiting()
+      && !is_due(config, log.backlog(std::min(last_stable, *floor), written_by), cleaned_by_all, offset{0})) {
+    const auto hold = floors_.check_holder();
+    if (hold == floor_watch::hold::asking) return rest(look_pause_min);
+    if (hold == floor_watch::hold::lasts) return wait_for_readers(config);
+  }
   const auto readers = floors_.look({last_stable, cleaned_by_all});
   const bool is_hurried = requested_at_ || short_step(config);
   if (!readers && floors_.is_waiting())
@@ -241,10 +248,8 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
     const bool is_held = queue && queue->at < readers->valid_below.last_stable;
     obstacle_ = is_held ? compaction_obstacle{compaction_obstacle::cause::queue, queue->reader}
                         : compaction_obstacle{};
-    not_before_ = env.time->now()
-                  + std::min({held_pause(env), request_pause().value_or(held_pause_max),
-                              short_step(config).value_or(held_pause_max)});
-    return wait_for_upkeep(config);
+    if (is_held) floors_.note_holder(*queue, held_pause(env));
+    return wait_for_readers(config);
   }
   obstacle_ = {};
   if (env.compacting.exchange(true)) return rest(is_hurried ? hurried_busy_pause(env) : busy_pause);
@@ -290,6 +295,14 @@ void compactor::name_holders(const topic_config& config, const floor_watch::repo
       readers.valid_below.last_stable, wall - std::max(config.min_compaction_lag_ms, protocol::long_hold_ms));
   floors_.name_holders(protocol::long_holders(readers.floors, *tombstones_,
                                               old.dirty_bytes > 0 ? old.end : offset{0}, config, wall));
+}
+
+void compactor::wait_for_readers(const topic_config& config) {
+  const auto& env = *options_.env;
+  not_before_ = env.time->now()
+                + std::min({held_pause(env), request_pause().value_or(held_pause_max),
+                            short_step(config).value_or(held_pause_max)});
+  wait_for_upkeep(config);
 }
 
 void compactor::wait_for_upkeep(const topic_config& config) {

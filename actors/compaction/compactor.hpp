@@ -83,6 +83,7 @@ private:
                             offset cleaned_by_all, offset read_by_all) const;
   [[nodiscard]] bool has_deleted_records(const persistence::compaction_backlog& there) const;
   void name_holders(const topic_config& config, const floor_watch::report& readers);
+  void wait_for_readers(const topic_config& config);
   void wait_for_upkeep(const topic_config& config);
   void pause_or_end(const result<void>& outcome);
   void retry_later(const error& why);

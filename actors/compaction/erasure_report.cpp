@@ -67,10 +67,12 @@ remnant erasure_report::describe(const compaction_obstacle& obstacle, const std:
 std::optional<remnant> erasure_report::describe_bucket() const {
   if (!is_in_bucket_) return std::nullopt;
   // It may only be that the leader has not read the bucket yet.
-  return remnant{remnant::outlook::waiting, "bucket",
-                 joined("the bucket may have records of ", topic_name(), '[', key_.index,
-                        "] from before the topic was compacted"),
-                 "copy the topic with 'pessoa topic copy', and delete it"};
+  return remnant{
+      remnant::outlook::waiting, "bucket",
+      joined("the bucket may have records of ", topic_name(), '[', key_.index,
+             "] from before the topic was compacted"),
+      "if you have truncated them all, run it again after --bucket-interval; otherwise copy the topic "
+      "with 'pessoa topic copy', and delete it"};
 }
 
 void erasure_report::note_pending(int64_t request, const compaction_obstacle& obstacle) const {

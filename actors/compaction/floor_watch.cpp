@@ -1,10 +1,12 @@
 #include "actors/compaction/floor_watch.hpp"
 
+#include "actors/queue/queue_calls.hpp"
 #include "actors/routing.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
 
 #include <algorithm>
+#include <atomic>
 
 namespace pessoa::actors {
 
@@ -12,6 +14,7 @@ namespace {
 
 // A replica may wait longer for its node's turn to compact, and then asks again.
 constexpr duration floors_lifetime = std::chrono::seconds{10};
+constexpr duration glance_patience = std::chrono::seconds{1};
 
 notice holder_notice(const reader_floor& holder, const std::string& topic, floor_watch::harm why) {
   const auto subject = joined("holders/", topic, '/', holder.reader);
@@ -53,6 +56,40 @@ std::optional<floor_watch::report> floor_watch::look(const bounds& present) {
   return report{std::move(*got->floors),
                 {std::min(present.last_stable, asked_with_.last_stable),
                  std::min(present.cleaned_by_all, asked_with_.cleaned_by_all)}};
+}
+
+// A question to the holder's coordinator.
+struct floor_watch::glance {
+  instant deadline;
+  std::shared_ptr<std::atomic<hold>> heard = std::make_shared<std::atomic<hold>>(hold::asking);
+  responder_ptr<peer::queue_answer> call = {};
+};
+
+void floor_watch::note_holder(const reader_floor& queue, duration span) {
+  holder_ = queue;
+  holder_until_ = env_.time->now() + span;
+}
+
+std::optional<offset> floor_watch::held_from() const {
+  return env_.time->now() < holder_until_ ? std::optional{holder_.at} : std::nullopt;
+}
+
+floor_watch::hold floor_watch::check_holder() {
+  if (glance_ == nullptr) {
+    glance_ = std::make_shared<glance>(glance{env_.time->now() + glance_patience});
+    const peer::queue_answer unchanged = peer::floors_found{{{partition_, reader_floors{.queue = holder_}}}};
+    glance_->call = make_responder<peer::queue_answer>(
+        [heard = glance_->heard, unchanged](const result<peer::queue_answer>& answer) {
+          heard->store(answer && *answer == unchanged ? hold::lasts : hold::may_have_ended);
+        });
+    send_queue_call(env_, {holder_.reader, peer::find_floors{.partitions = {partition_}}}, glance_->call);
+  }
+  const auto heard = glance_->heard->load();
+  if (heard == hold::asking && env_.time->now() < glance_->deadline) return heard;
+  glance_ = nullptr;
+  if (heard == hold::lasts) return heard;
+  holder_until_ = instant::min();
+  return hold::may_have_ended;
 }
 
 void floor_watch::name_holders(const std::vector<reader_floor>& holders, harm why) {

@@ -29,17 +29,33 @@ public:
   [[nodiscard]] std::optional<report> look(const bounds& present);
   [[nodiscard]] bool is_waiting() const { return question_ != nullptr; }
   // The next look asks again.
-  void forget() { question_ = nullptr; }
+  void forget() {
+    question_ = nullptr;
+    glance_ = nullptr;
+  }
+
+  // A queue that holds up the round is asked alone for that long, which costs no coordinator a record.
+  void note_holder(const reader_floor& queue, duration span);
+  // Its floor; nullopt after that time, or once it may have moved.
+  [[nodiscard]] std::optional<offset> held_from() const;
+  enum class hold : uint8_t { asking, lasts, may_have_ended };
+  // Asks, unless it has. Requires: held_from().
+  [[nodiscard]] hold check_holder();
 
   enum class harm : uint8_t { lasts_long, fills_disk };
   // Replaces this partition's notices.
   void name_holders(const std::vector<reader_floor>& holders, harm why = harm::lasts_long);
 
 private:
+  struct glance;
+
   environment& env_;
   partition_key partition_;
   std::shared_ptr<floor_survey::question> question_;
   bounds asked_with_;
+  reader_floor holder_;
+  instant holder_until_ = instant::min();
+  std::shared_ptr<glance> glance_;
   std::vector<std::string> subjects_; // of its notices
 };
 

@@ -74,6 +74,8 @@ bool archiver_link::serve(archive_request& request, const std::vector<protocol::
       eviction_due_ = false;
     }
     tell();
+  } else if (const auto* kept = std::get_if<archive_request::records_kept>(&request.what)) {
+    may_keep_records_ = kept->may_be;
   } else if (const auto* start = std::get_if<archive_request::raise_log_start>(&request.what)) {
     wanted_log_start_ = std::max(wanted_log_start_, start->to);
   } else {

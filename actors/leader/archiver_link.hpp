@@ -35,6 +35,8 @@ public:
   [[nodiscard]] bool may_have_uploaded() const {
     return !uploaded_end_ || *uploaded_end_ > rules_.log_start();
   }
+  // Objects outlast the log start, until the next one has published it and the archiver has deleted them.
+  [[nodiscard]] bool may_keep_records() const { return may_keep_records_; }
   // The starts that the archiver has found.
   [[nodiscard]] offset wanted_log_start() const { return std::min(wanted_log_start_, rules_.last_stable()); }
   // An eviction lapses with its check; the archiver then checks again.
@@ -64,6 +66,7 @@ private:
   eviction eviction_{offset{0}, no_timestamp};
   instant eviction_checked_at_{};
   bool eviction_due_ = false;
+  bool may_keep_records_ = true;
 };
 
 // Whether the bucket may have records of the partition above its log start. They are never compacted, and come back when

@@ -591,6 +591,7 @@ void leader_state::upkeep() {
 void leader_state::compact() {
   leader_->compacted(may_be_in_bucket(*env_, config_, archiver_.get()) ? offset{0} : log_->compacted_end());
   compactor_->note_bucket(may_be_in_bucket(*env_, config_, archiver_.get())
+                          || (archiver_ != nullptr && archiver_->may_keep_records())
                           || log_->local_start() > log_->log_start());
   compactor_->go_on(config_, compactable_end(), leader_->cleaned_by_all());
   next_job();

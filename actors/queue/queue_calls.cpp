@@ -32,7 +32,7 @@ responder_ptr<T> reply_through(const call_reply& reply, Convert convert) {
 void ask_coordinator(const partition_route& route, peer::queue_call call, const call_reply& reply) {
   if (route.coordinator == nullptr) return reply->answer(no_receiver());
   auto command = std::make_shared<group_command>();
-  if (auto* floors = std::get_if<peer::find_floors>(&call.what))
+  if (auto* floors = std::get_if<peer::find_floors>(&call.what); floors != nullptr && call.group.empty())
     command->what = std::move(*floors);
   else
     command->what = protocol::share_request{std::move(call.group), std::move(call.what)};
@@ -149,7 +149,8 @@ const partition_route* route_of_call(const routing_snapshot& routes, const peer:
     return routes.find_partition(find->partition);
   const auto* topic = routes.find(offsets_topic);
   if (topic == nullptr) return nullptr;
-  if (const auto* floors = std::get_if<peer::find_floors>(&call.what))
+  if (const auto* floors = std::get_if<peer::find_floors>(&call.what);
+      floors != nullptr && call.group.empty())
     return topic->find(floors->coordinator);
   return topic->find(partition_of_group(call.group, topic->partitions.size()));
 }

@@ -74,6 +74,14 @@ void group_coordinator::perform(request_id id, const share_request& asked,
     decisions_.answer(id, refuse_share_request(asked, why, reason));
   };
   const auto& name = asked.group;
+  // The floors of one queue cost no record, because they can only make a replica wait longer.
+  if (const auto* wanted = std::get_if<peer::find_floors>(std::get_if<peer::queue_request>(&asked.what))) {
+    peer::floors_found found;
+    if (const auto queue = queues_.find(name); queue != queues_.end())
+      queue->second.add_floors({wanted->partitions.begin(), wanted->partitions.end()}, at.topics,
+                               found.floors);
+    return decisions_.answer(id, peer::queue_answer{std::move(found)});
+  }
   const bool may_create = !queues_.contains(name) && may_create_queue(asked);
   if ((may_create || std::holds_alternative<describe_queue>(asked.what)) && find(name) != nullptr)
     return refuse(group_error::group_id_not_found,

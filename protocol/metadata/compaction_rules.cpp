@@ -4,11 +4,20 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/feature_level.hpp"
+#include "schema/internal_topics.hpp"
 
 namespace pessoa::protocol {
 
 result<void> check_can_be_compacted(const std::string& topic, const topic_config& settings,
                                     const restore_mark& restore) {
+  if (const auto* internal = find_internal_topic(topic))
+    return error{ec::invalid_config,
+                 joined("topic ", pessoa::quoted(topic), " is internal, and cannot be compacted: the ",
+                        internal->owner, " remove its outdated records themselves")};
+  if (topic == schemas_topic)
+    return error{ec::invalid_config,
+                 joined("topic ", pessoa::quoted(topic),
+                        " cannot be compacted: the schema registry needs all its records")};
   if (!settings.compacts())
     return error{
         ec::invalid_config,

@@ -165,6 +165,57 @@ class OneNode(Disks):
         self.fails(1, "is not compacted.*copy the others", "topic", "compact", "events")
         self.fails(4, "nowhere", "topic", "compact", "nowhere")
 
+    def test_the_clusters_own_topics_are_refused_without_a_remedy_that_does_nothing(self):
+        self.ok("consume", "users", "-g", "copier", "-e")
+        refusal = self.fails(1, "is internal.*group coordinators", "topic", "compact", "__consumer_offsets")
+        self.assertNotIn(b"topic alter", refusal.err)
+
+    def test_a_key_in_two_partitions_is_named_and_a_copy_erases_it(self):
+        self.ok("topic", "create", "grown", "-p", "1", *TABLE, "-c", "allow.more.partitions=true")
+        self.write("grown", *(f"{key}=secret-grown" for key in "abcd"))
+        self.ok("topic", "alter", "grown", "-p", "4")
+        self.ok("topic", "compact", "grown")  # keys that fit no partitioner are no fault
+        self.ok("produce", "grown", *PAIRS, "--partitioner", "murmur2", stdin=b"a=GONE\nb=GONE\nc=GONE\nd=GONE\n")
+        remedy = self.assert_names("grown", "partition", "is in partitions 0 and")
+        self.assertTrue(self.files_with(b"secret-grown"))
+        self.ok(*re.search(r"'pessoa (.*)'", remedy)[1].split(), "--in-doubt", "delete")
+        self.ok("topic", "delete", "grown", "--yes")
+        self.ok("topic", "compact", "NEW")
+        self.assertEqual(self.files_with(b"secret-grown"), [])
+
+    def test_dead_letters_are_named_also_after_their_queue_is_deleted(self):
+        self.run_command("queue", "work", "mail", "--from", "users", "-e", "--", "sh", "-c", "exit 65")
+        self.node.until(lambda: self.run_command("consume", "mail.dead", "-e").out.count(b"-value") == 2)
+        self.write("users", "ana=GONE")
+        self.ok("queue", "work", "mail", "-e", "--", "true")
+        self.assert_names("users", "queue", "mail.dead")
+        self.ok("topic", "create", "others", "-p", "1", *TABLE)
+        self.ok("topic", "compact", "others")
+        self.ok("queue", "delete", "mail", "--yes")
+        remedy = self.assert_names("users", "queue", "mail.dead")
+        self.assertTrue(self.files_with(b"secret-"))
+        self.follow(remedy)
+        self.ok("topic", "compact", "users")
+        self.assertEqual(self.files_with(b"secret-"), [])
+
+    def test_a_queue_that_holds_many_partitions_is_named_once_and_costs_no_records(self):
+        self.ok("topic", "create", "jobs", "-p", "4", *TABLE, "-c", "max.compaction.lag.ms=1s")
+        self.ok("queue", "create", "mail", "--from", "jobs")
+        self.write("jobs", *(f"{key}={value}" for value in ("secret-job", "new") for key in range(20)))
+        with self.subTest("one line"):
+            self.assert_names("jobs", "queue", "3 more replicas")
+
+        def count_records():
+            return self.ok("topic", "describe", "__consumer_offsets", "--output", "json").json()["partitions"][0]["highWatermark"]
+        before = count_records()
+        time.sleep(2.5)
+        self.assertEqual(count_records(), before)
+        self.assertTrue(self.files_with(b"secret-job"))
+        self.ok("queue", "delete", "mail", "--yes")
+        deadline = time.monotonic() + 1
+        self.await_gone(b"secret-job")
+        self.assertLess(time.monotonic(), deadline + PATIENCE / 6)
+
     def test_truncated_records_go_too(self):
         self.ok("topic", "truncate", "users", "--yes")
         self.assertTrue(self.files_with(b"secret-"))
@@ -243,6 +294,30 @@ class OneNode(Disks):
             self.skipTest("it needs scripts/build --lake")
         self.assertEqual(ended.status, 0, ended)
         self.assert_names("orders", "lake", "Iceberg")
+
+
+class WithBucket(Disks):
+    def test_truncated_records_are_named_until_the_bucket_has_deleted_them(self):
+        def start(interval, new):
+            return self.start(None, "--bucket", self.path("bucket"), "--bucket-interval", interval, new=new)
+
+        def is_in_bucket():
+            return any(path.startswith("bucket/") for path in self.files_with(b"secret-"))
+
+        node = start("200ms", True)
+        self.ok("topic", "create", "users", "-p", "1")
+        self.write("users", "ana=secret-value")
+        node.until(is_in_bucket)
+        node.end()
+        node = start("1h", False)
+        self.ok("topic", "alter", "users", *TABLE)
+        self.ok("topic", "truncate", "users", "--yes")
+        self.assertIn("--bucket-interval", self.assert_names("users", "bucket", "users[0]"))
+        self.assertTrue(is_in_bucket())
+        node.end()
+        start("200ms", False)
+        self.ok("topic", "compact", "users")
+        self.assertEqual(self.files_with(b"secret-"), [])
 
 
 if __name__ == "__main__":
