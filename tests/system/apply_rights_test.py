@@ -120,13 +120,14 @@ class Rights(ApplyWorld):
         self.apply(queue)
         mal = "--client-settings", self.user("mal", "--consume", "public")
         self.ok("acl", "add", "mal", "all", "--group", "q", "--topic", "q.dead")
-        for setting in "topic.name=q.dead", "copy.record.enable=false":
-            self.ok("queue", "alter", "q", "-c", "errors.deadletterqueue." + setting, *mal)
-            if setting.endswith("dead"):
-                self.ok("produce", "payroll", stdin=b"salary\n")
-                self.ok("queue", "work", "q", "--from", "payroll", "-n", "1", "--", "sh", "-c", "exit 65")
-            self.assertEqual((self.apply(queue), self.chooser(), self.leftovers), ([], "User:mal", ["queue q"]))
-            self.assertNotIn(b"salary", self.ok("consume", "q.dead", "-e", *mal).out)
+        self.ok("queue", "alter", "q", "-c", "errors.deadletterqueue.copy.record.enable=false", *mal)
+        self.assertEqual((self.apply(queue), self.chooser(), self.leftovers), ([], "User:mal", ["queue q"]))
+        self.ok("queue", "alter", "q", "-c", "errors.deadletterqueue.copy.record.enable=true", *mal)
+        self.ok("produce", "payroll", stdin=b"salary\n")
+        self.ok("queue", "work", "q", "--from", "payroll", "-n", "1", "--", "sh", "-c", "exit 65")
+        self.assertEqual((self.apply(queue), self.chooser()), ([], "User:mal"))
+        self.assertIn("queue q cannot write dead letters, because User:mal chose", self.notes)
+        self.assertNotIn(b"salary", self.ok("consume", "q.dead", "-e", *mal).out)
         self.ok(*shlex.split(self.notes.split("as an administrator: ")[1].splitlines()[0])[1:])
         self.assertEqual((self.apply(queue.replace("'public'", "['public', 'payroll']")), self.leftovers), ([], []))
 
