@@ -299,7 +299,8 @@ class OneNode(Disks):
 class WithBucket(Disks):
     def test_truncated_records_are_named_until_the_bucket_has_deleted_them(self):
         def start(interval, new):
-            return self.start(None, "--bucket", self.path("bucket"), "--bucket-interval", interval, new=new)
+            # After a restart, a node deletes nothing in the bucket for ten upkeeps.
+            return self.start(None, "--bucket", self.path("bucket"), "--bucket-interval", interval, "--upkeep-interval", "100ms", new=new)
 
         def is_in_bucket():
             return any(path.startswith("bucket/") for path in self.files_with(b"secret-"))
