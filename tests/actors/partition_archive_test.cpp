@@ -154,6 +154,7 @@ struct archived_partition {
                  != protocol::object_fit::no);
   }
   static void serve(const archive_request::head_found& /*head*/) {}
+  static void serve(const archive_request::records_kept& /*kept*/) {}
   void serve(const archive_request::raise_log_start& start) {
     log.bounds.log_start = log.bounds.published_start = start.to;
     log.bounds.local_start = std::max(log.bounds.local_start, start.to);
