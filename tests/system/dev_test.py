@@ -1,7 +1,6 @@
 """`pessoa dev`: processes that outlive the command, and clusters that die with theirs."""
 import json
 import os
-import select
 import signal
 import stat
 import subprocess
@@ -20,14 +19,11 @@ def alive(pid):
 
 
 def await_gone(pid):
-    """Waits for the end of a process that is not our child."""
-    try:
-        watched = os.pidfd_open(pid)
-    except ProcessLookupError:
-        return True
-    readable, _, _ = select.select([watched], [], [], PATIENCE)
-    os.close(watched)
-    return bool(readable)
+    """Waits for the end of a process that is not our child. Some builds of Python lack os.pidfd_open."""
+    deadline = time.monotonic() + PATIENCE
+    while alive(pid) and time.monotonic() < deadline:
+        time.sleep(0.02)
+    return not alive(pid)
 
 
 def processes_of(home):
