@@ -67,6 +67,7 @@ TEST_CASE("settings: every number has the ends between which simulated nodes dra
   for (auto& info : setting_table()) {
     if (info.name == "round-trip") continue;               // it is drawn with the sites, for all nodes
     if (info.name.starts_with("log.retention.")) continue; // other names of default-retention
+    if (info.name == "enforce-after") continue;            // simulated nodes have no secret
     bool number = info.type == "bytes" || info.type == "count" || info.type == "duration";
     INFO(info.name);
     CHECK((!number || (!info.tiny.empty() && !info.huge.empty())));

@@ -127,7 +127,6 @@ std::vector<peer::message> one_of_each_message() {
           1, 5,
           peer::queue_call{"mail", peer::configure_queue{{{"a", "1"}}, true, true, {"User:a", "::1", true}}}},
       peer::queue_message{1, 6, peer::queue_call{"mail", peer::append_letters{key, some_batches(100)}}},
-      peer::queue_message{1, 7, peer::queue_call{"", peer::find_bounds{key}}},
       peer::queue_message{1, 7, peer::queue_call{"", peer::find_bounds{key, true}}},
       peer::queue_message{
           1, 9,
