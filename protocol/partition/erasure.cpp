@@ -1,8 +1,18 @@
 #include "protocol/partition/erasure.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 
 namespace pessoa::protocol {
+
+namespace {
+
+// Records that were deleted after the request count as compacted, although their segment may still have them.
+bool is_swept(const compaction_target& target, const log_reach& log) {
+  return log.swept_end >= std::max(target.start, std::min(log.local_start, target.end));
+}
+
+} // namespace
 
 bool has_waited_a_step(timestamp since, const topic_config& config, timestamp now) {
   return since != no_timestamp && std::abs(now - since) >= config.erasure_step_ms();
@@ -20,11 +30,11 @@ timestamp compactable_time(const topic_config& config, timestamp now) {
 
 offset needed_end(const compaction_target& target, const log_reach& log) {
   // Deleted records share a segment with the first one that is not.
-  return log.swept_end < target.start ? std::max(target.end, log.local_start + 1) : target.end;
+  return is_swept(target, log) ? target.end : std::max(target.end, log.local_start + 1);
 }
 
 request_step next_step(const compaction_target& target, const log_reach& log) {
-  if (log.compacted_end >= target.end && log.swept_end >= target.start) return request_step::done;
+  if (log.compacted_end >= target.end && is_swept(target, log)) return request_step::done;
   const auto end = needed_end(target, log);
   if (log.log_end < end || log.local_start < target.start) return request_step::catch_up;
   if (log.closed_end < end) return request_step::close_segment;

@@ -47,6 +47,16 @@ TEST_CASE("erasure: a request is done when its offsets are compacted, and delete
   CHECK(step_after(log.swept_end, 2) == request_step::done);
 }
 
+TEST_CASE("erasure: records that are deleted after a request do not complete it", "[protocol][compaction]") {
+  const compaction_target target{offset{0}, offset{10}};
+  log_reach log{.local_start = offset{11}, .log_end = offset{12}, .compacted_end = offset{11}};
+  CHECK(next_step(target, log) == request_step::close_segment);
+  log.closed_end = log.stable_end = log.aged_end = offset{12};
+  CHECK(next_step(target, log) == request_step::compact);
+  log.swept_end = offset{11};
+  CHECK(next_step(target, log) == request_step::done);
+}
+
 TEST_CASE("erasure: a request outlasts new settings, and an outdated one is refused",
           "[protocol][compaction]") {
   moves_fixture cluster{1};

@@ -41,9 +41,9 @@ set_tests_properties(system.retention system.nearby system.evicted system.load s
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 
 set(every_command system.hints system.manual) # they walk through the help
-pessoa_starts(pessoa-streams ${every_command} system.evicted system.expressions system.index system.leases system.load system.mirror_promotion system.names system.nearby system.offsets system.owners
+pessoa_starts(pessoa-streams ${every_command} system.erasure system.evicted system.expressions system.index system.leases system.load system.mirror_promotion system.names system.nearby system.offsets system.owners
   system.mirror_clients system.records system.retention system.streams system.tables system.tutorial)
-pessoa_starts(pessoa-connect ${every_command} system.settings_files system.evicted system.expressions system.mirror_clients system.mirror_promotion)
+pessoa_starts(pessoa-connect ${every_command} system.erasure system.settings_files system.evicted system.expressions system.mirror_clients system.mirror_promotion)
 pessoa_starts(pessoa-console ${every_command})
 pessoa_starts(pessoa-sim ${every_command} system.settings_files)
 pessoa_limit_programs()
