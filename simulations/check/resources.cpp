@@ -116,6 +116,8 @@ void resources::judge_rest(world_time span) {
   // Followers ask anew when nothing was to be said for ten seconds.
   if (world_.nodes().size() > 1)
     allowed += (static_cast<uint64_t>(span / (10 * second)) + 1) * 8 * replicas();
+  else // only a lone node's controller is counted, which looks for due work once a second
+    allowed += static_cast<uint64_t>(span / second);
   if (steps_ > allowed)
     return world_.fail(rest, "node " + node_.on().address() + " took " + std::to_string(steps_) + " steps in "
                                  + std::to_string(span / second)
