@@ -28,7 +28,7 @@ has_any_item(const std::function<client::result<program::json>(const std::string
 // Removes what `earlier` has and `wanted` lacks. Defaults, and the fields of other programs, stay.
 void remove_stale_fields(program::json& live, const program::json& earlier, const program::json& wanted);
 
-// What Kubernetes's objects tell of the secret of nodes that do not answer.
+// The traces that the secret of nodes that do not answer has left in Kubernetes's objects.
 enum class nodes_secret : uint8_t {
   none,    // they are new, or open
   mounted, // they have one
