@@ -60,8 +60,13 @@ add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-ma
 # the base directory and NOHASHDIR, without which a second work tree misses. docs/internals/hacking.md has the figures.
 find_program(PESSOA_CCACHE ccache)
 if(PESSOA_CCACHE)
+  # ccache guesses the compiler from its name, and shares no precompiled header of one that is only called c++.
+  set(compiler_type auto)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    set(compiler_type gcc)
+  endif()
   set(launcher ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
-      CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${PESSOA_CCACHE})
+      CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_COMPILERTYPE=${compiler_type} ${PESSOA_CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
   set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
