@@ -75,7 +75,7 @@ struct queue_configured {
 
 // -- to each coordinator, before a compaction ---
 
-// About all its groups and queues. Needs level_with_safe_defaults.
+// About all its groups and queues, or about the one queue that the call names. Needs level_with_safe_defaults.
 struct find_floors {
   partition_id coordinator{0}; // of the offsets topic
   std::vector<partition_key> partitions = {};

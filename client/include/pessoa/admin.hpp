@@ -110,7 +110,7 @@ struct partition_verification {
 
 // A place that may still have values which were replaced or deleted.
 struct remaining_copy {
-  // "node", "replica", "journal", "set-aside", "backup", "transaction", "min.compaction.lag.ms", "queue", "group" or "bucket"
+  // "node", "replica", "journal", "set-aside", "backup", "transaction", "min.compaction.lag.ms", "queue", "group", "partition" or "bucket"
   std::string kind;
   std::string message, remedy;
 };
