@@ -9,9 +9,10 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # Warnings are errors only with the compilers that we test, and not in somebody else's project: other compilers and flags may
-# see what ours do not.
+# see what ours do not. Nor in the preset release: at -O2, g++ warns of paths through inlined code that cannot be taken.
+option(PESSOA_WERROR "Treat warnings as errors" ON)
 add_compile_options(-Wall -Wextra)
-if(PROJECT_IS_TOP_LEVEL AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 22)[.]")
+if(PESSOA_WERROR AND PROJECT_IS_TOP_LEVEL AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 22)[.]")
   add_compile_options(-Werror)
 endif()
 add_compile_options(-Wno-missing-field-initializers)
