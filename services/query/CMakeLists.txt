@@ -1,6 +1,7 @@
 # Runs SQL over a cluster's topics, for the command and the console.
 pessoa_library(pessoa_query PRECOMPILED pessoa_cli_headers
   SOURCES
+    cluster_supply.cpp
     key_reader.cpp
     query.cpp
     topic_reader.cpp

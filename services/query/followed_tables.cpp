@@ -260,7 +260,7 @@ client::result<void> followed_tables::catch_up(table& behind, const std::stop_to
     behind.rows->apply(record);
   };
   PESSOA_CHECK(reader.note_ends());
-  while (!reader.is_at_ends()) {
+  while (!reader.is_done()) {
     if (stop.stop_requested()) return {};
     PESSOA_CHECK(reader.read(apply));
   }

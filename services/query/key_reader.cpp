@@ -20,7 +20,7 @@ bool key_reader::is_beyond_end(const client::keyed_record& record) const {
   return ranges_ && record.offset >= ranges_->at({topic_.name, record.partition}).end;
 }
 
-client::result<void> key_reader::read(const std::function<void(const client::received&)>& visit) {
+client::result<void> key_reader::read(const record_visitor& visit) {
   for (const auto& each : page_.records) {
     is_done_ = is_beyond_end(each);
     if (is_done_) return {};

@@ -1,20 +1,22 @@
 // Reads the records of one key from a topic's index, in place of a scan.
 #pragma once
 
-#include "client/scan.hpp"
 #include "pessoa/keyed_topic.hpp"
+#include "services/query/record_supply.hpp"
 
 namespace pessoa::query {
 
-class key_reader {
+class key_reader final : public source_reader {
 public:
   // It reads within `ranges`; without them up to the key's newest record. None: the topic has no index, or that cannot answer now.
   static std::optional<key_reader> open(const client::cluster& cluster, const client::topic_info& topic,
                                         std::string key, std::optional<client::partition_ranges> ranges);
 
-  [[nodiscard]] bool is_done() const { return is_done_; }
+  [[nodiscard]] bool is_done() const override { return is_done_; }
   // Passes on one page. Error also: offset_out_of_range, if unread records were deleted.
-  client::result<void> read(const std::function<void(const client::received&)>& visit);
+  client::result<void> read(const record_visitor& visit) override;
+  [[nodiscard]] client::scan_progress progress() const override { return {}; }
+  [[nodiscard]] bool has_all_keys() const override { return false; }
 
 private:
   key_reader(client::cluster cluster, client::keyed_topic index, client::topic_info topic, std::string key,

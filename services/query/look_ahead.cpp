@@ -4,7 +4,7 @@
 
 namespace pessoa::query {
 
-look_ahead::look_ahead(topic_reader reader, const planned_query& query, size_t source,
+look_ahead::look_ahead(std::unique_ptr<source_reader> reader, const planned_query& query, size_t source,
                        sql::memory_budget& memory, std::function<void()> check)
     : reader_(std::move(reader)), check_(std::move(check)),
       decoding_(query.decoding, [](const std::string&) {}),
@@ -30,9 +30,9 @@ void look_ahead::read_until(const std::function<bool()>& is_answered) {
     survey_.add(record);
     ++records_;
   };
-  while (!reader_.is_at_ends() && !is_answered()) {
-    if (const auto outcome = reader_.read(add); !outcome) throw sql::query_failure{outcome.error()};
-    if (reader_.is_at_ends()) survey_.finish();
+  while (!reader_->is_done() && !is_answered()) {
+    if (const auto outcome = reader_->read(add); !outcome) throw sql::query_failure{outcome.error()};
+    if (reader_->is_done()) survey_.finish();
     check_();
   }
 }

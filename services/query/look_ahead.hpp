@@ -3,7 +3,6 @@
 #pragma once
 
 #include "services/query/query.hpp"
-#include "services/query/topic_reader.hpp"
 #include "services/sql/execution/member_survey.hpp"
 
 namespace pessoa::query {
@@ -11,9 +10,9 @@ namespace pessoa::query {
 // Functions throw sql::query_failure.
 class look_ahead {
 public:
-  // `reader` has its ends. `query` and `memory` outlive this. `check` is called while it works or waits, and may throw.
-  look_ahead(topic_reader reader, const planned_query& query, size_t source, sql::memory_budget& memory,
-             std::function<void()> check);
+  // `query` and `memory` outlive this. `check` is called while it works or waits, and may throw.
+  look_ahead(std::unique_ptr<source_reader> reader, const planned_query& query, size_t source,
+             sql::memory_budget& memory, std::function<void()> check);
 
   // It may stop after `records_min` records of the source.
   sql::member_content content_of(const sql::field& member, uint64_t records_min);
@@ -24,7 +23,7 @@ public:
 private:
   void read_until(const std::function<bool()>& is_answered);
 
-  topic_reader reader_;
+  std::unique_ptr<source_reader> reader_;
   std::function<void()> check_;
   schemas::record_decoding decoding_;
   sql::member_survey survey_;

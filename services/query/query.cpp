@@ -4,11 +4,10 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 #include "schema/remedies.hpp"
-#include "services/query/key_reader.hpp"
+#include "services/query/cluster_supply.hpp"
 #include "services/query/look_ahead.hpp"
 #include "services/query/name_check.hpp"
 #include "services/query/part_decoder.hpp"
-#include "services/query/topic_reader.hpp"
 #include "services/schemas/topic_columns.hpp"
 #include "services/sql/evaluator/similar_names.hpp"
 #include "services/sql/execution/finite_query.hpp"
@@ -27,9 +26,9 @@ constexpr uint64_t limited_look_ahead_records = 100'000;
 
 class query_run {
 public:
-  query_run(const client::cluster& cluster, const planned_query& query, sql::memory_budget& memory,
+  query_run(record_supply& supply, const planned_query& query, sql::memory_budget& memory,
             bool skips_bad_records, const query_hooks& hooks)
-      : cluster_(cluster), planned_(query), memory_(memory), plan_(*query.plan), hooks_(hooks),
+      : supply_(supply), planned_(query), memory_(memory), plan_(*query.plan), hooks_(hooks),
         skips_bad_records_(skips_bad_records), decoding_(query.decoding, hooks.warn),
         query_(plan_, memory,
                {hooks.emit,
@@ -41,19 +40,15 @@ public:
 
   client::result<query_summary> run() {
     std::ranges::for_each(plan_.warnings, hooks_.warn);
-    for (size_t source = 0; source < planned_.topics.size(); ++source) {
-      PESSOA_TRY(auto reader, open_reader(source));
-      readers_.push_back(std::move(reader));
-    }
-    PESSOA_CHECK(note_ends());
+    PESSOA_TRY(const auto offsets, supply_.note_ends([this] { return hooks_.check(0); }));
+    for (const auto each : offsets)
+      progress_.push_back({.wanted = each});
     for (const auto& linked : planned_.plan->links)
       if (std::ranges::any_of(linked.root->stand_ins,
                               [](const std::string& each) { return sql::normal_number(each) != each; }))
         decide_spellings(linked, nullptr);
-    for (; !readers_.empty(); readers_.pop_back()) {
-      PESSOA_CHECK(read_source(readers_.size() - 1));
-      offsets_done_ += readers_.back().progress().wanted;
-    }
+    for (auto source = plan_.sources.size(); source > 0; --source)
+      PESSOA_CHECK(read_source(source - 1));
     query_.finish();
     if (const auto notice = plan_.zone.take_notice(plan_.wording)) hooks_.say(*notice);
     summary_.tombstones = query_.skipped_tombstones();
@@ -61,19 +56,12 @@ public:
   }
 
 private:
-  [[nodiscard]] client::result<topic_reader> open_reader(size_t source) const {
-    return topic_reader::open(cluster_, planned_.topics[source], fetch_bytes_beside(memory_), hooks_.say);
-  }
-
   look_ahead& ahead(size_t source) {
-    if (ahead_[source]) return *ahead_[source];
-    auto reader = open_reader(source);
+    if (const auto found = ahead_.find(source); found != ahead_.end()) return found->second;
+    auto reader = supply_.open_ahead(source);
     if (!reader) throw sql::query_failure{reader.error()};
-    auto noted = reader->note_ends();
-    if (noted && !plan_.sources[source].is_table && source < readers_.size())
-      noted = reader->limit_to(readers_[source]);
-    if (!noted) throw sql::query_failure{noted.error()};
-    return ahead_[source].emplace(std::move(*reader), planned_, source, memory_, [this] { check(); });
+    return ahead_.try_emplace(source, std::move(*reader), planned_, source, memory_, [this] { check(); })
+        .first->second;
   }
 
   sql::member_content content_in(size_t source, const sql::field& member) {
@@ -85,15 +73,14 @@ private:
 
   // Of a member of the source that is being read, and of those with which it is matched.
   sql::member_content find_content(const sql::field& member) {
-    const auto source = readers_.size() - 1;
-    const std::pair place{source, plan_.sources[source].slot_of(member).value_or(0)};
+    const std::pair place{source_, plan_.sources[source_].slot_of(member).value_or(0)};
     for (const auto& linked : planned_.plan->links)
       if (member.use.is_matched && std::ranges::count(linked.places, place) > 0) {
         if (!linked.root->has_numbers) decide_spellings(linked, &member);
         return linked.root->has_numbers == true ? sql::member_content::numbers_or_times
                                                 : sql::member_content::other;
       }
-    return content_in(source, member);
+    return content_in(source_, member);
   }
 
   // `padded`: the member that has a number with needless zeros; null if a constant has them.
@@ -130,44 +117,14 @@ private:
   }
 
   void check_names(bool has_read_all) {
-    const auto source = readers_.size() - 1;
-    for (const auto& each : query_.misspellings(source))
-      if (has_read_all || !ahead(source).has_member(each.slot))
-        throw fail_misspelling(plan_.sources[source].topic, each);
-  }
-
-  // Streams come first, so that their records find the rows that were written before them.
-  client::result<void> note_ends() {
-    topic_reader* previous = nullptr;
-    for (const bool is_table : {false, true})
-      for (size_t source = 0; source < readers_.size(); ++source) {
-        if (plan_.sources[source].is_table != is_table) continue;
-        if (previous != nullptr) PESSOA_CHECK(await_transactions(*previous));
-        previous = &readers_[source];
-        PESSOA_CHECK(previous->note_ends());
-      }
-    return {};
-  }
-
-  // An open transaction may still write the rows that its records refer to.
-  client::result<void> await_transactions(topic_reader& reader) const {
-    for (;;) {
-      PESSOA_TRY(const bool is_stable, reader.are_ends_stable());
-      if (is_stable) return {};
-      PESSOA_CHECK(hooks_.check(0));
-    }
-  }
-
-  [[nodiscard]] std::optional<key_reader> open_key_reader(size_t source) const {
-    const auto& planned = plan_.sources[source];
-    if (!planned.only_key || planned_.decoding.parts.keys) return std::nullopt;
-    // Compaction may replace a table's row with one beyond the ends.
-    return key_reader::open(cluster_, planned_.topics[source], *planned.only_key,
-                            planned.is_table ? std::nullopt : std::optional{readers_[source].ranges()});
+    for (const auto& each : query_.misspellings(source_))
+      if (has_read_all || !ahead(source_).has_member(each.slot))
+        throw fail_misspelling(plan_.sources[source_].topic, each);
   }
 
   client::result<void> read_source(size_t source) {
-    auto& reader = readers_[source];
+    source_ = source;
+    PESSOA_TRY(const auto reader, supply_.open(source));
     auto add = [this, source](const client::received& record) {
       if (query_.is_satisfied()) return;
       ++summary_.records;
@@ -178,27 +135,26 @@ private:
       query_.add(source, record);
       step();
     };
-    auto by_key = open_key_reader(source);
-    while (!(by_key ? by_key->is_done() : reader.is_at_ends()) && !query_.is_satisfied()) {
-      PESSOA_CHECK(by_key ? by_key->read(add) : reader.read(add));
+    while (!reader->is_done() && !query_.is_satisfied()) {
+      PESSOA_CHECK(reader->read(add));
+      if (reader->has_all_keys()) progress_[source] = reader->progress();
       std::ranges::for_each(query_.take_warnings(source, false), hooks_.warn);
       PESSOA_CHECK(hooks_.check(share_read()));
     }
-    check_names(!by_key && !query_.is_satisfied());
+    progress_[source].read = progress_[source].wanted;
+    check_names(reader->has_all_keys() && !query_.is_satisfied());
     std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
     query_.end_source(source);
     std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
-    for (auto at = source; at < ahead_.size(); ++at)
-      ahead_[at].reset();
+    ahead_.erase(ahead_.lower_bound(source), ahead_.end());
     return {};
   }
 
   [[nodiscard]] double share_read() const {
-    auto read = offsets_done_, wanted = offsets_done_;
-    for (const auto& each : readers_) {
-      const auto progress = each.progress();
-      read += progress.read;
-      wanted += progress.wanted;
+    int64_t read = 0, wanted = 0;
+    for (const auto& each : progress_) {
+      read += each.read;
+      wanted += each.wanted;
     }
     return wanted == 0 ? 1 : static_cast<double>(read) / static_cast<double>(wanted);
   }
@@ -219,16 +175,16 @@ private:
     if (++summary_.bad_records == 1) summary_.first_bad_record = place + ": " + reason;
   }
 
-  const client::cluster& cluster_;
+  record_supply& supply_;
   const planned_query& planned_;
   sql::memory_budget& memory_;
   const sql::plan& plan_;
   const query_hooks& hooks_;
   bool skips_bad_records_;
   uint64_t steps_ = 0;
-  int64_t offsets_done_ = 0; // of the sources that are finished
-  std::deque<topic_reader> readers_;
-  std::array<std::optional<look_ahead>, sql::sources_max> ahead_; // by source
+  size_t source_ = 0;                           // that is being read
+  std::vector<client::scan_progress> progress_; // by source
+  std::map<size_t, look_ahead> ahead_;          // by source
   query_summary summary_;
   schemas::record_decoding decoding_;
   sql::finite_query query_;
@@ -286,14 +242,21 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
   return out;
 }
 
-client::result<query_summary> run_query(const client::cluster& cluster, const planned_query& query,
+client::result<query_summary> run_query(record_supply& supply, const planned_query& query,
                                         sql::memory_budget& memory, bool skips_bad_records,
                                         const query_hooks& hooks) {
   try {
-    return query_run{cluster, query, memory, skips_bad_records, hooks}.run();
+    return query_run{supply, query, memory, skips_bad_records, hooks}.run();
   } catch (const sql::query_failure& failure) {
     return failure.why;
   }
+}
+
+client::result<query_summary> run_query(const client::cluster& cluster, const planned_query& query,
+                                        sql::memory_budget& memory, bool skips_bad_records,
+                                        const query_hooks& hooks) {
+  cluster_supply supply{cluster, query, fetch_bytes_beside(memory), hooks.say};
+  return run_query(supply, query, memory, skips_bad_records, hooks);
 }
 
 size_t fetch_bytes_beside(const sql::memory_budget& memory) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "pessoa/client.hpp"
+#include "services/query/record_supply.hpp"
 #include "services/schemas/record_decoding.hpp"
 #include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/planner/type_record.hpp"
@@ -43,8 +44,12 @@ struct query_summary {
   std::string first_bad_record = {};                     // with its place and reason
 };
 
-// Reads up to the high watermarks of its start. Errors also: invalid_record (a bad record unless `skips_bad_records`, or a
-// result that cannot be computed), overloaded (the memory), invalid_argument (a misspelt member).
+// Errors: those of the supply, invalid_record (a bad record unless `skips_bad_records`, or a result that cannot be
+// computed), overloaded (the memory), invalid_argument (a misspelt member).
+client::result<query_summary> run_query(record_supply& supply, const planned_query& query,
+                                        sql::memory_budget& memory, bool skips_bad_records,
+                                        const query_hooks& hooks);
+// The same over a cluster's topics, up to the high watermarks of its start.
 client::result<query_summary> run_query(const client::cluster& cluster, const planned_query& query,
                                         sql::memory_budget& memory, bool skips_bad_records,
                                         const query_hooks& hooks);

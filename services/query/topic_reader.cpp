@@ -45,24 +45,23 @@ client::result<void> topic_reader::note_ends() {
   return {};
 }
 
-client::result<void> topic_reader::limit_to(const topic_reader& other) {
+client::result<void> topic_reader::limit_to(const client::partition_ranges& limits) {
   auto ranges = scan_.ranges();
-  const auto& limits = other.scan_.ranges();
   for (auto& [at, range] : ranges)
     range.end = limits.contains(at) ? limits.at(at).end : range.start;
   return scan_.add(ranges);
 }
 
-client::result<void> topic_reader::read(const std::function<void(const client::received&)>& visit) {
+client::result<void> topic_reader::read(const record_visitor& visit) {
   const auto records = scan_.poll(check_interval);
   if (!records && records.error().code == ec::offset_out_of_range)
     return client::with_remedy(ec::offset_out_of_range, records.error().message,
                                "records were deleted before the query had read them: start it again");
   if (!records) return records.error();
   std::ranges::for_each(*records, std::cref(visit));
-  if (records->empty() && !is_at_ends()) return explain_wait();
+  if (records->empty() && !is_done()) return explain_wait();
   quiet_since_.reset();
-  has_explained_ = has_explained_ && !is_at_ends();
+  has_explained_ = has_explained_ && !is_done();
   return {};
 }
 

@@ -1,14 +1,14 @@
 // Reads the committed records of a topic from its start up to high watermarks that it has noted.
 #pragma once
 
-#include "client/scan.hpp"
+#include "services/query/record_supply.hpp"
 #include "services/reports/open_transactions.hpp"
 
 #include <functional>
 
 namespace pessoa::query {
 
-class topic_reader {
+class topic_reader final : public source_reader {
 public:
   // It fetches about `fetch_bytes` ahead. `say` gets the reasons for which it waits. A reader of a table reads past compaction.
   static client::result<topic_reader> open(const client::cluster& cluster, client::topic_info topic,
@@ -16,14 +16,14 @@ public:
 
   // Moves the ends to the present high watermarks, also of new partitions. Error also: unknown_topic_id.
   client::result<void> note_ends();
-  // Lowers the ends to those of another reader of the topic. Requires: no read() yet.
-  client::result<void> limit_to(const topic_reader& other);
-  [[nodiscard]] bool is_at_ends() const { return scan_.is_done(); }
+  // Lowers the ends to those that another reader of the topic has noted. Requires: no read() yet.
+  client::result<void> limit_to(const client::partition_ranges& limits);
+  [[nodiscard]] bool is_done() const override { return scan_.is_done(); }
   // Whether no transaction is open below the ends; if one is, it waits a short time. Requires: no read() yet.
   client::result<bool> are_ends_stable();
   // Passes on the records that come within a short time. An open transaction below an end holds it up.
-  client::result<void> read(const std::function<void(const client::received&)>& visit);
-  [[nodiscard]] client::scan_progress progress() const { return scan_.progress(); }
+  client::result<void> read(const record_visitor& visit) override;
+  [[nodiscard]] client::scan_progress progress() const override { return scan_.progress(); }
   [[nodiscard]] const client::partition_ranges& ranges() const { return scan_.ranges(); }
 
 private:

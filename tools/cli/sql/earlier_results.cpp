@@ -53,7 +53,7 @@ client::result<std::set<std::string>> find_empty_keys(query::topic_reader& reade
     else
       found.erase(std::string{key});
   };
-  while (!reader.is_at_ends())
+  while (!reader.is_done())
     PESSOA_CHECK(reader.read(visit));
   return found;
 }
@@ -68,7 +68,7 @@ client::result<void> check_earlier_results(const client::cluster& cluster, const
   if (!plan.grouping || !plan.writes_table() || !topic || !is_compacted(*topic)) return {};
   auto reader = query::topic_reader::open(cluster, std::move(*topic), earlier_results_fetch_bytes,
                                           [&term](const std::string& text) { term.say(text); });
-  if (!reader || !reader->note_ends() || reader->is_at_ends()) return {};
+  if (!reader || !reader->note_ends() || reader->is_done()) return {};
   const auto deletion = command_for("topic delete", target, "--yes");
   if (const auto names = never_empty_keys(*plan.grouping); !names.empty())
     if (const auto keys = find_empty_keys(*reader, names, schemas); keys && !keys->empty())
